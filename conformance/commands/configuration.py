@@ -9,12 +9,14 @@ from __future__ import annotations
 import tomllib
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from kubeproof.conformance.commands.toml_lines import find_line
 from kubeproof.conformance.run.configuration import InvalidKey, convert
 from kubeproof.conformance.run.files import read_small
+from kubeproof.conformance.run.outputs import has_only_by_products, is_by_product, list_below
 from kubeproof.conformance.run.verdict import InvalidInput
 
 if TYPE_CHECKING:
@@ -119,7 +121,23 @@ def _glob(pattern: str, folder: Path) -> list[str]:
     root = Path(pattern).anchor
     try:
         if root:
-            return sorted(map(str, Path(root).glob(pattern.lstrip(root))))
-        return sorted(str(path.relative_to(folder)) for path in folder.glob(pattern))
+            return sorted(map(str, _match_inputs(pattern.lstrip(root), Path(root))))
+        return sorted(str(path.relative_to(folder)) for path in _match_inputs(pattern, folder))
     except ValueError as error:
         raise InvalidInput(name_configuration(folder), None, f"{pattern}: {error}") from None
+
+
+def _match_inputs(pattern: str, folder: Path) -> Iterator[Path]:
+    """Yield the matches of a pattern, except where a wildcard has matched what kubeproof writes."""
+    named = folder.joinpath(*takewhile(lambda part: not _has_wildcard(part), Path(pattern).parts))
+    for path in folder.glob(pattern):
+        is_written = any(map(is_by_product, list_below(named, path))) or has_only_by_products(path)
+        if not is_written or _is_regression(path, is_folder_named=path.parent == named != folder):
+            yield path
+
+
+def _is_regression(path: Path, *, is_folder_named: bool) -> bool:
+    """Return whether the user has made an input of a counterexample, by naming its folder or by committing it."""
+    from kubeproof.conformance.systems.kubernetes.inputs.checkouts import is_tracked
+
+    return path.suffix == ".ndjson" and (is_folder_named or is_tracked(path))

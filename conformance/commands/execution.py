@@ -66,12 +66,11 @@ class Execution(NamedTuple):
 
     def keep_runs(self) -> None:
         """Make the engines write their Runs into new folders below `out`, if there is one. Raises InvalidInput."""
-        import tempfile
+        from kubeproof.conformance.run.outputs import redirect_evidence
 
         if self.out is not None:
             create_out_folder(self.out)
-            self.resources.callback(setattr, tempfile, "tempdir", tempfile.tempdir)
-            tempfile.tempdir = str(self.out)
+            self.resources.enter_context(redirect_evidence(self.out))
 
 
 def connect_to_ray(address: str | None) -> Cluster | None:

@@ -16,6 +16,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import BinaryIO
 
+from kubeproof.conformance.run.outputs import announce_output
 from kubeproof.conformance.run.verdict import InvalidInput
 
 OPEN_FILES = Path("/proc/self/fd")
@@ -33,7 +34,7 @@ def write_atomically(path: str, option: str = "--out") -> Iterator[BinaryIO]:
         is_device = Path(path).exists() and not Path(path).is_file()
         file, temporary = _open_device(path) if is_device else _open_temporary(target)
     try:
-        with file:
+        with file, announce_output(target):
             yield file
             if temporary is None and not is_device:
                 file.flush()

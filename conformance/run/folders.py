@@ -11,6 +11,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from kubeproof.conformance.run.archives import get_archive
+from kubeproof.conformance.run.outputs import is_by_product
 
 
 def is_folder(path: Path) -> bool:
@@ -21,10 +22,14 @@ def is_folder(path: Path) -> bool:
 
 
 def list_files(folder: Path) -> list[Path]:
-    """Return the regular files of a folder and of all its subfolders, sorted."""
+    """Return the regular files of a folder and of all its subfolders, sorted, without those that kubeproof has left there."""
     if archive := get_archive(folder):
         return sorted(Path(path) for path in archive.files if path.is_relative_to(folder))
-    return sorted(path for path in folder.rglob("*") if os.path.isfile(path))
+    paths = []
+    for parent, inner, names in os.walk(folder):
+        inner[:] = [name for name in inner if not is_by_product(Path(parent, name))]
+        paths += [Path(parent, name) for name in names]
+    return sorted(path for path in paths if os.path.isfile(path) and not is_by_product(path))
 
 
 def find_paths(folder: Path, pattern: str) -> list[Path]:

@@ -58,5 +58,15 @@ def test_a_pipeline_fails_for_what_its_base_lacks(variables, variable, added, co
     assert ("<failure" in (tmp_path / JOB["artifacts"]["reports"]["junit"]).read_text()) == bool(code)
 
 
+def test_a_new_image_passes_beside_an_old_violation_also_in_a_second_pipeline(variables, tmp_path):
+    files = {"old/web.yaml": BLOCKS_DRAINS, "new/web.yaml": DRAINABLE}
+    base = commit(tmp_path, files | {"kubeproof.toml": CONFIGURATION.replace('"."', '["."]')})
+    commit(tmp_path, {"new/web.yaml": DRAINABLE.replace("image: ", "image: mirror/")})
+    for _ in range(2):
+        done = run_script(VERIFY, tmp_path, variables | {"CI_MERGE_REQUEST_DIFF_BASE_SHA": base})
+        assert done.returncode == 0, done.stdout + done.stderr
+        assert "1 of 2 applications" in done.stdout
+
+
 def test_the_job_keeps_the_folder_that_kubeproof_uses(variables, tmp_path):
     assert str(tmp_path / JOB["cache"]["paths"][0]) in run_script("kubeproof doctor", tmp_path, variables).stdout

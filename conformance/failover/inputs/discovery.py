@@ -31,6 +31,7 @@ from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
 from kubeproof.conformance.failover.inputs.records import ETCD, SERVING, Source
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
+from kubeproof.conformance.run.outputs import walk_inputs
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Printed, read_documents
@@ -67,7 +68,7 @@ def open_texts(path: str, limits: Limits) -> Iterator[Text]:
         raise InvalidInput(error.filename, None, f"cannot be read: {error.strerror}")
 
     files = []
-    for folder, inner, names in os.walk(path, onerror=fail):
+    for folder, inner, names in walk_inputs(path, onerror=fail):
         inner[:] = sorted(name for name in inner if not name.startswith("."))
         files += [os.path.join(folder, name) for name in sorted(names) if not name.startswith(".")]
     if not files:

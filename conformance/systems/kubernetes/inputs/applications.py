@@ -19,6 +19,7 @@ from typing import Any
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
+from kubeproof.conformance.run.outputs import walk_inputs
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.blanks import fill_blanks
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, list_chart_folders
@@ -328,14 +329,14 @@ class Tree:
 def read_tree(root: Path, limits: Limits) -> Tree:
     """Walk through a folder. Raises InvalidInput and LimitReached.
 
-    Hidden files, most hidden folders and what git ignores do not count.
+    Hidden files, most hidden folders, the outputs of kubeproof and what git ignores do not count.
     """
 
     def fail(error: OSError) -> None:
         raise InvalidInput(error.filename, None, f"cannot be read: {error.strerror}")
 
     tree = Tree(ignored=list_ignored(root))
-    for name, inner, files in os.walk(root, onerror=fail):
+    for name, inner, files in walk_inputs(root, onerror=fail):
         limits.check()
         folder = Path(name)
         is_fixture = any(part in FIXTURES for part in folder.relative_to(root).parts)

@@ -13,11 +13,11 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import chdir, contextmanager, suppress
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.outputs import is_scratch, make_scratch_folder
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_program
 
@@ -60,6 +60,14 @@ def list_ignored(folder: Path) -> frozenset[Path]:
     return frozenset() if folder in paths else paths
 
 
+def is_tracked(file: Path) -> bool:
+    """Return whether git has a file in its index."""
+    try:
+        return bool(_run_git(file.parent, "--literal-pathspecs", "ls-files", "--", file.name))
+    except InvalidInput:
+        return False
+
+
 def list_absent_submodules(root: Path) -> list[Path]:
     """Return the folders of the submodules that are not checked out."""
     listing = ""
@@ -96,7 +104,7 @@ def copy_base(ref: str) -> Iterator[tuple[Path, list[Gap]]]:
                 Gap(GapKind.UNREAD, f"this clone lacks the commit at which HEAD has left {ref}; run `git fetch --unshallow`")
             )
             commit = "HEAD"
-    with TemporaryDirectory(prefix="kubeproof-") as scratch:
+    with make_scratch_folder() as scratch:
         copy = Path(scratch, "tree", root.name).resolve()
         gaps += _copy_commit(root, commit, copy, Path(scratch, "index").resolve())
         folder = copy / Path.cwd().relative_to(root)
@@ -138,7 +146,12 @@ def _report_submodule(folder: Path, problem: str) -> Gap:
 
 
 def _find_root(folder: Path) -> Path | None:
-    return next((above for above in (folder, *folder.parents) if os.path.exists(above / ".git")), None)
+    for above in (folder, *folder.parents):
+        if is_scratch(above):
+            break  # The copy of a base is no part of the repository that has the temporary folder.
+        if os.path.exists(above / ".git"):
+            return above
+    return None
 
 
 def _run_git(folder: Path, *arguments: str, **variables: str) -> str:

@@ -8,15 +8,30 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
+from kubeproof.conformance.run.outputs import is_output
 
-def walk_files(path: Path, above: frozenset[str] = frozenset()) -> Iterator[Path]:
-    """Yield a file, or those below a folder. Symbolic links are followed, as Helm does, unless they lead to a folder `above`."""
+
+def walk_files(path: Path) -> Iterator[Path]:
+    """Yield a file, or those below a folder that are no outputs of kubeproof."""
+    return (found for found, is_input in _walk(path, frozenset()) if is_input)
+
+
+def has_outputs(folder: Path) -> bool:
+    """Return whether `walk_files` omits an output."""
+    return not all(is_input for _, is_input in _walk(folder, frozenset()))
+
+
+def _walk(path: Path, above: frozenset[str]) -> Iterator[tuple[Path, bool]]:
+    """Yield paths, and whether each is an input. Links are followed, as Helm does, unless they lead to a folder `above`."""
     if os.path.isfile(path):
-        yield path
+        yield path, True
     elif path.name != ".git" and (real := os.path.realpath(path)) not in above:
         with suppress(OSError):
             for child in sorted(path.iterdir()):
-                yield from walk_files(child, above | {real})
+                if is_output(child):
+                    yield child, False
+                else:
+                    yield from _walk(child, above | {real})
 
 
 def digest_files(paths: Iterable[Path]) -> str:

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.outputs import walk_inputs
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Key, Location, Origin, Printed, read_documents
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
@@ -155,7 +156,7 @@ def _list_files(path: str | Printed, is_recursive: bool) -> Sequence[str | Print
         raise InvalidInput(error.filename, None, f"cannot be read: {error.strerror}")
 
     found: list[str] = []
-    for folder, inner, names in os.walk(path, onerror=fail):
+    for folder, inner, names in walk_inputs(path, onerror=fail):
         if CHART in names or any(name in names for name in KUSTOMIZATIONS):
             raise InvalidInput(folder, None, IS_CHART if CHART in names else IS_KUSTOMIZATION)
         inner[:] = sorted(name for name in inner if is_recursive and not name.startswith("."))

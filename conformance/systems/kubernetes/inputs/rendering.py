@@ -20,11 +20,11 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from io import BytesIO
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.children import start_command
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.outputs import make_scratch_folder
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.charts import (
     ChartStore,
@@ -33,7 +33,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.charts import (
     assemble,
     list_missing,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files, walk_files
+from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files, has_outputs, walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Kustomized, Location, Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import Parts, find_kustomization, read_parts
@@ -128,7 +128,7 @@ def render_chart(
         chart = chart._replace(inline=(*chart.inline, json.dumps(further)))
     if namespace:
         chart = chart._replace(options=(*chart.options, f"--namespace={namespace}"))
-    with TemporaryDirectory(prefix="kubeproof-") as scratch:
+    with make_scratch_folder() as scratch:
         whole = folder
         if list_missing(folder):
             whole = Path(scratch, "chart")
@@ -139,6 +139,8 @@ def render_chart(
             whole = _fill_required(whole, Path(scratch, "filled"))
         key = repr((chart._replace(location=None), digest_files([whole, *map(Path, chart.values)])))
         if key not in store.renderings:
+            if has_outputs(whole):  # Helm loads each file of a chart, and rejects a large one.
+                whole = _edit_chart(whole, Path(scratch, "inputs"), {})
             if chart.revision > 1:
                 whole = _set_revision(whole, Path(scratch, "revised"), chart.revision)
             store.renderings[key] = _run_helm(chart, whole, Path(scratch), limits)
@@ -236,7 +238,7 @@ def render_overlay(overlay: Overlay, root: Path, location: Location, limits: Lim
     for path in (*parts.folders, *parts.resources, *parts.others):
         if not path.is_relative_to(whole_root) and os.path.exists(path):
             raise InvalidInput(*location, f"expected files of the repository, got {path}")
-    with TemporaryDirectory(prefix="kubeproof-") as name:
+    with make_scratch_folder() as name:
         scratch = Path(name).resolve()
         mirror = scratch / "mirror"
         folder = overlay.write_mirror(mirror)

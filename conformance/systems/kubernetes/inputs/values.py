@@ -15,9 +15,9 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from io import BytesIO
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any
 
+from kubeproof.conformance.run.outputs import make_scratch_folder
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_to_json
 
@@ -57,7 +57,7 @@ def find_chart(command: str) -> Path | None:
 @contextmanager
 def add_values(command: str, values: Mapping[str, Any]) -> Iterator[str]:
     """Yield a `helm template` command whose last file of values has these."""
-    with TemporaryDirectory() as folder:
+    with make_scratch_folder() as folder:
         file = Path(folder, "values.json")
         file.write_text(json.dumps(values))
         yield shlex.join([*shlex.split(command), "--values", str(file)])

@@ -18,6 +18,7 @@ from typing import Any, TypeVar
 import msgspec
 
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.outputs import is_output, list_below, walk_inputs
 from kubeproof.conformance.systems.kubernetes.inputs.charts import (
     ChartName,
     ChartStore,
@@ -64,15 +65,17 @@ class Repository:
     """The names that are taken for it since their paths exist, each with the folder at which those start."""
 
     def is_ignored(self, path: Path) -> bool:
-        """Whether git ignores a file, so that no deployer gets it."""
+        """Whether git ignores a file, or kubeproof has written it, so that no deployer gets it."""
         whole = Path(os.path.abspath(path))
+        if any(map(is_output, list_below(Path(os.path.abspath(self.checkout.root)), whole))):
+            return True
         return not self._ignored.isdisjoint([whole, *whole.parents])
 
     @cached_property
     def files(self) -> list[Path]:
         """All its files."""
         found = []
-        for folder, inner, names in os.walk(self.checkout.root):
+        for folder, inner, names in walk_inputs(self.checkout.root):
             self.limits.check()
             inner[:] = [name for name in inner if name != ".git" and not self.is_ignored(Path(folder, name))]
             found += [Path(folder, name) for name in names]

@@ -11,11 +11,11 @@ from dataclasses import replace
 from hashlib import sha256
 from pathlib import Path
 from posixpath import normpath
-from tempfile import TemporaryDirectory
 from typing import Literal
 
 from msgspec import Struct
 
+from kubeproof.conformance.run.outputs import make_scratch_folder
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK
@@ -528,7 +528,7 @@ def _patch(build: Build, patches: _Patches, manifests: Sequence[Manifest]) -> li
     limits = build.repository.limits
 
     def run(objects: dict[Ref, Manifest]) -> list[Manifest]:
-        with TemporaryDirectory(prefix="kubeproof-") as scratch:
+        with make_scratch_folder() as scratch:
             text = "".join(f"---\n{format_json(manifest.value)}\n" for manifest in objects.values())
             Path(scratch, "chart.yaml").write_bytes(text.encode(errors="replace"))
             printed = render_overlay(Overlay(Path(scratch), kustomization), Path(scratch), build.location, limits)

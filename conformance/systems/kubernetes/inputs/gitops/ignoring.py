@@ -14,6 +14,7 @@ from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
+from kubeproof.conformance.run.outputs import is_output, list_below
 
 FILE = ".sourceignore"
 OF_GIT = (".git", ".gitignore", ".gitmodules", ".gitattributes")
@@ -38,7 +39,8 @@ def is_ignored(file: Path, root: Path, further: str) -> bool:
 
 
 def _has_patterns(root: Path, further: str) -> bool:
-    texts = [further, *map(_read_listing, filter(Path.is_file, root.rglob(FILE)))]
+    listings = [file for file in root.rglob(FILE) if file.is_file() and not any(map(is_output, list_below(root, file)))]
+    texts = [further, *map(_read_listing, listings)]
     return any(line.strip() and not line.startswith("#") for text in texts for line in text.splitlines())
 
 

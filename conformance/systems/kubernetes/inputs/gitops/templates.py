@@ -10,10 +10,10 @@ import json
 import re
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any
 
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.outputs import make_scratch_folder
 from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart
@@ -64,7 +64,7 @@ def _read_field(action: re.Match[str], parameters: Json) -> str:
 def _evaluate_with_helm(texts: Sequence[str], parameters: Json, limits: Limits) -> list[str]:
     definitions = "".join(f'{{{{define "{number}"}}}}{text}{{{{end}}}}' for number, text in enumerate(texts))
     calls = "".join(f'- {{{{include "{number}" .Values.given | toJson}}}}\n' for number in range(len(texts)))
-    with TemporaryDirectory(prefix="kubeproof-") as folder:
+    with make_scratch_folder() as folder:
         Path(folder, CHART).write_text("{apiVersion: v2, name: template, version: 1.0.0}")
         Path(folder, "templates").mkdir()
         Path(folder, "templates/texts.yaml").write_text(f"{definitions}\ntexts:\n{calls}", "utf-8")

@@ -1,0 +1,149 @@
+"""Tells what kubeproof has written from the user's inputs, so that where it is written changes no verdict.
+
+In CI, evidence, reports and caches often lie in the working tree, where this run or the next searches for inputs. The folder of
+`--out` cannot be skipped as a whole, since it may have inputs, too. So a scratch folder is recognised by its name, a cache by its
+place, and a file by its start. Only a search skips them: a path that the user names is always read.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import tempfile
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+SCRATCH_PREFIX = ".kubeproof-scratch-"
+CACHES = ("kubeproof", "pip")
+"""A job that moves XDG_CACHE_HOME also moves the cache of pip, which installs kubeproof."""
+_START_BYTES = 512
+_RUN_START = b'{"kubeproof":"run"'
+_REPORT_STARTS = (
+    rb'<\?xml [^>]*>\s*<testsuite name="kubeproof"',
+    rb'\{\s*"\$schema": "[^"]*sarif[^{]*\{\s*"tool": \{\s*"driver": \{\s*"name": "kubeproof"',
+    rb"<!doctype html>(\s*<[^>]*>)*?\s*<title>kubeproof: ",
+    rb"### kubeproof: ",
+)
+_EVIDENCE = r"(kubeproof-[0-9a-f]{32}/)?kubeproof-\w{8}/[^/]+|[^/]+-[0-9a-f]{8}\.ndjson"
+"""The paths of Runs below `--out`: in a new folder, perhaps within that of a remote task, or with a digest in their name."""
+
+_destinations: list[Path] = []
+"""The folders that are about to get a file, and may still be empty."""
+_scratch_parents: list[str] = []
+"""The temporary folders that `redirect_evidence` has replaced. The first is that of the system."""
+
+
+# ---- writing
+
+
+@contextmanager
+def redirect_evidence(folder: Path) -> Iterator[None]:
+    """Make a folder the temporary one, in which the engines leave their Runs. Scratch folders stay where they were."""
+    former = tempfile.tempdir
+    try:
+        _scratch_parents.append(tempfile.gettempdir())
+    except FileNotFoundError:  # A container may have no other folder that is writable.
+        _scratch_parents.append(os.path.abspath(folder))
+    tempfile.tempdir = str(folder)
+    try:
+        yield
+    finally:
+        tempfile.tempdir = former
+        _scratch_parents.pop()
+
+
+def make_scratch_folder() -> tempfile.TemporaryDirectory[str]:
+    """Return a temporary folder for copies of inputs, which no search takes for further inputs."""
+    parent = _scratch_parents[0] if _scratch_parents else tempfile.gettempdir()
+    return tempfile.TemporaryDirectory(prefix=SCRATCH_PREFIX, dir=os.path.abspath(parent))
+
+
+@contextmanager
+def announce_output(file: Path) -> Iterator[None]:
+    """Note that a file will appear when the block ends."""
+    folder = file.resolve().parent
+    _destinations.append(folder)
+    try:
+        yield
+    finally:
+        _destinations.remove(folder)
+
+
+# ---- searching
+
+
+def is_scratch(path: Path) -> bool:
+    """Return whether `make_scratch_folder` has made a folder, in this run or in one that was killed."""
+    return path.name.startswith(SCRATCH_PREFIX)
+
+
+def is_output(path: Path) -> bool:
+    """Return whether a path is a scratch folder, a cache, a report or a Run. None of them is a manifest or a configuration."""
+    return is_scratch(path) or _is_cache(path) or _is_report(path) or _is_run(path)
+
+
+def is_by_product(path: Path) -> bool:
+    """Like `is_output`, for a search that takes traces. A Run counts only where this command would write it as evidence."""
+    if _is_run(path):
+        return bool(re.fullmatch(_EVIDENCE, os.path.relpath(path.resolve(), _locate_evidence())))
+    return is_output(path)
+
+
+def has_only_by_products(folder: Path) -> bool:
+    """Return whether a folder exists just for what kubeproof writes."""
+    try:
+        children = [*folder.iterdir()]
+    except OSError:
+        return False
+    if not children:
+        return folder.resolve() in (_locate_evidence(), *_destinations, *[Path(name).resolve() for name in _scratch_parents])
+    return all(is_by_product(child) or (not child.is_symlink() and has_only_by_products(child)) for child in children)
+
+
+def list_below(root: Path, path: Path) -> list[Path]:
+    """Return a path and the folders that a search from `root` has entered to find it."""
+    return [part for part in (path, *path.parents) if root in part.parents]
+
+
+def walk_inputs(
+    root: str | Path, onerror: Callable[[OSError], object] | None = None
+) -> Iterator[tuple[str, list[str], list[str]]]:
+    """Walk through a folder as `os.walk` does, without the outputs in it."""
+    for folder, inner, files in os.walk(root, onerror=onerror):
+        for names in inner, files:
+            names[:] = [name for name in names if not is_output(Path(folder, name))]
+        yield folder, inner, files
+
+
+def _locate_evidence() -> Path:
+    try:
+        return Path(tempfile.gettempdir()).resolve()
+    except FileNotFoundError:  # No folder is writable.
+        return Path(os.devnull)
+
+
+def _is_cache(path: Path) -> bool:
+    if path.name not in CACHES:
+        return False
+    from kubeproof.conformance.run.cache import locate_cache_folder  # platformdirs is slow to import.
+
+    return os.path.realpath(path) == os.path.realpath(locate_cache_folder().with_name(path.name))
+
+
+def _is_report(path: Path) -> bool:
+    if path.suffix.lower() in (".yaml", ".yml"):  # The heading of a summary would be a comment that hides a manifest.
+        return False
+    start = _read_start(path)
+    return any(re.match(pattern, start) for pattern in _REPORT_STARTS)
+
+
+def _is_run(path: Path) -> bool:
+    return path.suffix == ".ndjson" and _read_start(path).startswith(_RUN_START)
+
+
+def _read_start(path: Path) -> bytes:
+    if os.path.isfile(path):  # Reading a pipe would consume it.
+        with suppress(OSError), path.open("rb") as file:
+            return file.read(_START_BYTES)
+    return b""
