@@ -15,7 +15,9 @@ k8s.io/kubernetes at the versions in PATCHES, and k/k#N are its pull requests.
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from enum import Enum, StrEnum
+from functools import cache
 from typing import NamedTuple
 
 
@@ -46,6 +48,10 @@ class Release(StrEnum):
     def has(self, behaviour: Behaviour) -> bool:
         """Return whether this release behaves as a row of the table says."""
         return self in behaviour.releases
+
+    def is_at_least(self, other: Release) -> bool:
+        """Return whether its API is that of another release, or of a later one. Only the tables of this file ask that."""
+        return KNOWN.index(self.api) >= KNOWN.index(other.api)
 
     @property
     def api(self) -> Release:
@@ -688,4 +694,50 @@ GATED_FIELDS = {
         "storage.v1.CSINode.status",
     ),
 }
-"""The fields that a release declares behind feature gates that are off. It drops them, and to the others they are unknown."""
+"""The fields behind feature gates that are off, by the first release that declares them. To earlier ones they are unknown."""
+
+
+@cache
+def collect_gated_fields(release: Release) -> frozenset[str]:
+    """Return the fields that a release drops."""
+    return frozenset(name for first, names in GATED_FIELDS.items() if release.is_at_least(first) for name in names)
+
+
+class Feature(NamedTuple):
+    """A field that the reference does not treat as the releases from `first` to `last` do.
+
+    Without a `last`, that includes each future release. The pattern `kind` stands for the whole object.
+    """
+
+    kind: str
+    pattern: str
+    first: Release
+    last: Release | None = None
+    applies: Callable[[object], bool] = lambda _: True
+    """Whether a value of the field uses the feature."""
+
+    def is_unmodelled_in(self, release: Release) -> bool:
+        """Return whether a release is in the range. The mix is in none, since the reference defines it."""
+        if release is MIXED or not release.is_at_least(self.first):
+            return False
+        return self.last is None or self.last.is_at_least(release)
+
+
+POD_SPEC = "PodSpec"
+"""Stands for the spec of a pod, in each kind that has one."""
+UNMODELLED = (
+    Feature(POD_SPEC, "schedulingGroup", Release.V1_34, Release.V1_35, applies=bool),
+    Feature(POD_SPEC, "resourceClaims", Release.V1_34, Release.V1_35, applies=bool),
+    Feature(POD_SPEC, "resourceClaims", Release.V1_37, applies=bool),
+    Feature(POD_SPEC, "resources.requests|limits", Release.V1_37, applies=bool),
+    Feature(POD_SPEC, "volumes.projected.sources.clusterTrustBundle|podCertificate", Release.V1_37, applies=bool),
+    Feature("CSIDriver", "spec.serviceAccountTokenInSecrets", Release.V1_34, Release.V1_34),
+    Feature("CSIDriver", "spec.preventPodSchedulingIfMissing", Release.V1_34, Release.V1_35),
+    Feature("CSIDriver", "spec.preventPodSchedulingIfMissing|storageCapacity", Release.V1_37, applies=bool),
+    Feature("HorizontalPodAutoscaler", "spec.minReplicas", Release.V1_37, applies=lambda replicas: replicas == 0),
+    Feature("ClusterTrustBundle", "kind", Release.V1_34),
+    Feature("DeviceTaintRule", "kind", Release.V1_34),
+    Feature("PodCertificateRequest", "kind", Release.V1_34),
+    Feature("StorageVersionMigration", "kind", Release.V1_34),
+)
+"""The features that make the verdict on a user's objects `unknown`."""

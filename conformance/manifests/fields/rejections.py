@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotati
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.schema import repeated_keys
-from kubeproof.impl.release import Release
+from kubeproof.impl.release import SUPPORTED
 
 VALIDATED = BY_RESOURCE.keys() - {"customresourcedefinitions"}
 """Definitions are generated, and so large that only `--release` validates them."""
@@ -63,7 +63,7 @@ def _report_defects(server: Alone, decoder: Decoder, ref: Ref, manifest: Manifes
     """Yield a risk for each rejected field. It never quotes a Secret."""
     certain = defects = _list_defects(server, decoder, ref, manifest)
     if defects and not decoder.is_release_known:
-        certain = _list_defects(admission.start_server(Release.V1_34), decoder, ref, manifest)
+        certain = _list_defects(admission.start_server(SUPPORTED[0]), decoder, ref, manifest)
     for defect in defects:
         file, line, problem = defect.error.args
         fix = "remove that field, or correct its name or indentation" if defect.is_unknown else ""

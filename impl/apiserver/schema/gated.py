@@ -8,12 +8,13 @@ from __future__ import annotations
 from typing import Any
 
 from kubeproof.impl.apiserver.schema.types import Type
-from kubeproof.impl.release import GATED_FIELDS, Release
+from kubeproof.impl.release import Release, collect_gated_fields
 
 
 def drop_gated_fields(value: Any, type_: Type | None, release: Release) -> list[str]:
     """Remove them from a JSON value, and return their names."""
-    if type_ is None or release not in GATED_FIELDS:
+    gated = collect_gated_fields(release)
+    if type_ is None or not gated:
         return []
     dropped = []
     if isinstance(value, list):
@@ -23,7 +24,7 @@ def drop_gated_fields(value: Any, type_: Type | None, release: Release) -> list[
         for name in [*value]:
             if name in type_.fields:
                 dropped += drop_gated_fields(value[name], type_.fields[name].type, release)
-            elif f"{type_.name}.{name}" in GATED_FIELDS[release]:
+            elif f"{type_.name}.{name}" in gated:
                 del value[name]
                 dropped.append(name)
     return dropped

@@ -6,54 +6,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from typing import NamedTuple
+from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs import admission, versions
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
-from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
+from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest
 from kubeproof.impl.apiserver.registry.kinds import KINDS
-from kubeproof.impl.apiserver.releases.fields import POD_SPECS, find_fields
+from kubeproof.impl.apiserver.releases.fields import POD_SPECS, Match, find_fields
 from kubeproof.impl.apiserver.releases.kinds import is_served
-from kubeproof.impl.release import Release
+from kubeproof.impl.release import POD_SPEC, UNMODELLED, Feature
 
 VALIDATED = BY_RESOURCE.keys() - {"secrets"}
 """Secrets in repositories are often encrypted, or have placeholders."""
-
-
-class Feature(NamedTuple):
-    """A field that the reference does not treat as some releases do. The pattern `kind` stands for the whole object."""
-
-    releases: tuple[Release, ...]
-    kind: str
-    pattern: str
-    applies: Callable[[object], bool] = lambda _: True
-
-
-def _list_in_pods(releases: tuple[Release, ...], pattern: str) -> list[Feature]:
-    """Return a field of a pod's spec as a feature of each kind that has one."""
-    kinds = [kind for kind in KINDS if kind.resource in POD_SPECS]
-    return [Feature(releases, kind.name, f"{POD_SPECS[kind.resource]}.{pattern}", bool) for kind in kinds]
-
-
-BEFORE_1_36 = (Release.V1_34, Release.V1_35)
-AFTER_1_36 = (Release.V1_37,)
-UNMODELLED = (
-    *_list_in_pods(BEFORE_1_36, "schedulingGroup"),
-    *_list_in_pods(BEFORE_1_36 + AFTER_1_36, "resourceClaims"),
-    *_list_in_pods(AFTER_1_36, "resources.requests|limits"),
-    *_list_in_pods(AFTER_1_36, "volumes.projected.sources.clusterTrustBundle|podCertificate"),
-    Feature((Release.V1_34,), "CSIDriver", "spec.serviceAccountTokenInSecrets"),
-    Feature(BEFORE_1_36, "CSIDriver", "spec.preventPodSchedulingIfMissing"),
-    Feature(AFTER_1_36, "CSIDriver", "spec.preventPodSchedulingIfMissing|storageCapacity", bool),
-    Feature(AFTER_1_36, "HorizontalPodAutoscaler", "spec.minReplicas", lambda replicas: replicas == 0),
-    *[
-        Feature((*BEFORE_1_36, Release.V1_36, *AFTER_1_36), kind, "kind")
-        for kind in ("ClusterTrustBundle", "DeviceTaintRule", "PodCertificateRequest", "StorageVersionMigration")
-    ],
-)
+_POD_SPECS_BY_KIND = {kind.name: POD_SPECS[kind.resource] for kind in KINDS if kind.resource in POD_SPECS}
 
 
 def validate_unread(decoder: Decoder, limits: Limits) -> None:
@@ -74,14 +41,18 @@ def validate_unread(decoder: Decoder, limits: Limits) -> None:
 
 def find_unmodelled(decoder: Decoder) -> Iterator[LeftOut]:
     """Yield the objects that use a feature whose behaviour in the decoder's release is not modelled."""
-    features = [feature for feature in UNMODELLED if decoder.release in feature.releases]
+    features = [feature for feature in UNMODELLED if feature.is_unmodelled_in(decoder.release)]
     for ref, manifest in decoder.given:
-        paths = [
-            field.path
-            for feature in features
-            if feature.kind == ref.kind
-            for field in find_fields(manifest.value, feature.pattern)
-            if feature.applies(field.value)
-        ]
+        paths = [field.path for feature in features for field in _match(feature, manifest) if feature.applies(field.value)]
         if paths:
             yield LeftOut(ref, manifest.origin, f"what Kubernetes {decoder.release} does with its {paths[0]} is not modelled")
+
+
+def _match(feature: Feature, manifest: Manifest) -> Iterable[Match]:
+    """Return the fields of an object that a feature is about."""
+    kind = manifest.value["kind"]
+    if feature.kind == POD_SPEC and kind in _POD_SPECS_BY_KIND:
+        return find_fields(manifest.value, f"{_POD_SPECS_BY_KIND[kind]}.{feature.pattern}")
+    if feature.kind == kind:
+        return find_fields(manifest.value, feature.pattern)
+    return ()
