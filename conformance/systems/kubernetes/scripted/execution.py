@@ -17,6 +17,7 @@ from copy import copy
 from functools import partial
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.host.driver import Processes, Unrest, choose_by_priority
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
@@ -51,6 +52,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
 from kubeproof.conformance.systems.kubernetes.scripted.server import Api
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DISCONNECT, EXPIRE, Connection
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.releases.kinds import is_served
 from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import collection_of
@@ -277,6 +279,8 @@ class Execution(Processes):
         response = self._api.handle(request)
         self.history.read = read  # it may have come in the midst of another request
         self.history.responses += (response.body,)
+        if response.code == 404:
+            self._require_served(_parse_resource(request))
         if response.code >= 400 or is_forbidden or any(RESPONSE in rule.kinds for rule in self._checker.rules):
             said = sentences.describe_write_request(request, response)
             sentence = (
@@ -286,6 +290,12 @@ class Execution(Processes):
             outcome = Outcome(request, response.code, self._api.revision > revision, response.body)
             name = "rejection" if response.code >= 400 else "acceptance"
             self._record_step(name, sentence, FORBIDDEN if is_forbidden else RESPONSE, outcome)
+
+    def _require_served(self, plural: str) -> None:
+        """Raise InvalidInput if the release lacks a kind that the script uses."""
+        release = self._script.release
+        if any(kind.plural == plural and not is_served(kind, release) for kind in self._api.api.directory.kinds):
+            raise InvalidInput("release", None, f"expected one that serves {plural}, which this script uses, got {release}")
 
     def _recover(self, connections: Sequence[Connection]) -> None:
         for connection in connections:

@@ -17,6 +17,7 @@ from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Action, Event, Message, Model, Narrated, Property
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.systems.kubernetes.rules.ownership import pods_leave_namespaces_first
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.execution import (
     CRASH,
@@ -34,11 +35,13 @@ from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DISCONNECT, EXPIRE
 from kubeproof.impl.controllers import all_controllers
 from kubeproof.impl.controllers import bugs as controller_bugs
-from kubeproof.impl.release import DEFAULT_RELEASE, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 from kubeproof.impl.scheduler import bugs as scheduler_bugs
 
 FAULTS = "faults"
 ONLY_A_FIX = "no setting of Kubernetes; --set fixed=true explores the components with a fix"
+BROKEN_BY_ERRORS = {pods_leave_namespaces_first.id: Behaviour.FAILED_DELETIONS_SKIPPED}
+"""The rules that a release with the behaviour keeps only while no request fails."""
 
 
 class Position(NamedTuple):
@@ -131,12 +134,11 @@ def model(
     """
     released = SCRIPTS[script]()
     explored = (released.fixed or released) if fixed else released
-    explored = _inject_bugs(explored, bugs)
+    explored = _inject_bugs(explored, bugs)._replace(release=release)
     chosen = {RACE: races, DELAY: delays, EXPIRE: breaks, DISCONNECT: breaks, CRASH: crashes, ERROR: errors}
     chosen |= {SLOW_CALL: slow_calls, LATE_CALL: late_calls}
-    executions = Executions(
-        explored._replace(release=release), frozenset([kind for kind, is_on in chosen.items() if is_on]), faults
-    )
+    kinds = frozenset([kind for kind, is_on in chosen.items() if is_on])
+    executions = Executions(_declare_hazards_of_errors(explored) if errors else explored, kinds, faults)
     rules = {rule.id: rule.sentence for rule in executions.script.rules}
     prevention = explored.prevention or (ONLY_A_FIX if explored.fixed else "")
     idle = {QUIESCENT: "The processes run out of work when nothing changes."}
@@ -164,6 +166,14 @@ def _inject_bugs(script: Script, bugs: Sequence[str]) -> Script:
         script = script._replace(controllers=[faulty.get(each.name, each) for each in script.controllers])
     switches = {name: True for name in bugs if name in scheduler_bugs.KNOWN_BUGS}
     return script._replace(scheduler_bugs=replace(script.scheduler_bugs, **switches))
+
+
+def _declare_hazards_of_errors(script: Script) -> Script:
+    """Return the script in which the rules that its release breaks after a failed request are hazards."""
+    broken = {id_ for id_, behaviour in BROKEN_BY_ERRORS.items() if script.release.has(behaviour)}
+    rules = [rule for rule in script.rules if rule.id not in broken]
+    hazards = [rule for rule in script.rules if rule.id in broken]
+    return script._replace(rules=rules, hazards=[*script.hazards, *hazards])
 
 
 def _make_invariant(id_: str, sentence: str) -> Property:

@@ -92,6 +92,13 @@ def stops_cluster(masters: int, lost: int, etcd: str) -> bool:
     return lost >= masters or loses_quorum(masters, lost, etcd)
 
 
+def starts_stale_scheduler(move: Move) -> bool:
+    """Return whether a move is a takeover in which the new scheduler lacks the last binding of the old one."""
+    if move.fault is None or move.begun is None:
+        return False
+    return move.begun.holder == CURRENT and move.begun.task.process == SCHEDULER and move.begun.task != move.task
+
+
 def accepts_stale_list(bugs: ClientBugs, kind: str, masters: int) -> bool:
     """Whether a client that lists again after a fault of this kind accepts the state of an API server that lags."""
     if masters == 1:

@@ -11,6 +11,8 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.explore.system import Local, Model
 from kubeproof.conformance.refinement.maps import Part, Progress
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import starts_stale_scheduler
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
 from kubeproof.conformance.systems.kubernetes.model.failover.shortcuts import SOME_NODE
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
@@ -38,6 +40,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
     list_restores,
 )
 from kubeproof.models import kubelets, scheduling
+from kubeproof.models.hypotheses import LISTS
 
 LEADER = "scheduler"
 
@@ -122,6 +125,9 @@ class Scheduling(Abstraction):
     progress = Progress(_describe_for_liveness)
 
     def take(self, _writes: Iterable[Write], step: FailoverStep) -> MappedStep:
+        if starts_stale_scheduler(step.move):
+            uncovered = f"a scheduler that starts with a stale list: it assumes {LISTS.name}"
+            raise InvalidInput("--refines", None, f"the specification scheduling does not cover {uncovered}")
         old = _index_pods(step.before)
         new = _index_pods(step.after)
         pods = old | new
