@@ -30,7 +30,7 @@ from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.reading import locate_errors, parse
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
 
 FOLDER = Path(__file__).parent
 QUICK, FULL, BUGS = GROUPS = ("quick", "full", "bugs")
@@ -49,11 +49,13 @@ class Pinned(msgspec.Struct, forbid_unknown_fields=True):
     """The number of distinct states at this size. For a violated scenario, only levels up to the violation count.
 
     Sizes that are not in `size` are those of the scenario, and so is the `release`. If neither names one, it is the mix.
+    `expected` replaces the scenario's verdict in that release, as when the release has fixed its bug.
     """
 
     size: dict[str, int]
     states: int
     release: GivenRelease = None
+    expected: Verdict | None = None
 
 
 class Bug(msgspec.Struct, forbid_unknown_fields=True):
@@ -299,6 +301,14 @@ def load(name: str, settings: Iterable[str] = (), node: str | None = None, files
     return scenario
 
 
+def load_in_default_release(name: str) -> Scenario:
+    """Load a scenario in the release that users get, even if its file selects another, as that of a documented bug does."""
+    scenario = load(name)
+    if scenario.find_release() in (None, DEFAULT_RELEASE):
+        return scenario
+    return load(name, select_release(DEFAULT_RELEASE))
+
+
 def _is_shipped(path: Path) -> bool:
     return path.resolve().parent.parent == FOLDER.resolve()
 
@@ -385,7 +395,7 @@ def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
             scenario.release = _check_release(scenario, setting.removeprefix(RELEASE), "--release")
         else:
             _set(scenario, setting, options, ranges)
-    scenario.distinct = [pinned for pinned in scenario.distinct if pinned.release == scenario.find_release()]
+    _select_counts(scenario)
     for key, (least, most) in ranges.items():
         if not least <= scenario.size[key] <= most:
             raise InvalidInput(f"size.{key}", None, f"expected {least} to {most}, got {scenario.size[key]}")
@@ -416,6 +426,15 @@ def _resolve_releases(scenario: Scenario) -> None:
             pinned.release = scenario.release
         else:
             pinned.release = _check_release(scenario, pinned.release, f"distinct[{position}].release")
+
+
+def _select_counts(scenario: Scenario) -> None:
+    """Keep only the counts of the release that is explored, and expect the verdict that they name."""
+    scenario.distinct = [pinned for pinned in scenario.distinct if pinned.release == scenario.find_release()]
+    for pinned in scenario.distinct:
+        if pinned.expected is not None and pinned.expected is not scenario.expected:
+            scenario.expected = pinned.expected
+            scenario.property = None
 
 
 def _check_release(scenario: Scenario, given: GivenRelease, where: str) -> str:

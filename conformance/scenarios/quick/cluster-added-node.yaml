@@ -4,4 +4,5 @@ options: {cluster: added-node}
 expected: holds
 refines: [scheduling]
 distinct:
-  - {size: {}, states: 122}
+  - {size: {}, states: 122, release: 1.36}
+  - {size: {}, states: 122, release: mixed}

@@ -4,4 +4,5 @@ options: {cluster: changed-policy}
 expected: holds
 refines: [ownership]
 distinct:
-  - {size: {}, states: 60}
+  - {size: {}, states: 60, release: 1.36}
+  - {size: {}, states: 60, release: mixed}

@@ -4,4 +4,5 @@ options: {cluster: deleted-ordinal}
 expected: holds
 refines: [stateful_set, kubelets]
 distinct:
-  - {size: {}, states: 364}
+  - {size: {}, states: 170, release: 1.36}
+  - {size: {}, states: 364, release: mixed}

@@ -4,4 +4,5 @@ options: {cluster: deletion-policies}
 expected: holds
 refines: [api, end_to_end]
 distinct:
-  - {size: {}, states: 111}
+  - {size: {}, states: 111, release: 1.36}
+  - {size: {}, states: 111, release: mixed}

@@ -4,4 +4,5 @@ options: {cluster: doubtful-binding, without: unknown_binding_forgotten}
 expected: holds
 refines: [scheduling]
 distinct:
-  - {size: {}, states: 144}
+  - {size: {}, states: 144, release: 1.36}
+  - {size: {}, states: 144, release: mixed}

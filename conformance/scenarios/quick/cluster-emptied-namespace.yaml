@@ -4,4 +4,5 @@ options: {cluster: emptied-namespace}
 expected: holds
 refines: [admission]
 distinct:
-  - {size: {}, states: 13}
+  - {size: {}, states: 13, release: 1.36}
+  - {size: {}, states: 13, release: mixed}

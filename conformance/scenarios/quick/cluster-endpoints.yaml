@@ -4,4 +4,5 @@ options: {cluster: endpoints}
 expected: holds
 refines: [api, admission, ownership]
 distinct:
-  - {size: {}, states: 219}
+  - {size: {}, states: 219, release: 1.36}
+  - {size: {}, states: 219, release: mixed}

@@ -4,4 +4,5 @@ options: {cluster: freed-node}
 expected: holds
 refines: [scheduling]
 distinct:
-  - {size: {}, states: 171}
+  - {size: {}, states: 171, release: 1.36}
+  - {size: {}, states: 171, release: mixed}

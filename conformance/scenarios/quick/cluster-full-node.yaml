@@ -4,4 +4,5 @@ options: {cluster: full-node}
 expected: holds
 refines: [api]
 distinct:
-  - {size: {}, states: 204}
+  - {size: {}, states: 204, release: 1.36}
+  - {size: {}, states: 204, release: mixed}

@@ -4,4 +4,5 @@ options: {cluster: idle-watch}
 expected: holds
 refines: [api, end_to_end, admission, ownership]
 distinct:
-  - {size: {}, states: 6}
+  - {size: {}, states: 6, release: 1.36}
+  - {size: {}, states: 6, release: mixed}

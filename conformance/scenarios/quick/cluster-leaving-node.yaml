@@ -4,4 +4,5 @@ options: {cluster: leaving-node}
 expected: holds
 refines: [cloud]
 distinct:
-  - {size: {}, states: 116}
+  - {size: {}, states: 116, release: 1.36}
+  - {size: {}, states: 116, release: mixed}

@@ -4,4 +4,5 @@ options: {cluster: deleted-pod}
 expected: holds
 refines: [scheduling]
 distinct:
-  - {size: {}, states: 32}
+  - {size: {}, states: 32, release: 1.36}
+  - {size: {}, states: 32, release: mixed}

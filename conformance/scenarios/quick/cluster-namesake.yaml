@@ -4,4 +4,5 @@ options: {cluster: namesake}
 expected: holds
 refines: [scheduling]
 distinct:
-  - {size: {}, states: 600}
+  - {size: {}, states: 600, release: 1.36}
+  - {size: {}, states: 600, release: mixed}

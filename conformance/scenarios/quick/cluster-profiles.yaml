@@ -4,4 +4,5 @@ options: {cluster: two-profiles}
 expected: holds
 refines: [scheduling]
 distinct:
-  - {size: {}, states: 13}
+  - {size: {}, states: 13, release: 1.36}
+  - {size: {}, states: 13, release: mixed}

@@ -4,4 +4,5 @@ options: {cluster: node-ranges}
 expected: holds
 refines: [api, admission, ownership, cloud]
 distinct:
-  - {size: {}, states: 435}
+  - {size: {}, states: 435, release: 1.36}
+  - {size: {}, states: 435, release: mixed}

@@ -4,4 +4,5 @@ options: {cluster: rebooted-node}
 expected: holds
 refines: [kubelets]
 distinct:
-  - {size: {}, states: 193}
+  - {size: {}, states: 193, release: 1.36}
+  - {size: {}, states: 193, release: mixed}

@@ -4,4 +4,5 @@ options: {cluster: rejected-pod}
 expected: holds
 refines: [replica_set]
 distinct:
-  - {size: {}, states: 456}
+  - {size: {}, states: 189, release: 1.36}
+  - {size: {}, states: 456, release: mixed}

@@ -4,4 +4,5 @@ options: {cluster: renewed-lease, without: unseen_renewals_missing}
 expected: holds
 refines: [nodes]
 distinct:
-  - {size: {}, states: 397}
+  - {size: {}, states: 397, release: 1.36}
+  - {size: {}, states: 397, release: mixed}

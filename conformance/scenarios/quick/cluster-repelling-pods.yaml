@@ -4,4 +4,5 @@ options: {cluster: repelling-pods}
 expected: holds
 refines: [scheduling]
 distinct:
-  - {size: {}, states: 202}
+  - {size: {}, states: 202, release: 1.36}
+  - {size: {}, states: 202, release: mixed}

@@ -5,4 +5,5 @@ size: {late: 1}
 expected: holds
 refines: [api, admission, ownership, replica_set]
 distinct:
-  - {size: {}, states: 251}
+  - {size: {}, states: 191, release: 1.36}
+  - {size: {}, states: 251, release: mixed}

@@ -4,4 +4,5 @@ options: {cluster: replica-set-break}
 expected: holds
 refines: [api, admission, ownership, replica_set]
 distinct:
-  - {size: {}, states: 117}
+  - {size: {}, states: 81, release: 1.36}
+  - {size: {}, states: 117, release: mixed}

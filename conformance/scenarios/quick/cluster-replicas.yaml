@@ -4,4 +4,5 @@ options: {cluster: replica-set-crash}
 expected: holds
 refines: [api, admission, ownership, replica_set]
 distinct:
-  - {size: {}, states: 98}
+  - {size: {}, states: 82, release: 1.36}
+  - {size: {}, states: 98, release: mixed}

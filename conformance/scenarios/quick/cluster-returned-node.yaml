@@ -4,4 +4,5 @@ options: {cluster: returned-node}
 expected: holds
 refines: [scheduling]
 distinct:
-  - {size: {}, states: 59}
+  - {size: {}, states: 59, release: 1.36}
+  - {size: {}, states: 59, release: mixed}

@@ -4,4 +4,5 @@ options: {cluster: rolling-update}
 expected: holds
 refines: [availability]
 distinct:
-  - {size: {}, states: 1685}
+  - {size: {}, states: 1363, release: 1.36}
+  - {size: {}, states: 1685, release: mixed}

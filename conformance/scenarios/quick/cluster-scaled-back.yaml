@@ -4,4 +4,5 @@ options: {cluster: scaled-back}
 expected: holds
 refines: [replica_set]
 distinct:
-  - {size: {}, states: 491}
+  - {size: {}, states: 248, release: 1.36}
+  - {size: {}, states: 491, release: mixed}

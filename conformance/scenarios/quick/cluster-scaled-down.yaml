@@ -4,4 +4,5 @@ options: {cluster: scaled-down}
 expected: holds
 refines: [replica_set, ownership]
 distinct:
-  - {size: {}, states: 30}
+  - {size: {}, states: 24, release: 1.36}
+  - {size: {}, states: 30, release: mixed}

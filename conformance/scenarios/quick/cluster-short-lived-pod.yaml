@@ -5,4 +5,5 @@ expected: violated
 property: refinement
 refines: [replica_set]
 distinct:
-  - {size: {}, states: 568}
+  - {size: {}, states: 270, release: 1.36}
+  - {size: {}, states: 568, release: mixed}

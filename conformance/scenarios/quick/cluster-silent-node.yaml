@@ -4,4 +4,5 @@ options: {cluster: silent-node, without: pods_marked_once}
 expected: holds
 refines: [api, admission, ownership, nodes]
 distinct:
-  - {size: {}, states: 460}
+  - {size: {}, states: 460, release: 1.36}
+  - {size: {}, states: 460, release: mixed}

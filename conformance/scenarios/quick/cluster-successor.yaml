@@ -4,4 +4,5 @@ options: {cluster: created-again}
 expected: holds
 refines: [api, admission, ownership]
 distinct:
-  - {size: {}, states: 9}
+  - {size: {}, states: 9, release: 1.36}
+  - {size: {}, states: 9, release: mixed}

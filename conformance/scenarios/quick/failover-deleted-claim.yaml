@@ -7,4 +7,5 @@ expected: violated
 property: deleted_claim
 bug: {control: {when_scaled: Retain}}
 distinct:
-  - {size: {}, states: 339}
+  - {size: {}, states: 278, release: 1.36}
+  - {size: {}, states: 339, release: mixed}

@@ -8,4 +8,5 @@ expected: violated
 property: deleted_replacement
 bug: {control: {fixes: deletes_with_uid}}
 distinct:
-  - {size: {}, states: 367}
+  - {size: {}, states: 331, release: 1.36}
+  - {size: {}, states: 367, release: mixed}

@@ -4,4 +4,5 @@ options: {workload: deployment, fault: crash}
 expected: holds
 refines: [kubelets, scheduling, surge]
 distinct:
-  - {size: {}, states: 203}
+  - {size: {}, states: 196, release: 1.36}
+  - {size: {}, states: 203, release: mixed}

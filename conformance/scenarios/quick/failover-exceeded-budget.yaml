@@ -7,4 +7,5 @@ expected: violated
 property: exceeded_budget
 bug: {control: {fault: crash}}
 distinct:
-  - {size: {}, states: 402}
+  - {size: {}, states: 402, release: 1.36}
+  - {size: {}, states: 402, release: mixed}

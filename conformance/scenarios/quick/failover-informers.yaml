@@ -1,6 +1,8 @@
-# Leaders crash at any point. Without a workload, each process has its informers, queues and caches.
+# Leaders crash at any point. Each process has its informers, queues and caches.
 system: failover
 size: {deletions: 1}
+options: {prefers_informers: true}
 expected: holds
 distinct:
-  - {size: {}, states: 814}
+  - {size: {}, states: 601, release: 1.36}
+  - {size: {}, states: 814, release: mixed}

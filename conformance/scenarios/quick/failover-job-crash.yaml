@@ -5,4 +5,5 @@ options: {workload: job, fault: crash, fixes: awaits_own_writes}
 expected: holds
 refines: [job, kubelets, scheduling]
 distinct:
-  - {size: {}, states: 57}
+  - {size: {}, states: 57, release: 1.36}
+  - {size: {}, states: 57, release: mixed}

@@ -4,4 +4,5 @@ options: {workload: job, fault: etcd-leader}
 expected: holds
 refines: [kubelets]
 distinct:
-  - {size: {}, states: 122}
+  - {size: {}, states: 117, release: 1.36}
+  - {size: {}, states: 122, release: mixed}

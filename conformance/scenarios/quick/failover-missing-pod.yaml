@@ -7,4 +7,5 @@ expected: violated
 property: missing_pod
 bug: {control: {when_scaled: Retain}}
 distinct:
-  - {size: {}, states: 168}
+  - {size: {}, states: 115, release: 1.36}
+  - {size: {}, states: 168, release: mixed}

@@ -8,4 +8,5 @@ expected: violated
 property: repeated_work
 bug: {control: {fixes: awaits_own_writes}}
 distinct:
-  - {size: {}, states: 248}
+  - {size: {}, states: 242, release: 1.36, expected: holds}
+  - {size: {}, states: 248, release: mixed}

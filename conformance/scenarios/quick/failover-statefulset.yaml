@@ -4,4 +4,5 @@ options: {workload: statefulset, fault: node}
 expected: holds
 refines: [kubelets, scheduling, stateful_set]
 distinct:
-  - {size: {}, states: 1815}
+  - {size: {}, states: 1641, release: 1.36}
+  - {size: {}, states: 1815, release: mixed}

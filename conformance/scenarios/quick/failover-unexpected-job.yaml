@@ -7,4 +7,5 @@ expected: violated
 property: unexpected_job
 bug: {reference: "k/k#136918", control: {fixes: adopts_existing_jobs}}
 distinct:
-  - {size: {}, states: 9}
+  - {size: {}, states: 9, release: 1.36}
+  - {size: {}, states: 9, release: mixed}

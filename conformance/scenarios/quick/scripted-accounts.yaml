@@ -4,4 +4,5 @@ options: {script: accounts, delays: true, errors: true}
 expected: holds
 refines: [accounts]
 distinct:
-  - {size: {}, states: 294}
+  - {size: {}, states: 294, release: 1.36}
+  - {size: {}, states: 294, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: addresses, races: true}
 expected: holds
 distinct:
-  - {size: {}, states: 225}
+  - {size: {}, states: 225, release: 1.36}
+  - {size: {}, states: 225, release: mixed}

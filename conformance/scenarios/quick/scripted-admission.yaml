@@ -3,4 +3,5 @@ system: scripted
 options: {script: admission, races: true}
 expected: holds
 distinct:
-  - {size: {}, states: 29}
+  - {size: {}, states: 29, release: 1.36}
+  - {size: {}, states: 29, release: mixed}

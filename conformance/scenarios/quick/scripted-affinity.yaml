@@ -4,4 +4,5 @@ options: {script: affinity, delays: true}
 expected: holds
 refines: [filters]
 distinct:
-  - {size: {}, states: 85}
+  - {size: {}, states: 85, release: 1.36}
+  - {size: {}, states: 85, release: mixed}

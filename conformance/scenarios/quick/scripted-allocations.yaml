@@ -3,4 +3,5 @@ system: scripted
 options: {script: allocations}
 expected: holds
 distinct:
-  - {size: {}, states: 258}
+  - {size: {}, states: 258, release: 1.36}
+  - {size: {}, states: 258, release: mixed}

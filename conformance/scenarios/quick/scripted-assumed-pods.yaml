@@ -3,4 +3,5 @@ system: scripted
 options: {script: assumed-pods, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 122}
+  - {size: {}, states: 122, release: 1.36}
+  - {size: {}, states: 122, release: mixed}

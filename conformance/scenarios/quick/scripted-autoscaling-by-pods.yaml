@@ -3,4 +3,5 @@ system: scripted
 options: {script: autoscaling-by-pods}
 expected: holds
 distinct:
-  - {size: {}, states: 47}
+  - {size: {}, states: 47, release: 1.36}
+  - {size: {}, states: 47, release: mixed}

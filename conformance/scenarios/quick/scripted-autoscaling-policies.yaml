@@ -3,4 +3,5 @@ system: scripted
 options: {script: autoscaling-policies}
 expected: holds
 distinct:
-  - {size: {}, states: 100}
+  - {size: {}, states: 100, release: 1.36}
+  - {size: {}, states: 100, release: mixed}

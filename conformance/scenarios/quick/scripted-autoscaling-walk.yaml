@@ -3,4 +3,5 @@ system: scripted
 options: {script: autoscaling-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 326}
+  - {size: {}, states: 326, release: 1.36}
+  - {size: {}, states: 326, release: mixed}

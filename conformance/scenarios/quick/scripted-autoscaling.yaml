@@ -3,4 +3,5 @@ system: scripted
 options: {script: autoscaling}
 expected: holds
 distinct:
-  - {size: {}, states: 92}
+  - {size: {}, states: 92, release: 1.36}
+  - {size: {}, states: 92, release: mixed}

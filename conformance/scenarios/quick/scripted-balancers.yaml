@@ -4,4 +4,5 @@ options: {script: balancers, races: true, delays: true, crashes: true, errors: t
 expected: holds
 refines: [cloud]
 distinct:
-  - {size: {}, states: 668}
+  - {size: {}, states: 676, release: 1.36}
+  - {size: {}, states: 668, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: budget-of-deployment}
 expected: holds
 distinct:
-  - {size: {}, states: 19}
+  - {size: {}, states: 19, release: 1.36}
+  - {size: {}, states: 19, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: churn}
 expected: holds
 distinct:
-  - {size: {}, states: 424}
+  - {size: {}, states: 424, release: 1.36}
+  - {size: {}, states: 424, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: collector-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 349}
+  - {size: {}, states: 349, release: 1.36}
+  - {size: {}, states: 349, release: mixed}

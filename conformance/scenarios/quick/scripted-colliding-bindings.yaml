@@ -3,4 +3,5 @@ system: scripted
 options: {script: colliding-bindings}
 expected: holds
 distinct:
-  - {size: {}, states: 245}
+  - {size: {}, states: 245, release: 1.36}
+  - {size: {}, states: 245, release: mixed}

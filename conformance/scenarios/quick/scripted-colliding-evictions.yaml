@@ -3,4 +3,5 @@ system: scripted
 options: {script: colliding-evictions}
 expected: holds
 distinct:
-  - {size: {}, states: 36}
+  - {size: {}, states: 36, release: 1.36}
+  - {size: {}, states: 36, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: containers}
 expected: holds
 distinct:
-  - {size: {}, states: 247}
+  - {size: {}, states: 247, release: 1.36}
+  - {size: {}, states: 247, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: credentials}
 expected: holds
 distinct:
-  - {size: {}, states: 52}
+  - {size: {}, states: 52, release: 1.36}
+  - {size: {}, states: 52, release: mixed}

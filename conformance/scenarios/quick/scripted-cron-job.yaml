@@ -3,4 +3,5 @@ system: scripted
 options: {script: cron-job, delays: true, crashes: true}
 expected: holds
 distinct:
-  - {size: {}, states: 419}
+  - {size: {}, states: 419, release: 1.36}
+  - {size: {}, states: 419, release: mixed}

@@ -4,4 +4,5 @@ options: {script: default-account, crashes: true}
 expected: holds
 refines: [accounts]
 distinct:
-  - {size: {}, states: 45}
+  - {size: {}, states: 45, release: 1.36}
+  - {size: {}, states: 45, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: disks, delays: true, crashes: true, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 184}
+  - {size: {}, states: 184, release: 1.36}
+  - {size: {}, states: 184, release: mixed}

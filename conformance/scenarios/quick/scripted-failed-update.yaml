@@ -4,4 +4,5 @@ options: {script: parallel-update, errors: true}
 expected: holds
 refines: [stateful_set]
 distinct:
-  - {size: {}, states: 76}
+  - {size: {}, states: 35, release: 1.36}
+  - {size: {}, states: 76, release: mixed}

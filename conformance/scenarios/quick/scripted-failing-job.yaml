@@ -4,4 +4,5 @@ options: {script: failing-job, delays: true}
 expected: holds
 refines: [job]
 distinct:
-  - {size: {}, states: 79}
+  - {size: {}, states: 82, release: 1.36}
+  - {size: {}, states: 79, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: heartbeats}
 expected: holds
 distinct:
-  - {size: {}, states: 43}
+  - {size: {}, states: 43, release: 1.36}
+  - {size: {}, states: 43, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: indexed-job, crashes: true}
 expected: holds
 distinct:
-  - {size: {}, states: 165}
+  - {size: {}, states: 165, release: 1.36}
+  - {size: {}, states: 165, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: informer-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 279}
+  - {size: {}, states: 270, release: 1.36}
+  - {size: {}, states: 279, release: mixed}

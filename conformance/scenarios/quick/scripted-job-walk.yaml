@@ -3,4 +3,5 @@ system: scripted
 options: {script: job-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 550}
+  - {size: {}, states: 546, release: 1.36}
+  - {size: {}, states: 550, release: mixed}

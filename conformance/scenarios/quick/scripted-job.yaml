@@ -4,4 +4,5 @@ options: {script: job, delays: true, crashes: true, errors: true}
 expected: holds
 refines: [job]
 distinct:
-  - {size: {}, states: 566}
+  - {size: {}, states: 566, release: 1.36}
+  - {size: {}, states: 566, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: joining-instances}
 expected: holds
 distinct:
-  - {size: {}, states: 46}
+  - {size: {}, states: 46, release: 1.36}
+  - {size: {}, states: 46, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: kubelet, races: true, delays: true, crashes: true}
 expected: holds
 distinct:
-  - {size: {}, states: 154}
+  - {size: {}, states: 154, release: 1.36}
+  - {size: {}, states: 154, release: mixed}

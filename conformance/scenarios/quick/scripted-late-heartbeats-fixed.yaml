@@ -4,4 +4,5 @@ options: {script: late-heartbeats, delays: true, crashes: true, fixed: true}
 expected: holds
 refines: [nodes]
 distinct:
-  - {size: {}, states: 126}
+  - {size: {}, states: 126, release: 1.36}
+  - {size: {}, states: 126, release: mixed}

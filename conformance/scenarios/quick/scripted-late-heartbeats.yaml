@@ -3,4 +3,5 @@ system: scripted
 options: {script: late-heartbeats, delays: true, crashes: true}
 expected: holds
 distinct:
-  - {size: {}, states: 133}
+  - {size: {}, states: 138, release: 1.36}
+  - {size: {}, states: 133, release: mixed}

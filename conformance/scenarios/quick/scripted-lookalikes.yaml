@@ -3,4 +3,5 @@ system: scripted
 options: {script: lookalikes}
 expected: holds
 distinct:
-  - {size: {}, states: 33}
+  - {size: {}, states: 33, release: 1.36}
+  - {size: {}, states: 33, release: mixed}

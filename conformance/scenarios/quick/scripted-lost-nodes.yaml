@@ -1,8 +1,8 @@
 # Three of four nodes become unreachable, which stops evictions. Two return, and the third loses its intolerant pod.
 system: scripted
-release: "1.34"
 options: {script: lost-nodes, crashes: true}
 expected: holds
 refines: [taint_eviction]
 distinct:
-  - {size: {}, states: 188}
+  - {size: {}, states: 188, release: 1.34}
+  - {size: {}, states: 188, release: 1.36}

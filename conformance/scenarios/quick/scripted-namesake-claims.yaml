@@ -3,4 +3,5 @@ system: scripted
 options: {script: namesake-claims}
 expected: holds
 distinct:
-  - {size: {}, states: 44}
+  - {size: {}, states: 44, release: 1.36}
+  - {size: {}, states: 44, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: nomination}
 expected: holds
 distinct:
-  - {size: {}, states: 27}
+  - {size: {}, states: 27, release: 1.36}
+  - {size: {}, states: 27, release: mixed}

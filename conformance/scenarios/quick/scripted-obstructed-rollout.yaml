@@ -3,4 +3,5 @@ system: scripted
 options: {script: obstructed-rollout}
 expected: holds
 distinct:
-  - {size: {}, states: 97}
+  - {size: {}, states: 97, release: 1.36}
+  - {size: {}, states: 97, release: mixed}

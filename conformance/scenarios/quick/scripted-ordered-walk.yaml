@@ -3,4 +3,5 @@ system: scripted
 options: {script: ordered-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 728}
+  - {size: {}, states: 712, release: 1.36}
+  - {size: {}, states: 728, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: outage}
 expected: holds
 distinct:
-  - {size: {}, states: 131}
+  - {size: {}, states: 131, release: 1.36}
+  - {size: {}, states: 131, release: mixed}

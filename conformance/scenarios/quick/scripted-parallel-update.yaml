@@ -3,4 +3,5 @@ system: scripted
 options: {script: parallel-update, delays: true}
 expected: holds
 distinct:
-  - {size: {}, states: 68}
+  - {size: {}, states: 49, release: 1.36}
+  - {size: {}, states: 68, release: mixed}

@@ -4,4 +4,5 @@ options: {script: parallel-walk}
 expected: holds
 refines: [stateful_set]
 distinct:
-  - {size: {}, states: 500}
+  - {size: {}, states: 500, release: 1.36}
+  - {size: {}, states: 500, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: preemption, delays: true}
 expected: holds
 distinct:
-  - {size: {}, states: 107}
+  - {size: {}, states: 107, release: 1.36}
+  - {size: {}, states: 107, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: probes}
 expected: holds
 distinct:
-  - {size: {}, states: 90}
+  - {size: {}, states: 90, release: 1.36}
+  - {size: {}, states: 90, release: mixed}

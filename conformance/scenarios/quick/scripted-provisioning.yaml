@@ -3,4 +3,5 @@ system: scripted
 options: {script: provisioning}
 expected: holds
 distinct:
-  - {size: {}, states: 105}
+  - {size: {}, states: 105, release: 1.36}
+  - {size: {}, states: 105, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: recreating-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 211}
+  - {size: {}, states: 211, release: 1.36}
+  - {size: {}, states: 211, release: mixed}

@@ -4,4 +4,5 @@ options: {script: recreation, delays: true}
 expected: holds
 refines: [surge, rolling_update]
 distinct:
-  - {size: {}, states: 514}
+  - {size: {}, states: 514, release: 1.36}
+  - {size: {}, states: 514, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: refused-balancers}
 expected: holds
 distinct:
-  - {size: {}, states: 54}
+  - {size: {}, states: 54, release: 1.36}
+  - {size: {}, states: 54, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: refused-routes}
 expected: holds
 distinct:
-  - {size: {}, states: 48}
+  - {size: {}, states: 48, release: 1.36}
+  - {size: {}, states: 48, release: mixed}

@@ -4,4 +4,5 @@ system: scripted
 options: {script: replaced-victim, races: true}
 expected: holds
 distinct:
-  - {size: {}, states: 37}
+  - {size: {}, states: 37, release: 1.36}
+  - {size: {}, states: 37, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: replication, crashes: true}
 expected: holds
 distinct:
-  - {size: {}, states: 59}
+  - {size: {}, states: 59, release: 1.36}
+  - {size: {}, states: 59, release: mixed}

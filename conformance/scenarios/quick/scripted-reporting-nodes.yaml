@@ -3,4 +3,5 @@ system: scripted
 options: {script: reporting-nodes}
 expected: holds
 distinct:
-  - {size: {}, states: 38}
+  - {size: {}, states: 38, release: 1.36}
+  - {size: {}, states: 38, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: resources, delays: true, crashes: true}
 expected: holds
 distinct:
-  - {size: {}, states: 222}
+  - {size: {}, states: 222, release: 1.36}
+  - {size: {}, states: 222, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: revision-collision}
 expected: holds
 distinct:
-  - {size: {}, states: 11}
+  - {size: {}, states: 11, release: 1.36}
+  - {size: {}, states: 11, release: mixed}

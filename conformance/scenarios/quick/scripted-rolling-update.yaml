@@ -4,4 +4,5 @@ options: {script: rolling-update, delays: true, crashes: true}
 expected: holds
 refines: [surge]
 distinct:
-  - {size: {}, states: 744}
+  - {size: {}, states: 744, release: 1.36}
+  - {size: {}, states: 744, release: mixed}

@@ -4,4 +4,5 @@ options: {script: rolling-walk}
 expected: holds
 refines: [surge]
 distinct:
-  - {size: {}, states: 527}
+  - {size: {}, states: 527, release: 1.36}
+  - {size: {}, states: 527, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: scoped-quotas}
 expected: holds
 distinct:
-  - {size: {}, states: 18}
+  - {size: {}, states: 18, release: 1.36}
+  - {size: {}, states: 18, release: mixed}

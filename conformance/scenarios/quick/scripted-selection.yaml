@@ -4,4 +4,5 @@ options: {script: selection, delays: true}
 expected: holds
 refines: [filters]
 distinct:
-  - {size: {}, states: 108}
+  - {size: {}, states: 108, release: 1.36}
+  - {size: {}, states: 108, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: silent-nodes, delays: true}
 expected: holds
 distinct:
-  - {size: {}, states: 159}
+  - {size: {}, states: 162, release: 1.36}
+  - {size: {}, states: 159, release: mixed}

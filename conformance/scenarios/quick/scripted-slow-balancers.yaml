@@ -1,7 +1,7 @@
 # A node joins just after a Service is created. If the cloud is slow, the load balancer lacks that node.
 system: scripted
-release: "1.34"
 options: {script: slow-balancers, slow_calls: true}
 expected: holds
 distinct:
-  - {size: {}, states: 21}
+  - {size: {}, states: 21, release: 1.34}
+  - {size: {}, states: 21, release: 1.36}

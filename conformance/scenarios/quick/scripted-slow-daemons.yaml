@@ -3,4 +3,5 @@ system: scripted
 options: {script: slow-daemons}
 expected: holds
 distinct:
-  - {size: {}, states: 69}
+  - {size: {}, states: 69, release: 1.36}
+  - {size: {}, states: 69, release: mixed}

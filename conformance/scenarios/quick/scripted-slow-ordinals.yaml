@@ -4,4 +4,5 @@ options: {script: slow-ordinals}
 expected: holds
 refines: [stateful_set]
 distinct:
-  - {size: {}, states: 113}
+  - {size: {}, states: 112, release: 1.36}
+  - {size: {}, states: 113, release: mixed}

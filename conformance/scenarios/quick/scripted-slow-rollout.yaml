@@ -3,4 +3,5 @@ system: scripted
 options: {script: slow-rollout}
 expected: holds
 distinct:
-  - {size: {}, states: 79}
+  - {size: {}, states: 79, release: 1.36}
+  - {size: {}, states: 79, release: mixed}

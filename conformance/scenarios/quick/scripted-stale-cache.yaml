@@ -3,4 +3,5 @@ system: scripted
 options: {script: stale-cache}
 expected: holds
 distinct:
-  - {size: {}, states: 60}
+  - {size: {}, states: 60, release: 1.36}
+  - {size: {}, states: 60, release: mixed}

@@ -4,4 +4,5 @@ options: {script: stale-claim, fixed: true}
 expected: holds
 refines: [stateful_set]
 distinct:
-  - {size: {}, states: 25}
+  - {size: {}, states: 25, release: 1.36}
+  - {size: {}, states: 25, release: mixed}

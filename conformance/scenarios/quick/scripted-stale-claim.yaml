@@ -3,4 +3,5 @@ system: scripted
 options: {script: stale-claim}
 expected: holds
 distinct:
-  - {size: {}, states: 20}
+  - {size: {}, states: 20, release: 1.36}
+  - {size: {}, states: 20, release: mixed}

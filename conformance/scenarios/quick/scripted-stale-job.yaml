@@ -3,4 +3,5 @@ system: scripted
 options: {script: stale-job}
 expected: holds
 distinct:
-  - {size: {}, states: 20}
+  - {size: {}, states: 16, release: 1.36}
+  - {size: {}, states: 20, release: mixed}

@@ -4,4 +4,5 @@ options: {script: stateful-set, delays: true, crashes: true}
 expected: holds
 refines: [stateful_set]
 distinct:
-  - {size: {}, states: 723}
+  - {size: {}, states: 729, release: 1.36}
+  - {size: {}, states: 723, release: mixed}

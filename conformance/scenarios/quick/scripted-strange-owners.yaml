@@ -3,4 +3,5 @@ system: scripted
 options: {script: strange-owners}
 expected: holds
 distinct:
-  - {size: {}, states: 10}
+  - {size: {}, states: 10, release: 1.36}
+  - {size: {}, states: 10, release: mixed}

@@ -4,4 +4,5 @@ options: {script: stuck-rollout, delays: true}
 expected: holds
 refines: [surge]
 distinct:
-  - {size: {}, states: 570}
+  - {size: {}, states: 570, release: 1.36}
+  - {size: {}, states: 570, release: mixed}

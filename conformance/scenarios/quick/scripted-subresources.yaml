@@ -3,4 +3,5 @@ system: scripted
 options: {script: subresources, races: true}
 expected: holds
 distinct:
-  - {size: {}, states: 531}
+  - {size: {}, states: 531, release: 1.36}
+  - {size: {}, states: 531, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: surging-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 327}
+  - {size: {}, states: 327, release: 1.36}
+  - {size: {}, states: 327, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: suspended-job, delays: true}
 expected: holds
 distinct:
-  - {size: {}, states: 236}
+  - {size: {}, states: 236, release: 1.36}
+  - {size: {}, states: 236, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: taints, delays: true, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 79}
+  - {size: {}, states: 79, release: 1.36}
+  - {size: {}, states: 79, release: mixed}

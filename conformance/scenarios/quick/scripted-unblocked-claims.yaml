@@ -3,4 +3,5 @@ system: scripted
 options: {script: unblocked-claims}
 expected: holds
 distinct:
-  - {size: {}, states: 116}
+  - {size: {}, states: 116, release: 1.36}
+  - {size: {}, states: 116, release: mixed}

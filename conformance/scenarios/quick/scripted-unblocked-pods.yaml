@@ -3,4 +3,5 @@ system: scripted
 options: {script: unblocked-pods}
 expected: holds
 distinct:
-  - {size: {}, states: 111}
+  - {size: {}, states: 111, release: 1.36}
+  - {size: {}, states: 111, release: mixed}

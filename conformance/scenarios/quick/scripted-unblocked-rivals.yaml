@@ -3,4 +3,5 @@ system: scripted
 options: {script: unblocked-rivals, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 66}
+  - {size: {}, states: 66, release: 1.36}
+  - {size: {}, states: 66, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: uncounted-pods}
 expected: holds
 distinct:
-  - {size: {}, states: 125}
+  - {size: {}, states: 125, release: 1.36}
+  - {size: {}, states: 125, release: mixed}

@@ -4,4 +4,5 @@ options: {script: unobserved-claim}
 refines: [volume_binding]
 expected: holds
 distinct:
-  - {size: {}, states: 15}
+  - {size: {}, states: 15, release: 1.36}
+  - {size: {}, states: 15, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: unobserved-node}
 expected: holds
 distinct:
-  - {size: {}, states: 23}
+  - {size: {}, states: 23, release: 1.36}
+  - {size: {}, states: 23, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: unready-ordinals}
 expected: holds
 distinct:
-  - {size: {}, states: 35}
+  - {size: {}, states: 35, release: 1.36}
+  - {size: {}, states: 35, release: mixed}

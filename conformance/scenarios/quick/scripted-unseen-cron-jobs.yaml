@@ -3,4 +3,5 @@ system: scripted
 options: {script: unseen-cron-jobs}
 expected: holds
 distinct:
-  - {size: {}, states: 51}
+  - {size: {}, states: 51, release: 1.36}
+  - {size: {}, states: 51, release: mixed}

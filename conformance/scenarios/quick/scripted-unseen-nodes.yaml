@@ -3,4 +3,5 @@ system: scripted
 options: {script: unseen-nodes}
 expected: holds
 distinct:
-  - {size: {}, states: 40}
+  - {size: {}, states: 40, release: 1.36}
+  - {size: {}, states: 40, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: unusable-volumes}
 expected: holds
 distinct:
-  - {size: {}, states: 22}
+  - {size: {}, states: 22, release: 1.36}
+  - {size: {}, states: 22, release: mixed}

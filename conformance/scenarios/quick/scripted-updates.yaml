@@ -3,4 +3,5 @@ system: scripted
 options: {script: updates, races: true}
 expected: holds
 distinct:
-  - {size: {}, states: 518}
+  - {size: {}, states: 518, release: 1.36}
+  - {size: {}, states: 518, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: volume-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 452}
+  - {size: {}, states: 451, release: 1.36}
+  - {size: {}, states: 452, release: mixed}

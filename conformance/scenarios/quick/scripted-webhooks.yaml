@@ -1,6 +1,8 @@
 # Webhooks and a policy change ConfigMaps one after the other. Others deny Secrets and accounts, or fail in each way.
+# It needs MutatingAdmissionPolicies, so it is invalid before Kubernetes 1.36.
 system: scripted
 options: {script: webhooks}
 expected: holds
 distinct:
-  - {size: {}, states: 24}
+  - {size: {}, states: 24, release: 1.36}
+  - {size: {}, states: 24, release: mixed}

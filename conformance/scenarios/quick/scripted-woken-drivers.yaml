@@ -3,4 +3,5 @@ system: scripted
 options: {script: woken-drivers}
 expected: holds
 distinct:
-  - {size: {}, states: 49}
+  - {size: {}, states: 49, release: 1.36}
+  - {size: {}, states: 49, release: mixed}

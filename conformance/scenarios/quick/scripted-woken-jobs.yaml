@@ -3,4 +3,5 @@ system: scripted
 options: {script: woken-jobs}
 expected: holds
 distinct:
-  - {size: {}, states: 78}
+  - {size: {}, states: 78, release: 1.36}
+  - {size: {}, states: 78, release: mixed}

@@ -3,4 +3,5 @@ system: scripted
 options: {script: woken-rollouts}
 expected: holds
 distinct:
-  - {size: {}, states: 109}
+  - {size: {}, states: 109, release: 1.36}
+  - {size: {}, states: 109, release: mixed}

@@ -32,7 +32,7 @@ from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.client.requests import PODS, REPLICA_SETS
 from kubeproof.impl.controllers.bugs import Bugs as ControllerBugs
 from kubeproof.impl.controllers.replica_set import replica_set
-from kubeproof.impl.release import Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler.bugs import Bugs as SchedulerBugs
 
 POD = {
@@ -58,7 +58,7 @@ def model(
     symmetry: bool,
     every_order: bool,
     bugs: Sequence[str],
-    release: Release,
+    release: Release = DEFAULT_RELEASE,
 ) -> Model:
     """Build the model. Control-plane nodes suffer `fault` up to `faults` times, while users delete pods and scale.
 

@@ -161,6 +161,7 @@ def model(
     feature_gates: str = "",
     given: Mapping[str, Any] | None = None,
     invariants: Mapping[str, Any] | None = None,
+    prefers_informers: bool = False,
 ) -> Model:
     """Build the model. docs/reference/failover.md explains the settings.
 
@@ -183,8 +184,9 @@ def model(
         if chosen.replicas_min > 1 or chosen.scalings_min:
             problem += f"; workload={workload} needs nodes={pods} here"
         raise InvalidInput("size.replicas", None, problem)
-    # Scenario files pin their numbers of states, and Runs their steps: settings without a workload keep the model with informers.
-    has_informers = release is MIXED and not workload and fault in WITH_INFORMERS and (etcd, delays, outages) == ("stacked", 1, 0)
+    allows_informers = not workload and fault in WITH_INFORMERS and (etcd, delays, outages) == ("stacked", 1, 0)
+    # Scenario files of the mix pin their numbers of states in the model with informers, and Runs their steps.
+    has_informers = allows_informers and (prefers_informers or release is MIXED)
     workload = workload or "replicaset"
     if given or invariants or feature_gates:
         has_informers = False

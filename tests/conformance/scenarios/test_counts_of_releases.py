@@ -1,0 +1,78 @@
+"""Shipped scenarios pin a count for the release that users get, and come out as expected in the other releases."""
+
+import re
+
+import pytest
+
+from kubeproof.conformance.catalogue import OF_KUBERNETES
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.scenarios.explore import explore
+from kubeproof.conformance.scenarios.scenario import QUICK, list_shipped, load, load_in_default_release, select_release
+from kubeproof.impl.release import DEFAULT_RELEASE, MIXED
+
+TEXTS = {path.stem: path.read_text() for path in list_shipped(QUICK)}
+PINNED = {
+    name: sorted({*re.findall(r"states: \d+, release: ([\w.]+)", text)})
+    for name, text in TEXTS.items()
+    if re.search(r"^system: (.*)", text, re.MULTILINE)[1] in OF_KUBERNETES
+}
+"""The releases for which each scenario about Kubernetes has a count. To load all scenarios would slow down the collection."""
+PODS_FIRST = "pods_leave_namespaces_first"
+
+
+@pytest.fixture(autouse=True)
+def _keep_runs_apart(tmp_path, monkeypatch):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+
+
+def test_each_scenario_has_a_count_for_the_default_release():
+    assert [name for name, releases in PINNED.items() if DEFAULT_RELEASE not in releases] == []
+
+
+def test_no_count_selects_the_mix_by_naming_no_release():
+    assert [name for name in PINNED if re.search(r"states: \d+}", TEXTS[name])] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "release"), [(name, release) for name in PINNED for release in PINNED[name] if release != DEFAULT_RELEASE]
+)
+def test_a_scenario_has_its_verdict_and_count_in_another_release(name, release):
+    scenario = load(name, select_release(release))
+    result = explore(name, select_release(release), Limits())
+    assert scenario.expects(result.verdict, result.property), result.message
+    assert result.details["distinct"] == scenario.get_pinned_count()
+    assert result.details["as_expected"] or (name, release) == ("failover-scaling", "1.34")
+
+
+def test_a_count_can_expect_another_verdict_in_its_release():
+    own = load("failover-repeated-work")
+    assert (own.find_release(), own.expected, own.property) == (MIXED, Verdict.VIOLATED, "repeated_work")
+    fixed = load_in_default_release("failover-repeated-work")
+    assert (fixed.find_release(), fixed.expected, fixed.property) == (DEFAULT_RELEASE, Verdict.HOLDS, None)
+
+
+@pytest.mark.parametrize("name", ["scripted-namespaces", "scripted-lingering-namespace"])
+@pytest.mark.parametrize(
+    ("settings", "is_hazard"), [("errors=true", True), ("errors=false", False), ("errors=true release=mixed", False)]
+)
+def test_a_release_deletes_pods_first_only_while_no_request_fails(name, settings, is_hazard):
+    model = load(name, settings.split()).model()
+    assert (PODS_FIRST in [hazard.id for hazard in model.observable]) is is_hazard
+    assert (PODS_FIRST in [invariant.id for invariant in model.always]) is not is_hazard
+
+
+@pytest.mark.parametrize("name", ["scripted-webhooks", "scripted-policies"])
+def test_a_script_is_invalid_in_a_release_that_lacks_one_of_its_kinds(name):
+    with pytest.raises(InvalidInput, match="expected one that serves mutatingadmissionpolicies"):
+        explore(name, ["release=1.35"], Limits())
+
+
+@pytest.mark.long
+def test_a_stale_start_is_a_hazard_outside_the_specification_of_scheduling():
+    result = explore("failover-scaling", ["release=1.34"], Limits())
+    assert result.verdict is Verdict.HOLDS
+    assert "overcommitted_node" in [hazard["id"] for hazard in result.details["observable"] if hazard["steps"]]
+    assert "consistent_lists" in result.details["not_judged"]["scheduling"]
+    assert "scheduling" not in result.details["properties"]
