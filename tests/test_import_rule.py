@@ -183,6 +183,11 @@ def test_folders_depend_on_each_other_one_way() -> None:
     order = re.findall(r"\w+", " ".join(layers))
     arrows = {(folder.split("/")[0], each.split("/")[0]) for folder, imported in folders.items() for each in imported}
     assert [(one, other) for one, other in arrows if order.index(one) > order.index(other)] == [], "see ARCHITECTURE.md"
+    listed = re.findall(r"^\d\. (`[^:]+)", (ROOT / "ARCHITECTURE.md").read_text(), re.MULTILINE)
+    parts = [f"systems/kubernetes/{name}" for name in re.findall(r"\w+", " ".join(listed))]
+    assert {folder for folder in folders if folder.startswith("systems/kubernetes/")} <= {*parts}
+    for position, folder in enumerate(parts):
+        assert folders.get(folder, set()).isdisjoint(parts[:position]), f"{folder}: see ARCHITECTURE.md"
     for folder in SHARED_BY_KUBERNETES:
         assert {each for each in folders.get(folder, ()) if each.startswith("systems/")} <= SHARED_BY_KUBERNETES, folder
 
@@ -288,7 +293,9 @@ FAILOVER = "kubeproof.conformance.failover."
 FAILOVER_MAY_IMPORT = {
     "inputs": [],
     # The other inputs count voters and spare nodes for the bounds. The simulation has to find that out by itself.
-    "simulation": [f"inputs.{name}" for name in ("description", "faults", "periods", "plane", "records", "steps", "versions")],
+    "simulation": [
+        f"inputs.{name}" for name in ("description", "faults", "manners", "periods", "plane", "records", "steps", "versions")
+    ],
     "bounds": ["inputs"],
     "advice": ["inputs", "bounds"],
 }

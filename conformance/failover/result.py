@@ -34,7 +34,8 @@ from kubeproof.conformance.failover.bounds.outcomes import list_outcomes, may_fa
 from kubeproof.conformance.failover.bounds.slowness import find_slowness
 from kubeproof.conformance.failover.describing import summarize_plane
 from kubeproof.conformance.failover.inputs.failures import Failure
-from kubeproof.conformance.failover.inputs.faults import Manner, Schedule
+from kubeproof.conformance.failover.inputs.faults import Schedule
+from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.periods import Period, find_longest, format_seconds
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, SERVICE_WRITES, Plane
 from kubeproof.conformance.failover.inputs.reading import read_spec

@@ -10,7 +10,6 @@ from kubeproof.conformance.failover.bounds.outages import OutageBound
 from kubeproof.conformance.failover.bounds.replacement import Replacements
 from kubeproof.conformance.failover.bounds.servers import DEAD_CONNECTION_S
 from kubeproof.conformance.failover.inputs.failures import Failure
-from kubeproof.conformance.failover.inputs.faults import Manner
 from kubeproof.conformance.failover.inputs.periods import format_seconds
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.records import DATASTORE, ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint, Health
@@ -63,7 +62,7 @@ def list_notes(spec: ClusterSpec, failure: Failure, outages: Mapping[str, Outage
         yield f"Services send traffic to the pods of a dead node until it is NotReady, which takes up to {noticed}"
     for fault in failure.schedule:
         has_pods = any(shortage.fault == fault for shortage in shortages)
-        if has_pods and (fault.manner is Manner.ISOLATED or fault.component == KUBELET):
+        if has_pods and (fault.manner.isolates_processes or fault.component == KUBELET):
             yield "the pods of unreachable nodes count as missing, but keep running, also after their replacements have started"
             break
 

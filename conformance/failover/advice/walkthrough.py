@@ -9,8 +9,9 @@ from kubeproof.conformance.failover.bounds.bounds import Bounds
 from kubeproof.conformance.failover.bounds.outages import MOMENT_S
 from kubeproof.conformance.failover.bounds.outcomes import Outcome, Refusal, list_outcomes
 from kubeproof.conformance.failover.inputs.failures import Failure, revise
-from kubeproof.conformance.failover.inputs.faults import Fault, Manner, Schedule, list_steps
+from kubeproof.conformance.failover.inputs.faults import Fault, Schedule, list_steps
 from kubeproof.conformance.failover.inputs.growth import add_machines
+from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.periods import find_longest
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ETCD

@@ -18,7 +18,8 @@ from kubeproof.conformance.failover.bounds.servers import (
     add_back_off,
     bound_retransmission,
 )
-from kubeproof.conformance.failover.inputs.faults import PAST_S, Fault, Manner
+from kubeproof.conformance.failover.inputs.faults import PAST_S, Fault
+from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.periods import Period, finish_work, format_seconds, unite
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, Process
 from kubeproof.conformance.failover.inputs.steps import Action
@@ -176,7 +177,8 @@ class CoordinatedBounds:
             wait = f"with {GATE}, an election takes up to {format_seconds(seconds)} once the Lease of {lease} is free"
             cause = "; then ".join(filter(None, (cause, wait)))
         earliest = outage.start
-        if not (manner is Manner.GRACEFUL and timing.release_on_cancel):
+        is_released = manner is not None and manner.is_graceful and timing.release_on_cancel
+        if not is_released:
             earliest += leader.seconds.earliest_expiry
         is_certain = has_ended or outage.end == inf or (manner is not None and outage.length > leader.seconds.exit)
         return Election(leader, Period(outage.start, end, cause), earliest, is_certain)
@@ -226,7 +228,7 @@ class CoordinatedBounds:
             others = [other for other in self._candidates if other is not holder]
             if holder is election.leader and others:
                 continue
-            abrupt = {fault.start for fault in self._list_disturbances(holder, election) if fault.manner is not Manner.GRACEFUL}
+            abrupt = {fault.start for fault in self._list_disturbances(holder, election) if not fault.manner.is_graceful}
             for start, end, _ in holder.absences:
                 # A holder that misses its ping is replaced, if there is another candidate.
                 vote = start + GRANT_S + VOTE_S
@@ -256,7 +258,7 @@ class CoordinatedBounds:
             for outage in bounds.storage[server.host]
             for member in server.members
             for fault in bounds.list_faults(member, ETCD)
-            if fault.manner.drops_packets or fault.manner is Manner.STALLED
+            if not fault.manner.resets_connections
         )
 
     @cached_property

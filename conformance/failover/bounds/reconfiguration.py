@@ -10,7 +10,7 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.bounds.servers import LATENCY_S, ServerBounds
-from kubeproof.conformance.failover.inputs.faults import Fault, Manner
+from kubeproof.conformance.failover.inputs.faults import Fault
 from kubeproof.conformance.failover.inputs.membership import Members
 from kubeproof.conformance.failover.inputs.periods import Period, find_overlaps
 from kubeproof.conformance.failover.inputs.records import ETCD
@@ -96,7 +96,7 @@ def _lasts(fault: Fault, time: float) -> bool:
 
 def _find_notice(fault: Fault) -> float:
     """Return by when the peers of a member know that it is disconnected. A stalled one keeps its connections."""
-    if fault.manner is Manner.STALLED:
+    if fault.manner.keeps_connections:
         return inf
     return fault.start + RESET_NOTICED_S + (SILENCE_NOTICED_S if fault.manner.drops_packets else 0.0)
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from math import inf
 
 from kubeproof.conformance.failover.bounds.servers import DEAD_CONNECTION_S, LATENCY_S, ServerBounds, bound_retransmission
-from kubeproof.conformance.failover.inputs.faults import Fault, Manner
+from kubeproof.conformance.failover.inputs.faults import Fault
 from kubeproof.conformance.failover.inputs.periods import Period, finish_work, format_seconds, intersect, subtract
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, STORAGE_WAIT_S, Endpoint, Process, Vrrp
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
@@ -28,7 +28,7 @@ PROXY_SYNC_S = 2.0
 
 def get_warning_seconds(server: Process, endpoint: Endpoint, fault: Fault) -> float:
     """Return for how long an API server fails its health checks before it stops (--shutdown-delay-duration)."""
-    return server.timers.shutdown_delay if fault.manner is Manner.GRACEFUL and endpoint.balancing.notices_shutdown else 0.0
+    return server.timers.shutdown_delay if fault.manner.is_graceful and endpoint.balancing.notices_shutdown else 0.0
 
 
 def bound_empty_pool(bounds: ServerBounds, endpoint: Endpoint) -> list[Period]:
@@ -92,7 +92,7 @@ def _bound_backend(bounds: ServerBounds, endpoint: Endpoint, server: Process) ->
 def _bound_leaving_backend(bounds: ServerBounds, endpoint: Endpoint, server: Process, detached: list[Period]) -> Iterator[Period]:
     """Bound a server that is no backend at times. Its clients stay on it until their connections end."""
     faults = bounds.list_faults(server.host, API_SERVER)
-    resets = [fault for fault in faults if fault.manner in (Manner.RESET, Manner.GRACEFUL)]
+    resets = [fault for fault in faults if fault.manner.resets_connections]
     if any(fault.manner.drops_packets for fault in faults):
         resets = []
     unused = []

@@ -7,8 +7,9 @@ from functools import cached_property
 from math import inf
 
 from kubeproof.conformance.failover.bounds.slowness import translate_slowness
-from kubeproof.conformance.failover.inputs.faults import PAST_S, Fault, Manner, Schedule, list_steps
+from kubeproof.conformance.failover.inputs.faults import PAST_S, Fault, Schedule, list_steps
 from kubeproof.conformance.failover.inputs.growth import add_machines
+from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.membership import Members, Membership
 from kubeproof.conformance.failover.inputs.periods import (
     Period,
@@ -110,7 +111,7 @@ class ServerBounds:
         periods = [period for members in self.membership.history for period in self._bound_minorities(members)]
         for fault in self.schedule:
             if any(self._may_lead(host, fault) for host in fault.hosts if fault.hits(host, ETCD)):
-                lag = STALL_NOTICED_S if fault.manner is Manner.STALLED else 0.0
+                lag = STALL_NOTICED_S if fault.manner.stalls_disk else 0.0
                 periods.append(Period(fault.start, fault.start + lag + self.election_s, "etcd elects a leader"))
         return [*periods, *self._bound_handovers(), *self.list_disruptions()]
 
@@ -179,7 +180,7 @@ class ServerBounds:
                 if fault.manner.drops_packets:
                     cause = f"the API servers send requests to etcd on {member} until their connections time out"
                     yield Period(fault.start, fault.start + DEAD_CONNECTION_S, cause)
-                if fault.manner is Manner.STALLED:
+                if fault.manner.keeps_connections:
                     cause = f"the API servers keep sending requests to the stalled member on {member}"
                     yield Period(fault.start, fault.end + self.election_s, cause)
 
@@ -194,7 +195,7 @@ class ServerBounds:
         lag = self.election_s
         own = self.list_faults(client.host, client.component)
         starts_later = any(other.manner.ends_processes and other.start <= fault.end <= other.end for other in own)
-        if fault.manner is not Manner.STALLED and not fault.hits(client.host, client.component) and not starts_later:
+        if not fault.manner.keeps_connections and not fault.hits(client.host, client.component) and not starts_later:
             # gRPC waits 1 s before it connects again, then 1.6 times as long, up to 120 s, with a jitter of 20 %.
             lag = max(lag, 1.2 * min(120.0, 1 + 0.75 * (fault.end - fault.start)))
         return Period(fault.start, fault.end + lag + LATENCY_S, f"the API server on {client.host} has no working member of etcd")

@@ -11,8 +11,9 @@ from collections.abc import Iterator
 from functools import cached_property
 from math import ceil, inf
 
-from kubeproof.conformance.failover.inputs.faults import Fault, Manner, Schedule, list_steps
+from kubeproof.conformance.failover.inputs.faults import Fault, Schedule, list_steps
 from kubeproof.conformance.failover.inputs.growth import add_machines
+from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.periods import format_seconds
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, Endpoint, Process
@@ -48,9 +49,9 @@ class Slowness:
         self.is_alone = len(self.faults) == len(schedule)
         self._members = plane.list_processes(ETCD)
         self._hosts = {host for fault in self.faults for host in fault.hosts}
-        self._disks = [fault for fault in self.faults if fault.manner is Manner.SLOW_DISK]
+        self._disks = [fault for fault in self.faults if fault.manner.slows_disk]
         self._sync_s = max((fault.latency for fault in self._disks), default=0.0)
-        self._round_trip_s = max((fault.latency for fault in self.faults if fault.manner is Manner.SLOW_LINK), default=0.0)
+        self._round_trip_s = max((fault.latency for fault in self.faults if fault.manner.slows_link), default=0.0)
         self._elections = [member.timers.etcd_election for member in self._members]
         self._heartbeats_s = 2 * max(member.timers.etcd_heartbeat for member in self._members)
         fast = [member for member in plane.list_running(ETCD) if member.host not in self._hosts]

@@ -4,7 +4,7 @@
     merging/  flags  versions                   what these say together
     layout  expansion  records  plane  spec     one record for each process
     workloads  spare_nodes                      the pods, and whether their replacements find a node at all
-    failures  faults  periods                   what is tried: each failure is a schedule of faults
+    failures  faults  manners  periods          what is tried: each failure is a schedule of faults
     steps  procedures  revisions                maintenance: its steps, their reader, and other orders of them
     growth  membership                          the machines that steps create, and who votes when
 

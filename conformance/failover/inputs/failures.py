@@ -9,16 +9,9 @@ from itertools import combinations
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.inputs.description import GivenStep, read_seconds
-from kubeproof.conformance.failover.inputs.faults import (
-    VERBS,
-    Fault,
-    Manner,
-    Schedule,
-    find_losing_side,
-    list_steps,
-    read_latency,
-)
+from kubeproof.conformance.failover.inputs.faults import VERBS, Fault, Schedule, find_losing_side, list_steps, read_latency
 from kubeproof.conformance.failover.inputs.growth import add_machines
+from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.periods import format_latency, format_seconds
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.procedures import Procedure, lay_out, read_procedure

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from enum import Enum
 from itertools import product
 from math import inf, prod
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.inputs.description import Duration, GivenStep, read_seconds
+from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD
 from kubeproof.conformance.failover.inputs.steps import Action, Step
@@ -20,42 +20,6 @@ VARIANTS_MAX = 1000
 PAST_S = -1e8
 """A process that is down already counts as lost at this time, so that only the lasting effects remain."""
 LATENCY_MAX_S = 60.0
-
-
-class Manner(Enum):
-    """How a fault looks to others."""
-
-    RESET = "reset"
-    """Processes end, and their connections are reset."""
-    GRACEFUL = "graceful"
-    """The same after SIGTERM."""
-    SILENT = "silent"
-    """Processes end, and packets are dropped."""
-    ISOLATED = "isolated"
-    """Processes run on, and packets are dropped."""
-    STALLED = "stalled"
-    """The disk of etcd completes no write."""
-    SLOW_DISK = "slow disk"
-    """Each sync of etcd's disk takes the fault's latency."""
-    SLOW_LINK = "slow link"
-    """Each round trip between these machines and the others takes the fault's latency."""
-    PLANNED = "planned"
-    """It is a step of maintenance, which takes no time and hits no process."""
-
-    @property
-    def ends_processes(self) -> bool:
-        """Whether processes have to start again afterwards."""
-        return self in (Manner.RESET, Manner.GRACEFUL, Manner.SILENT)
-
-    @property
-    def is_slow(self) -> bool:
-        """Whether everything still works, with a latency."""
-        return self in (Manner.SLOW_DISK, Manner.SLOW_LINK)
-
-    @property
-    def drops_packets(self) -> bool:
-        """Whether peers notice it only by a timeout."""
-        return self in (Manner.SILENT, Manner.ISOLATED)
 
 
 class Fault(NamedTuple):
@@ -79,7 +43,7 @@ class Fault(NamedTuple):
     @property
     def is_drained(self) -> bool:
         """Whether a procedure retires these machines, and so has moved their pods before."""
-        return self.is_ordered and self.manner is Manner.GRACEFUL and self.end == inf and self.component is None
+        return self.is_ordered and self.manner.is_graceful and self.end == inf and self.component is None
 
     def hits(self, host: str, component: str) -> bool:
         """Whether it concerns a process."""
@@ -165,7 +129,7 @@ def read_faults(plane: Plane, step: GivenStep, verb: str, voters: Collection[str
         return
     for target in getattr(step, verb.replace("-", "_")):
         hosts, component = read_target(plane, target, (*keys, verb))
-        if VERBS[verb] is Manner.STALLED or VERBS[verb].is_slow:
+        if VERBS[verb].targets_etcd:
             if component not in (None, ETCD) or (hosts and set(hosts).isdisjoint(plane.list_hosts(ETCD))):
                 raise reject_key((*keys, verb), f"expected a member of etcd, got {target!r}")
             component = ETCD

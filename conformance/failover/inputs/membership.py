@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from math import inf
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.inputs.faults import PAST_S, Fault, Manner, Schedule
+from kubeproof.conformance.failover.inputs.faults import PAST_S, Fault, Schedule
+from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.periods import Period
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ETCD

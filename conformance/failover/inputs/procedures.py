@@ -16,7 +16,6 @@ from kubeproof.conformance.failover.inputs.description import GivenStep, read_se
 from kubeproof.conformance.failover.inputs.faults import (
     VERBS,
     Fault,
-    Manner,
     Schedule,
     list_steps,
     plan_step,
@@ -25,6 +24,7 @@ from kubeproof.conformance.failover.inputs.faults import (
     require_few_variants,
 )
 from kubeproof.conformance.failover.inputs.growth import add_machines, list_free_names
+from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.membership import Membership
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import DATASTORE, ETCD, SERVING, Health
@@ -109,7 +109,7 @@ def _end_fault(plane: Plane, fault: Fault, start: Fault, first: float) -> Iterat
     host = start.step.host
     component = start.step.component
     is_meant = fault.hits(host, component) if component else host in fault.hosts
-    if start.step.is_restart and fault.manner is not Manner.GRACEFUL:
+    if start.step.is_restart and not fault.manner.is_graceful:
         is_meant = False
     is_accident = start.is_ordered and not fault.is_ordered and fault.start >= first
     if not is_meant or is_accident or fault.end < inf or not fault.manner.ends_processes:

@@ -10,7 +10,7 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.inputs import records
-from kubeproof.conformance.failover.inputs.faults import Fault, Manner, Schedule, list_steps
+from kubeproof.conformance.failover.inputs.faults import Fault, Schedule, list_steps
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, SERVICE_WRITES, Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, KUBELET, STORAGE_WAIT_S, Endpoint, Health, Vrrp
 from kubeproof.conformance.failover.inputs.steps import Action
@@ -347,11 +347,11 @@ class SimulatedPlane(Unobserved):
         """Yield how long before a fault each balancer sees a server fail its checks, because it or its machine shuts down."""
         for fault, record, endpoint in product(self._schedule, self._plane.list_processes(API_SERVER), self._balancers):
             seconds = 0.0
-            if fault.manner is Manner.GRACEFUL and endpoint.balancing.notices_shutdown:
+            if fault.manner.is_graceful and endpoint.balancing.notices_shutdown:
                 seconds = record.timers.shutdown_delay
-            is_noticed = seconds > 0 or (fault.component is None and fault.manner in (Manner.RESET, Manner.GRACEFUL))
+            is_noticed = seconds > 0 or (fault.component is None and fault.manner.resets_connections)
             if endpoint.kind == "service":
-                is_noticed = fault.manner is Manner.GRACEFUL
+                is_noticed = fault.manner.is_graceful
             if is_noticed and fault.hits(record.host, API_SERVER):
                 yield seconds, fault, self._balancers[endpoint], self._servers[record.host].name
 
@@ -364,7 +364,7 @@ class SimulatedPlane(Unobserved):
             process = self._processes[key]
             if fault.manner.drops_packets:
                 self._link(process, self._network.cut)
-            if fault.manner is Manner.GRACEFUL:
+            if fault.manner.is_graceful:
                 self._terminate(process)
             elif fault.manner.ends_processes:
                 process.crash()
@@ -377,18 +377,18 @@ class SimulatedPlane(Unobserved):
     def _update_latencies(self) -> None:
         for host, member in self._members.items():
             own = [fault for fault in self._active if fault.hits(host, ETCD)]
-            syncs = [fault.latency for fault in own if fault.manner is Manner.SLOW_DISK]
-            stalls = [min(fault.end - self._now, self._goal.horizon_s) for fault in own if fault.manner is Manner.STALLED]
+            syncs = [fault.latency for fault in own if fault.manner.slows_disk]
+            stalls = [min(fault.end - self._now, self._goal.horizon_s) for fault in own if fault.manner.stalls_disk]
             member.has_slow_disk = bool(syncs)
             member.sync_ms = round(1000 * max([0.0, *syncs, *stalls]))
-        has_slow_link = any(fault.manner is Manner.SLOW_LINK for fault in self._active)
+        has_slow_link = any(fault.manner.slows_link for fault in self._active)
         self._network.lag = self._find_lag_ms if has_slow_link else None
 
     def _find_lag_ms(self, *ends: str | int) -> int:
         """Return half the round trip between two processes, or between two ids of members."""
         by_id = {member.id: host for host, member in self._members.items()}
         one, other = (by_id.get(end) if isinstance(end, int) else self._connections.processes[end].machine.name for end in ends)
-        links = [fault for fault in self._active if fault.manner is Manner.SLOW_LINK]
+        links = [fault for fault in self._active if fault.manner.slows_link]
         return round(500 * max((link.latency for link in links if (one in link.hosts) != (other in link.hosts)), default=0.0))
 
     def _leave_lost_machines(self, balancer: Balancer) -> None:

@@ -13,7 +13,8 @@ from kubeproof.conformance.failover.bounds.outages import bound_failure
 from kubeproof.conformance.failover.bounds.servers import ServerBounds
 from kubeproof.conformance.failover.inputs.description import GivenStep
 from kubeproof.conformance.failover.inputs.failures import read_scripted
-from kubeproof.conformance.failover.inputs.faults import Fault, Manner
+from kubeproof.conformance.failover.inputs.faults import Fault
+from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.periods import find_longest
 from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, KUBELET, Health, point_to
 from kubeproof.conformance.failover.result import Checker

@@ -4,8 +4,9 @@ from math import inf
 
 import pytest
 
-from kubeproof.conformance.failover.inputs.faults import Fault, Manner, list_steps, plan_step
+from kubeproof.conformance.failover.inputs.faults import Fault, list_steps, plan_step
 from kubeproof.conformance.failover.inputs.growth import add_machines
+from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.periods import find_longest
 from kubeproof.conformance.failover.inputs.steps import Action, Step
 from kubeproof.conformance.failover.simulation.plane import Goal
