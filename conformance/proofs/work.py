@@ -10,6 +10,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import chain, groupby, islice
 from typing import Any, NamedTuple, TypeVar
 
 import z3
@@ -33,6 +34,8 @@ from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.vacuity import list_impossible, list_without_run
 
 WITNESS_S = 60.0
+BATCHES = 200
+"""The obligations of a large proof are divided into about so many messages to workers."""
 SOLVER = f"z3 {z3.get_version_string()}"
 PROVER = ("models/logic", "conformance/proofs", "conformance/run", "conformance/workers")
 """The folders with the code that turns a specification into results."""
@@ -140,21 +143,32 @@ def run_resumably(
 ) -> Iterator[R]:
     """Yield the results of the tasks, as soon as they are ready. The first ones may be those of a run that was interrupted."""
 
-    def work_in_time(task: T) -> R:
+    def work_in_time(batch: list[T]) -> list[R]:
         with limit_time(limits.check_time), throttle_collector():
-            return work(task)
+            return [*map(work, batch)]
+
+    def run_tasks(remaining: Sequence[T]) -> Iterator[R]:
+        return chain.from_iterable(how.executor.map_unordered(work_in_time, _split_into_batches(remaining), limits.check))
 
     if not how.resumes:
-        yield from how.executor.map_unordered(work_in_time, tasks, limits.check)
+        yield from run_tasks(tasks)
         return
     cache_key = hash_program((*PROVER, "models")), SOLVER, tasks, how.update_hints, how.opinion is not None
     unfinished: Unfinished[R] = Unfinished(cache_key, type_)
     known = {task: unfinished.get(str(task)) for task in tasks}
     yield from (result for result in known.values() if result is not None)
-    for result in how.executor.map_unordered(work_in_time, [task for task in tasks if known[task] is None], limits.check):
+    for result in run_tasks([task for task in tasks if known[task] is None]):
         unfinished.add(str(task_of(result)), result)
         yield result
     unfinished.forget()
+
+
+def _split_into_batches(tasks: Sequence[T]) -> Iterator[list[T]]:
+    """Most obligations take less time than a message, and neighbours share their formulas. Other tasks are long, and go alone."""
+    for kind, neighbours in groupby(tasks, type):
+        size = 1 + len(tasks) // BATCHES if kind is Task else 1
+        while batch := [*islice(neighbours, size)]:  # noqa: B031
+            yield batch
 
 
 class LoadedSpecifications(dict[str, Specification]):

@@ -53,18 +53,18 @@ class Matcher(Translator):
         self._values: dict[Function, Any] = {}
         self._translated: dict[Expression, Any] = {}
         self._hypotheses: dict[Formula, Any] = {}
+        self._empty_solvers: list[Any] = []
 
     def prove(self, obligation: Obligation, attempts: Iterable[Sequence[str]], *, ask_used: bool = False) -> Answer:
         """Try to prove an obligation from the hypotheses named first, then with more of them. It is never refuted."""
         begun = time.perf_counter()
-        solver = z3.SimpleSolver()
-        solver.set("smt.mbqi", False)
-        solver.set("rlimit", int(BUDGET_S * WORK_PER_S))
+        solver = self._empty_solvers.pop() if self._empty_solvers else _make_solver()
+        solver.push()
         values = {each: self.constant(each) for each in obligation.variables}
         z3_terms.add(solver, *(self._known(each.sort, value) for each, value in values.items() if each.sort is not Real))
         z3_terms.add(solver, self._in_clauses(obligation.goal, values, positive=False))
         asserted: dict[str, None] = {}
-        for names in attempts:
+        for failures, names in enumerate(attempts):
             for name in names:
                 if name not in asserted:
                     asserted[name] = None
@@ -76,6 +76,10 @@ class Matcher(Translator):
                         z3_terms.add(solver, made)
             if solve_within(solver, LIMIT_S) == z3.unsat:
                 used = used_by(solver) if ask_used else None
+                # A new solver costs as much as a proof. One that a limit or an exception may have interrupted is not reused.
+                if failures == 0:
+                    solver.pop()
+                    self._empty_solvers.append(solver)
                 return Answer(Status.PROVED, time.perf_counter() - begun, tuple(asserted), used)
         return Answer(Status.UNKNOWN, time.perf_counter() - begun)
 
@@ -131,6 +135,13 @@ class Matcher(Translator):
             known = self._known(function.result, value)
             self._values[function] = z3_terms.quantified(True, list(bound.values()), known, [value]) if parameters else known
         return self._values[function]
+
+
+def _make_solver() -> Any:
+    solver = z3.SimpleSolver()
+    solver.set("smt.mbqi", False)
+    solver.set("rlimit", int(BUDGET_S * WORK_PER_S))
+    return solver
 
 
 def pattern(formula: Quantified, most: int) -> tuple[list[Expression], list[Variable]]:
