@@ -22,13 +22,13 @@ COMMANDS = {
     "files": [*SEARCH, "chart.yaml", "--set", "replicas=1", "fault=pause"],
     "manifests": ["manifests", "chart.yaml", "--jobs", "1", "--event", "drain", "--event", "zone_loss"],
 }
-OF_SEARCHES = [["--release", "1.33"], ["--forbid", "two_leaders"], ["--exact"], ["--set", "delays=0"], ["--set", "masters=1"]]
+OF_SEARCHES = [["--release", "1.34"], ["--forbid", "two_leaders"], ["--exact"], ["--set", "delays=0"], ["--set", "masters=1"]]
 OPTIONS = {
     "scenario": [*OF_SEARCHES, ["--always", 'none=objects("pods").size() == 0']],
     "table": OF_SEARCHES,
     "files": OF_SEARCHES,
     "manifests": [
-        ["--release", "1.33"],
+        ["--release", "1.34"],
         ["--nodes", "2"],
         ["--zones", "2"],
         ["--strict"],
