@@ -21,17 +21,40 @@ setup: .venv/ready .ns/kubeproof  ## make .venv from the pinned requirements
 ifneq ($(shell cat .venv/ready 2> /dev/null),$(CURDIR))
 .PHONY: .venv/ready
 endif
+ifneq ($(shell cat .venv/program 2> /dev/null),$(CURDIR))
+.PHONY: .venv/program
+endif
+
+# The files of requirements are complete, so pip has nothing to resolve.
+INSTALL_PINNED := --disable-pip-version-check install -q --no-compile --no-deps --require-hashes
+
+# Usage: $(call install,PYTHON,FOLDER,REQUIREMENTS)
+# An environment gets a pip of its own, which takes several seconds, only if its Python has none to lend.
+define install
+	$(1) -m venv --without-pip $(2)
+	if $(1) -c 'import pip, sys; sys.exit(int(pip.__version__.split(".")[0]) < 23)' 2> /dev/null; \
+	then $(1) -m pip --python $(2)/bin/python $(INSTALL_PINNED) -r $(3); \
+	else $(1) -m venv $(2) && $(2)/bin/python -m pip $(INSTALL_PINNED) -r $(3); fi
+	$(2)/bin/python -P tools/link_checkout.py
+endef
+
+.venv/program: requirements-program.txt pyproject.toml tools/link_checkout.py
+	$(call install,$(PYTHON),.venv,$<)
+	echo '$(CURDIR)' > $@
 
 .venv/ready: requirements.txt pyproject.toml setup.py
 	$(PYTHON) -m venv .venv
-	$(RUN) pip --disable-pip-version-check install -q --no-compile --require-hashes -r requirements.txt
+	$(RUN) pip $(INSTALL_PINNED) -r requirements.txt
 	$(RUN) pip --disable-pip-version-check install -q --no-deps --no-build-isolation -e .
 	echo '$(CURDIR)' > $@
 
-verify: setup  ## the main job: all proofs, and some traces, explorations and simulations (three minutes)
+# The main job installs only what the program needs. An environment that has the rest, too, is kept up to date as a whole.
+PROGRAM := $(if $(wildcard .venv/ready)$(filter-out verify,$(MAKECMDGOALS)),setup,.venv/program)
+
+verify: $(PROGRAM)  ## the main job: prove the specifications, and check the reference against them and against real traces
 	$(RUN) kubeproof verify --shipped --quick
 
-verify-full: setup  ## the same with all traces, quick scenarios and simulations
+verify-full: setup  ## the same with all traces, quick scenarios and simulations, and the sanity checks of the proofs
 	$(RUN) kubeproof verify --shipped
 
 adapters: setup  ## install third-party implementations; one that cannot be installed is left out
@@ -55,27 +78,36 @@ compiled: setup
 
 PYTEST := $(RUN) pytest -q --durations=15 --maxprocesses=8
 
-test: compiled  ## run the default tests, of every command and engine (minutes; tests/README.md)
-	$(PYTEST) -n auto
+TESTS = -n auto
 
-LONG_TARGETS := pytest-long check verify-full test-ray test-electors test-newest test-site
+test: compiled  ## run the default tests, of every command and engine (minutes; tests/README.md)
+	$(PYTEST) $(TESTS)
+
+# These need none of the programs of .ci/install, so .ci/run makes them meanwhile.
+.PHONY: prepared
+prepared: test-adapters compiled .venv/ray .venv/electors .venv/site
+
+# They run one after the other, beside pytest. The last one can use all processors, in case pytest ends before it.
+SIDE_TARGETS := check test-newest test-ray test-electors test-site verify-full
 SKIPPED_TARGET = $(shell command -v $(NEWEST_PYTHON) > /dev/null || echo test-newest)
+AVAILABLE_TARGETS = $(if $(SKIPPED_TARGET),$(info no $(NEWEST_PYTHON): test-newest is skipped))$(filter-out $(SKIPPED_TARGET),$(SIDE_TARGETS))
+AFTER_PREPARATION := --no-print-directory --keep-going --assume-old=compiled --assume-old=test-adapters
+SIDE_BY_SIDE := $(AFTER_PREPARATION) --jobs=2 --output-sync=target
+# There is one more worker than processors, since the tests of real servers mostly wait.
+LONG_WORKERS = $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
 
 test-long: compiled test-adapters  ## run the other tests, with all checks, the newest Python, the main job, and ray
-	@command -v $(NEWEST_PYTHON) > /dev/null || echo "no $(NEWEST_PYTHON): test-newest is skipped"
-	@$(MAKE) --no-print-directory --keep-going --jobs=2 --output-sync=target --assume-old=compiled --assume-old=test-adapters \
-		$(filter-out $(SKIPPED_TARGET),$(LONG_TARGETS))
+	@$(MAKE) $(SIDE_BY_SIDE) pytest-long $(AVAILABLE_TARGETS)
 
-# There is one more worker than processors, since the tests of real servers mostly wait.
 .PHONY: pytest-long
 pytest-long: compiled test-adapters
-	$(PYTEST) -n $$(($$(getconf _NPROCESSORS_ONLN) + 1)) -m 'long and not slow'
+	$(PYTEST) -n $(LONG_WORKERS) -m 'long and not slow'
 
-CI_TARGETS := test test-slice test-long
-
-# Here the other targets wait for the slice, so it is shorter than in a job of its own.
-ci:  ## run all that continuous integration does
-	@$(MAKE) --no-print-directory --keep-going $(CI_TARGETS) SLICE_SECONDS=60
+# Both tiers run in one pytest, so each worker collects once, and the tests of a file share their searches and servers.
+# The slice is limited by the clock, so it has the machine to itself.
+ci: prepared  ## run all that continuous integration does
+	@$(MAKE) $(SIDE_BY_SIDE) test TESTS="-n $(LONG_WORKERS) -m 'not slow'" $(AVAILABLE_TARGETS); status=$$?; \
+	$(MAKE) $(AFTER_PREPARATION) test-slice SLICE_SECONDS=60 && exit $$status
 
 SEED = $(shell git rev-parse HEAD)
 SLICE_SECONDS = 120
@@ -113,14 +145,13 @@ NEWEST := .venv/newest
 NEWEST_PYTHON ?= python3.15
 
 test-newest: setup  ## run the quick tests on the newest supported Python (NEWEST_PYTHON=path)
-	$(NEWEST_PYTHON) -m venv --clear $(NEWEST)
-	$(NEWEST)/bin/python -m pip --disable-pip-version-check install -q --no-compile --require-hashes -r requirements.txt
-	$(NEWEST)/bin/python -m pip --disable-pip-version-check install -q --no-deps --no-build-isolation -e .
+	rm -rf $(NEWEST)
+	$(call install,$(NEWEST_PYTHON),$(NEWEST),requirements.txt)
 	$(NEWEST)/bin/python -m pytest -q $(FAST)
 
 .venv/ray .venv/electors .venv/site: .venv/%: requirements-%.txt | setup
 	rm -rf $@
-	$(RUN) pip --disable-pip-version-check install -q --no-compile --require-hashes --target $@ -r $<
+	$(RUN) pip $(INSTALL_PINNED) --target $@ -r $<
 
 # ray takes 270 MB, and contributors rarely need it.
 test-ray: compiled .venv/ray  ## run the tests that need a ray cluster, with one on this machine
@@ -159,6 +190,7 @@ LOCK := uv pip compile -q --universal --generate-hashes --no-annotate --no-heade
 
 lock:  ## pin requirements anew (needs uv)
 	$(LOCK) --group dev pyproject.toml -o requirements.txt
+	$(LOCK) pyproject.toml -c requirements.txt -o requirements-program.txt
 	sed -n 's/^scale = \["\(.*\)"\]/\1/p' pyproject.toml | $(LOCK) -c requirements.txt - -o requirements-ray.txt
 	$(LOCK) --group electors -c requirements.txt -o requirements-electors.txt
 	$(LOCK) --group site -c requirements.txt -o requirements-site.txt

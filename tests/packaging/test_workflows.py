@@ -21,9 +21,8 @@ def read_variable(name):
 
 
 def test_each_target_of_the_script_is_a_job():
-    commands = re.findall(r"\bmake .*", (ROOT / ".ci/run").read_text())
-    assert commands == ["make test-adapters > /dev/null 2>&1 &", "make ci"]
-    targets = {*read_variable("CI_TARGETS"), *read_variable("LONG_TARGETS")} - {"test-long"}
+    assert re.findall(r"^make (?:--\S+ )*(\w+)", (ROOT / ".ci/run").read_text(), re.MULTILINE) == ["prepared", "ci"]
+    targets = {"test", "pytest-long", "test-slice", *read_variable("SIDE_TARGETS")}
     assert set(WORKFLOWS["ci"]["jobs"]["make"]["strategy"]["matrix"]["target"]) == targets
 
 
