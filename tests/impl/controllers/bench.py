@@ -9,10 +9,12 @@ from typing import Any
 
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 PATHS = {
     "Pod": "/api/v1/namespaces/default/pods",
@@ -37,7 +39,7 @@ MINUTE = 60
 class Bench:
     """The image of a pod says what becomes of it: `unready`, `pending`, `done` (succeeds), `fails`, `stays` (when deleted)."""
 
-    def __init__(self, *controllers: Controller) -> None:
+    def __init__(self, *controllers: Controller, release: Release = DEFAULT_RELEASE) -> None:
         self.now, self.log = 1_800_000_000.0, list[str]()
         self.requests: list[Request] = []
         """All requests of the controllers, also those that were rejected."""
@@ -45,9 +47,9 @@ class Bench:
         """The collections whose events the controllers do not get."""
         self.fails: Callable[[Request], bool] = lambda _request: False
         """Whether a request of the controllers gets status 500."""
-        self._server = Alone(lambda: timestamp(self.now), Random(1))
+        self._server = Alone(lambda: timestamp(self.now), Random(1), settings=Settings(release=release))
         self.send("POST", "/api/v1/namespaces/default/serviceaccounts", {"metadata": {"name": "default"}})
-        self._manager = ControllerManager(controllers, self._handle, lambda: None)
+        self._manager = ControllerManager(controllers, self._handle, lambda: None, release=release)
 
     def send(self, method: str, path: str, body: Any = None, content_type: str = "application/json") -> Any:
         """Send a request that must succeed."""

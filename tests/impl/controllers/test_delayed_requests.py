@@ -90,7 +90,7 @@ def test_a_taint_is_written_although_the_node_has_recovered() -> None:
     world.manager.update(world.now)
     world.settle(late=(NODES,))
     assert [taint["key"] for taint in world.get(NODE)["spec"]["taints"]] == ["node.kubernetes.io/unreachable"]
-    assert count(world, "PATCH") == 2
+    assert count(world, "PATCH") == 3  # One conflicts, one adds the taint, and one removes that of a new node.
 
 
 def test_a_pod_that_conflicts_is_marked_in_the_next_pass() -> None:

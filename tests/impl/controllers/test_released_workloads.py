@@ -15,6 +15,7 @@ from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.stateful_set import stateful_set
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from tests.impl.controllers.bench import MINUTE, Bench, names, new_image, template, workload
 from tests.impl.controllers.test_stateful_set import CLAIM
 
@@ -31,8 +32,8 @@ def with_daemons(image="app:1", **spec):
     return bench
 
 
-def with_job(image="app", controller=JOB, **spec):
-    bench = Bench(controller)
+def with_job(image="app", controller=JOB, release=DEFAULT_RELEASE, **spec):
+    bench = Bench(controller, release=release)
     bench.create("Job", "web", spec={"template": template(image, restartPolicy="Never")} | spec)
     return bench
 
@@ -44,8 +45,8 @@ def with_cron_job(**spec):
     return bench
 
 
-def with_claims(image="app:1", **spec):
-    bench = Bench(STATEFUL_SET)
+def with_claims(image="app:1", release=DEFAULT_RELEASE, **spec):
+    bench = Bench(STATEFUL_SET, release=release)
     bench.create("StatefulSet", "db", spec=workload(image, serviceName="db", volumeClaimTemplates=[CLAIM]) | spec)
     bench.sent()
     return bench
@@ -236,10 +237,13 @@ def test_a_finalizer_is_retried_after_a_second_and_at_least_each_minute():
     assert bench.get("Job", "web")["status"]["succeeded"] == 1
 
 
-@pytest.mark.parametrize(("fixes", "pods"), [(Fixes(), 3), (Fixes(awaits_own_writes=True), 2)])
-def test_a_stale_job_gets_a_surplus_pod(fixes, pods):
+@pytest.mark.parametrize(
+    ("release", "fixes", "pods"),
+    [(Release.V1_35, Fixes(), 3), (Release.V1_35, Fixes(awaits_own_writes=True), 2), (Release.V1_36, Fixes(), 2)],
+)
+def test_a_stale_job_gets_a_surplus_pod(release, fixes, pods):
     """syncJob has expectations only about pods."""
-    bench = with_job(controller=fixes.apply(JOB), completions=2, parallelism=2)
+    bench = with_job(controller=fixes.apply(JOB), release=release, completions=2, parallelism=2)
     bench.late = [JOBS]
     bench.report(names(bench.all("Pod"))[0], "Succeeded")
     assert len(bench.all("Pod")) == pods
@@ -300,12 +304,13 @@ def test_a_cron_job_reports_the_jobs_of_its_predecessor():
 # ---- StatefulSet
 
 
-def test_a_stateful_set_has_no_expectations():
+@pytest.mark.parametrize(("release", "is_repeated"), [(Release.V1_35, True), (Release.V1_36, False)])
+def test_a_stateful_set_repeats_a_creation_unless_it_awaits_its_writes(release, is_repeated):
     """StatefulSetController.sync"""
-    bench = with_claims(replicas=0)
+    bench = with_claims(release=release, replicas=0)
     bench.late = [PODS]
     bench.patch("StatefulSet", "db", {"spec": {"replicas": 1}})
-    assert bench.sent().count("POST pods") > 1
+    assert (bench.sent().count("POST pods") > 1) is is_repeated
 
 
 def test_a_pod_is_written_when_its_claim_gets_an_owner():

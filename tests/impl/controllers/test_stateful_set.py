@@ -9,6 +9,7 @@ import pytest
 from kubeproof.impl.controllers.bugs import NO_BUGS
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.stateful_set import stateful_set
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from tests.impl.controllers.bench import Bench, names, new_image, workload
 
 CLAIM = {
@@ -17,8 +18,8 @@ CLAIM = {
 }
 
 
-def running(image: str = "app:1", fixes: Fixes = NO_FIXES, **spec: Any) -> Bench:
-    bench = Bench(stateful_set(NO_BUGS, fixes))
+def running(image: str = "app:1", fixes: Fixes = NO_FIXES, release: Release = DEFAULT_RELEASE, **spec: Any) -> Bench:
+    bench = Bench(stateful_set(NO_BUGS, fixes), release=release)
     bench.create("StatefulSet", "db", spec=workload(image, serviceName="db", **spec))
     return bench
 
@@ -149,7 +150,7 @@ def test_adopts_by_selector_and_name() -> None:
 @pytest.mark.parametrize(("limit", "partition", "deleted"), [(3, 0, "432"), ("50%", 0, "43"), ("1%", 0, "4"), (4, 3, "43")])
 def test_max_unavailable(policy: str, limit: int | str, partition: int, deleted: str) -> None:
     strategy = {"rollingUpdate": {"maxUnavailable": limit, "partition": partition}}
-    bench = running(replicas=5, podManagementPolicy=policy, updateStrategy=strategy)
+    bench = running(release=Release.V1_37, replicas=5, podManagementPolicy=policy, updateStrategy=strategy)
     bench.writes()
     bench.patch("StatefulSet", "db", new_image("unready:2"))
     assert [each for each in bench.writes() if each.startswith("delete pods")] == [f"delete pods/db-{each}" for each in deleted]

@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.execution import Executio
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import collection_of
-from kubeproof.impl.release import MIXED, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 
 TABLE = Path(__file__).parent / "released_requests.tsv"
 COMPONENTS = ("kube-controller-manager", "cloud-controller-manager", "kube-scheduler")
@@ -55,7 +55,7 @@ class Row(NamedTuple):
     source: str
 
 
-def read_table(release: Release = MIXED) -> list[Row]:
+def read_table(release: Release = DEFAULT_RELEASE) -> list[Row]:
     """Return the rows of the table that apply to a release."""
     lines = [line.split("\t") for line in TABLE.read_text().splitlines() if line and not line.startswith("#")]
     lacking = tuple(f"{behaviour.name}:" for behaviour in Behaviour if not release.has(behaviour))

@@ -18,6 +18,7 @@ from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONFORM
+from kubeproof.conformance.systems.kubernetes.scripted.model import BROKEN_BY_ERRORS
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 
 pytestmark = pytest.mark.long
@@ -80,12 +81,12 @@ def test_the_hazards_of_a_script_occur_as_released_and_not_with_the_fixes(
     script: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    released = explore(f"scripted-{script}", (), Limits())
+    released = explore(f"scripted-{script}", ["release=1.34"], Limits())  # Later releases have some of the fixes.
     hazards = {rule.id for rule in SCRIPTS[script]().hazards}
-    assert {each["id"] for each in released.details["observable"] if each["steps"]} == hazards
+    assert {each["id"] for each in released.details["observable"] if each["steps"]} - BROKEN_BY_ERRORS.keys() == hazards
     assert hazards.isdisjoint(released.details["properties"])
     if SCRIPTS[script]().fixed:
-        scenario = load(f"scripted-{script}", ["fixed=true"])
+        scenario = load(f"scripted-{script}", ["fixed=true", "release=1.34"])
         scenario.distinct = []
         fixed = explore_scenario(script, scenario, Limits())
         assert fixed.verdict is Verdict.HOLDS
