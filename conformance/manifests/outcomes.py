@@ -62,8 +62,21 @@ PORT_RENAMED = "port_renamed"
 """The code of `available` for a Service whose pods lack its named port during a change."""
 Target = tuple[str, Ref | None] | tuple[str, Ref | None, str]
 """A property, the object for which it may fail, and the code of its cause or offence. Without a code, any will do."""
-Identity = tuple[str, str, Ref | None, str]
-"""An event, a property, the object for which it fails, and the code of its cause or offence, or ""."""
+
+
+class Identity(NamedTuple):
+    """What identifies a violation, also in another version of the objects."""
+
+    event: str
+    property: str
+    subject: Ref | None
+    """The object for which the property fails."""
+    code: str
+    """The code of its cause or offence, if it has one."""
+
+    def omit_code(self) -> Identity:
+        """Return what the violation shares with those that differ only in their cause or offence."""
+        return self._replace(code="")
 
 
 class Write(NamedTuple):
@@ -166,7 +179,7 @@ class Counterexample:
     @property
     def identity(self) -> Identity:
         """The key that identifies the violation, also in another version of the objects."""
-        return self.event, self.violation.property, self.subject, "".join(get_target(self.violation)[2:])
+        return Identity(self.event, self.violation.property, self.subject, "".join(get_target(self.violation)[2:]))
 
 
 class Note(NamedTuple):

@@ -111,7 +111,7 @@ def _select_reported(outcome: Outcome, inheritance: Inheritance) -> Iterator[Cou
     """Yield one counterexample for each property and object. Of several causes or offences, it is a new one."""
     alike: dict[Hashable, list[Counterexample]] = {}
     for example in outcome.counterexamples:
-        alike.setdefault(example.identity[:3], []).append(example)
+        alike.setdefault(example.identity.omit_code(), []).append(example)
     for examples in alike.values():
         yield min(examples, key=lambda each: (each.identity in inheritance.inherited, each.identity in inheritance.undecided))
 

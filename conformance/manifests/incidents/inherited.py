@@ -11,15 +11,16 @@ a gap of its property.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from typing import NamedTuple
 
 from kubeproof.conformance.manifests.causes import Reason, decode_cause, is_relaxed
 from kubeproof.conformance.manifests.cluster.groups import list_claims
 from kubeproof.conformance.manifests.cluster.obstacles import find_obstacles
-from kubeproof.conformance.manifests.cluster.workloads import KINDS
+from kubeproof.conformance.manifests.cluster.workloads import KINDS, Workload
 from kubeproof.conformance.manifests.events import applies_change, parse_event
 from kubeproof.conformance.manifests.explorer import Explorer
 from kubeproof.conformance.manifests.outcomes import Counterexample, Identity, Outcome
@@ -60,8 +61,10 @@ class Inheritance:
 
     def select_doubtful(self, examples: Sequence[Counterexample]) -> list[Counterexample]:
         """Return the undecided violations, except for those that are known to have another, new cause."""
-        new = {identity[:3] for identity in {example.identity for example in examples} - self.inherited - self.undecided}
-        return [example for example in examples if example.identity in self.undecided and example.identity[:3] not in new]
+        new = {example.identity for example in examples} - self.inherited - self.undecided
+        failing_anyway = {identity.omit_code() for identity in new}
+        undecided = [example for example in examples if example.identity in self.undecided]
+        return [example for example in undecided if example.identity.omit_code() not in failing_anyway]
 
 
 def find_inherited(
@@ -90,6 +93,13 @@ def find_inherited(
     return inheritance
 
 
+class _Search(NamedTuple):
+    """What the events that one exploration of the deployed version covers have in common."""
+
+    workloads: frozenset[Ref]
+    has_current_invariants: bool
+
+
 class _Comparison:
     """Compares the cluster before a change, during its rollout, and after it."""
 
@@ -113,27 +123,26 @@ class _Comparison:
     def is_caused_by_change(self, counterexample: Counterexample) -> bool:
         """Return whether the change breaks the objects of a violation in a way that no version has by itself."""
         inventory = self._during.inventory
-        if applies_change(counterexample.event) and counterexample.subject in (
-            *inventory.reroutings,
-            *inventory.former_selectors,
-        ):
+        is_rerouted = counterexample.subject in (*inventory.reroutings, *inventory.former_selectors)
+        if is_rerouted and applies_change(counterexample.event):
             return True
         cause = decode_cause(counterexample.violation.code)
-        is_static = cause is not None and cause.reason in (Reason.STRICT_BUDGET, Reason.SEVERAL_BUDGETS)
-        if is_static and self._forbids_evictions(counterexample.subject):
+        is_due_to_budgets = cause is not None and cause.reason in (Reason.STRICT_BUDGET, Reason.SEVERAL_BUDGETS)
+        if is_due_to_budgets and self._forbids_evictions(counterexample.subject):
             return True
+        return any(self._deprives(workload) for workload in inventory.workloads if workload.ref in counterexample.workloads)
+
+    def _deprives(self, workload: Workload) -> bool:
+        """Whether the change takes a claim from a workload, or puts a new obstacle in the way of its pods."""
+        inventory = self._during.inventory
         missing = [entry for entry in self._problem.change.missing if entry not in self._deployed.change.missing]
-        for workload in inventory.workloads:
-            if workload.ref not in counterexample.workloads:
-                continue
-            claims = [make_ref(inventory.storage.claims[number].object) for number in list_claims(inventory, workload)]
-            if any(removed.reference.target in claims and removed.user in (None, workload.ref) for removed in missing):
-                return True
-            pods = inventory.samples[workload]
-            obstacles = find_obstacles(missing, workload.ref, dict(pods[-1].spec))
-            if any(obstacles) and obstacles != find_obstacles((), workload.ref, dict(pods[0].spec)):
-                return True
-        return False
+        claims = [make_ref(inventory.storage.claims[number].object) for number in list_claims(inventory, workload)]
+        if any(removed.reference.target in claims and removed.user in (None, workload.ref) for removed in missing):
+            return True
+        old_pod = inventory.samples[workload][0]
+        new_pod = inventory.samples[workload][-1]
+        obstacles = find_obstacles(missing, workload.ref, dict(new_pod.spec))
+        return any(obstacles) and obstacles != find_obstacles((), workload.ref, dict(old_pod.spec))
 
     def _forbids_evictions(self, workload: Ref | None) -> bool:
         """Whether the change blocks every drain of a workload. The deployed version can at most block some, by unready pods."""
@@ -159,22 +168,35 @@ class _Comparison:
         by_event: dict[str, list[Counterexample]] = {}
         for example in doubtful:
             by_event.setdefault(example.event, []).append(example)
-        events: dict[tuple[frozenset[Ref], bool], list[str]] = {}
-        for event, examples in by_event.items():
-            refs = frozenset(ref for example in examples for ref in self.find_predecessors(example))
-            # A change may add an invariant and repair its offender. Its rollout still starts with the offence.
-            events.setdefault((refs, self._problem.former_invariants is None or applies_change(event)), []).append(event)
-        for (refs, is_current), names in events.items():
-            deployed = self._deployed if is_current else replace(self._deployed, invariants=self._problem.former_invariants or ())
-            deployed = replace(deployed, tells_causes=True, sought=tuple([example.identity for example in doubtful]))
-            for outcome in explorer.explore(deployed, names, limits, only=refs, effort=effort).outcomes:
+        sought = tuple([example.identity for example in doubtful])
+        for search, events in self._plan_searches(by_event).items():
+            deployed = replace(self._deployed, tells_causes=True, sought=sought)
+            if not search.has_current_invariants:
+                deployed = replace(deployed, invariants=self._problem.former_invariants or ())
+            for outcome in explorer.explore(deployed, events, limits, only=search.workloads, effort=effort).outcomes:
                 for example in by_event[outcome.event]:
-                    codes = [found.identity[3] for found in outcome.counterexamples if found.identity[:3] == example.identity[:3]]
-                    is_inherited = is_no_worse(example.identity[3], codes)
-                    repaired = [code for code in codes if (*example.identity[:3], code) not in self._found]
-                    is_inherited |= any(is_relaxed(example.violation.code, code) for code in repaired)
+                    is_inherited = self._is_inherited(example, outcome)
                     if is_inherited or _is_decided(outcome, example.violation.property):
                         yield example.identity, is_inherited
+
+    def _plan_searches(self, by_event: Mapping[str, Sequence[Counterexample]]) -> dict[_Search, list[str]]:
+        """Return the explorations that some violations need, each with its events."""
+        searches: dict[_Search, list[str]] = {}
+        for event, examples in by_event.items():
+            workloads = frozenset(ref for example in examples for ref in self.find_predecessors(example))
+            # A change may add an invariant and repair its offender. Its rollout still starts with the offence.
+            has_current_invariants = self._problem.former_invariants is None or applies_change(event)
+            searches.setdefault(_Search(workloads, has_current_invariants), []).append(event)
+        return searches
+
+    def _is_inherited(self, example: Counterexample, deployed: Outcome) -> bool:
+        """Whether the deployed version has a violation as well, or a stricter form of its cause that the change has removed."""
+        identity = example.identity
+        alike = [old.identity for old in deployed.counterexamples if old.identity.omit_code() == identity.omit_code()]
+        if is_no_worse(identity.code, [old.code for old in alike]):
+            return True
+        repaired = [old for old in alike if old not in self._found]
+        return any(is_relaxed(example.violation.code, old.code) for old in repaired)
 
 
 def _is_decided(outcome: Outcome, name: str) -> bool:

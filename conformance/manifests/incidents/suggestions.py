@@ -175,7 +175,7 @@ class Adviser:
     def _verify(self, counterexample: Counterexample, changes: Changes, *, is_likely: bool) -> Counterexample | bool:
         """Return True if the changes work, the counterexample that refutes them, or False if that remains unknown."""
         group = _find_affected(counterexample, changes)
-        target = counterexample.identity[:3]
+        target = counterexample.identity.omit_code()
         others = [event for event in self._events if event != counterexample.event]
         for event in (counterexample.event, *others):
             try:
@@ -190,8 +190,8 @@ class Adviser:
                     return False
                 continue
             before = self._asked.get(event) or self._explore_changed({}, group, event)
-            tolerated = {found.identity[:3] for found in before.counterexamples} - {target}
-            if new := next((found for found in after.counterexamples if found.identity[:3] not in tolerated), None):
+            tolerated = {found.identity.omit_code() for found in before.counterexamples} - {target}
+            if new := next((found for found in after.counterexamples if found.identity.omit_code() not in tolerated), None):
                 return new
             if after.gaps and (event == counterexample.event or not before.gaps):
                 return False
