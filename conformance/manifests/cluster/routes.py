@@ -11,6 +11,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.manifests.cluster.workloads import Workload, get_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.controllers.services import target_port
 
@@ -39,7 +41,7 @@ def find_portless(service: Json, workloads: Sequence[Workload]) -> set[Workload]
     serving = set()
     for workload in workloads:
         for version in workload.versions:
-            if not workload.is_recurring and _selects(service, version):
+            if not workload.is_recurring and selects(service, version):
                 selected.add(workload)
                 if any(target_port(port, get_pod_template(version)) for port in ports):
                     serving.add(workload)
@@ -57,9 +59,9 @@ def find_reroutings(
         is_rerouted = False
         ports: list[Json] = []
         for workload in workloads:
-            if not workload.installed or not _selects(old[ref], workload.installed):
+            if not workload.installed or not selects(old[ref], workload.installed):
                 continue
-            is_rerouted |= workload.updated is None or not all(_selects(service, version) for version in workload.versions)
+            is_rerouted |= workload.updated is None or not all(selects(service, version) for version in workload.versions)
             pods = [get_pod_template(version) for version in workload.versions]
             for port in _find_served(old[ref], service, pods[0]):
                 if port not in ports and not all(target_port(port, pod) for pod in pods):
@@ -68,10 +70,13 @@ def find_reroutings(
             yield ref, Rerouting(tuple(ports))
 
 
-def _selects(service: Json, workload: Json) -> bool:
+def selects(service: Json, workload: Json) -> bool:
     """Whether a Service selects the pods of a workload. Labels that a StatefulSet adds to its pods are assumed to match."""
-    labels = get_pod_template(workload)["metadata"].get("labels") or {}
-    wanted = [(key, value) for key, value in service["spec"]["selector"].items() if "statefulset.kubernetes.io/" not in key]
+    selector = service["spec"].get("selector")
+    if not selector:
+        return False
+    labels = get_mapping(find_pod_template(workload), "metadata", "labels")
+    wanted = [(key, value) for key, value in selector.items() if "statefulset.kubernetes.io/" not in key]
     is_same_namespace = service["metadata"]["namespace"] == workload["metadata"]["namespace"]
     return is_same_namespace and all(labels.get(key) == value for key, value in wanted)
 

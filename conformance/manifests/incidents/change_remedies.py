@@ -10,13 +10,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubeproof.conformance.manifests.cluster.inventory import find_autoscaler_limits
+from kubeproof.conformance.manifests.cluster.routes import selects
 from kubeproof.conformance.manifests.events import applies_change
 from kubeproof.conformance.manifests.incidents.narratives import format_ref
 from kubeproof.conformance.manifests.outcomes import PORT_RENAMED, Counterexample
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.jobs import find_selecting
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
+from kubeproof.conformance.systems.kubernetes.objects.references import make_ref
 
 
 def advise_on_change(counterexample: Counterexample, problem: Problem) -> Iterator[str]:
@@ -67,12 +66,7 @@ def _advise_on_service(counterexample: Counterexample, problem: Problem) -> Iter
     if counterexample.violation.code == PORT_RENAMED:
         yield f"keep the deployed name of the port in the pods and in {format_ref(service)}, or give its targetPort as a number"
     for ref in counterexample.workloads:
-        if ref not in old or ref not in new or not _selects(old[service], old[ref]):
+        if ref not in old or ref not in new or not selects(old[service], old[ref]):
             continue
-        if not (_selects(new[service], old[ref]) and _selects(new[service], new[ref])):
+        if not (selects(new[service], old[ref]) and selects(new[service], new[ref])):
             yield f"let {format_ref(service)} select labels that both the old and the new pods of {format_ref(ref)} have"
-
-
-def _selects(service: Json, workload: Json) -> bool:
-    labels = (find_pod_template(workload) or {}).get("metadata", {}).get("labels") or {}
-    return any(find_selecting([service], make_ref(workload).namespace, labels))
