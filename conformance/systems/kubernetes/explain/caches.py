@@ -60,7 +60,6 @@ class Cache(View):
         self.loses_requests = False
         """Whether creations and deletions of pods that are not logged fail, as if they had reached no API server."""
         self.namespace = namespace
-        self._noted = ""
         self._digests = digests
         self._rereads = rereads
         self._recent: dict[tuple[Resource, Key], list[Version]] = {}
@@ -88,7 +87,6 @@ class Cache(View):
 
     def _note_unknown(self, what: str) -> None:
         """Record a lack of objects or versions. Unlike other lacks, worlds.py can try values for it."""
-        self._noted = what
         self.note_lack(what)
 
     def get(self, resource: Resource, key: tuple[str, str]) -> Object | None:
@@ -125,17 +123,25 @@ class Cache(View):
 
     def list_recent(self, resource: Resource, key: Key, until: float, digest: Digest | None = None) -> list[Version]:
         """Return the versions of an object that a sync may have read, the newest first, and note what is unknown of them."""
-        store = self.store
-        recent = store.list_recent(resource, key, self.since, until, digest)
+        recent = self.store.list_recent(resource, key, self.since, until, digest)
+        if lack := self._find_lack_in(resource, key, recent):
+            self._note_unknown(lack)
+        return recent
+
+    def _find_object_lack(self, resource: Resource, key: Key) -> str:
+        """Return what the recording lacks of an object, or an empty text."""
+        return self._find_lack_in(resource, key, self.store.list_recent(resource, key, self.since, self.until, None))
+
+    def _find_lack_in(self, resource: Resource, key: Key, recent: Sequence[Version]) -> str:
         for version in recent:
             if version.lack:
-                self._note_unknown(f"the logs lack {version.lack} of {_describe(resource, key)}")
-        is_unmentioned = not recent and key.name and not store.list_versions(resource, key)
+                return f"the logs lack {version.lack} of {_describe(resource, key)}"
+        is_unmentioned = not recent and key.name and not self.store.list_versions(resource, key)
         if is_unmentioned and not self._has_all(resource, key.namespace):
-            self._note_unknown(f"the logs lack {_describe(resource, key)}")
-        elif is_unmentioned and (resource, key.namespace) in store.unnamed:
-            self._note_unknown(f"the logs lack the names of new {resource.plural}")
-        return recent
+            return f"the logs lack {_describe(resource, key)}"
+        if is_unmentioned and (resource, key.namespace) in self.store.unnamed:
+            return f"the logs lack the names of new {resource.plural}"
+        return ""
 
     def collect_plurals(self) -> set[str]:
         """Return the resources that any sync has read."""
@@ -192,9 +198,13 @@ class Cache(View):
 
     def check_selection(self, resource: Resource, index: Index, value: Hashable) -> None:
         """Note if an index may have more objects under a value than the recording shows."""
+        self.note_lack(self._find_selection_lack(resource, index, value))
+
+    def _find_selection_lack(self, resource: Resource, index: Index, value: Hashable) -> str:
+        """Return why a selection may have unknown objects, or an empty text."""
         # Orphans and dependents matter when they are written, and a write of an unknown object is a lack of its own.
         if index is by_owner or resource == DEFINITIONS or (index is by_controller and isinstance(value, tuple)):
-            return
+            return ""
         store = self.store
         namespace = self.namespace if index in (by_controller, by_label) else ""
         if index is by_namespace:
@@ -204,16 +214,16 @@ class Cache(View):
         is_listed = (is_omitted or not has_start) and self._rely_on_snapshot(resource, namespace)
         may_have_left = index in (by_controller, by_label) and store.has_unknown_owners(namespace, self.since)
         if not is_listed and not has_start:
-            self._note_unknown(f"the logs lack the {resource.plural} from before their start")
-        elif not is_listed and is_omitted:
-            self._note_unknown(f"the logs lack all {resource.plural}")
-        elif may_have_left and not store.has_start(value):
-            self._note_unknown(f"the logs lack the earlier labels and owners of {resource.plural}")
+            return f"the logs lack the {resource.plural} from before their start"
+        if not is_listed and is_omitted:
+            return f"the logs lack all {resource.plural}"
+        if may_have_left and not store.has_start(value):
+            return f"the logs lack the earlier labels and owners of {resource.plural}"
         for marker in (UNKNOWN, UNKNOWN_OLD) if is_listed else (UNKNOWN,):
             for key in store.select_keys(resource, index, (marker, namespace), self.since, self.until):
-                if self._noted:
-                    return
-                self.list_recent(resource, key, self.until)
+                if lack := self._find_object_lack(resource, key):
+                    return lack
+        return ""
 
 
 def _index_all(_value: Object) -> Iterable[Hashable]:

@@ -7,6 +7,7 @@ Some of them must exist, because logged objects refer to them: the node of a pod
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
@@ -34,12 +35,33 @@ from kubeproof.impl.controllers.services import HEADLESS
 from kubeproof.impl.controllers.topology_hints import ZONE
 
 LONG_AGO = timestamp(0)
-LIVE_STATES = ("Ready", "Running", "Pending")
-POD_STATES = (*LIVE_STATES, "Terminating", "Succeeded", "Failed")
 TWIN = "unknown-"
 """The start of the uid of a twin."""
 TWINNED = 8
 """So many known objects of a selection get twins, among them the first and the last."""
+
+
+class PodVariant(NamedTuple):
+    """What an uncertain version of a pod may have been."""
+
+    state: str | None
+    """Its state if anything may have differed. None means that it did not exist."""
+    live_state: str
+    """Its state if only its status is unknown. Before a write of that, it was no nearer to its end."""
+    keeps_addresses: bool = False
+    """Whether it already had its recorded addresses in the live state."""
+
+
+POD_VARIANTS = (
+    PodVariant("Ready", "Ready"),
+    PodVariant("Running", "Running"),
+    PodVariant("Pending", "Pending"),
+    PodVariant("Terminating", "Ready", keeps_addresses=True),
+    PodVariant("Succeeded", "Running", keeps_addresses=True),
+    PodVariant("Failed", "Pending", keeps_addresses=True),
+    PodVariant(None, "Ready", keeps_addresses=True),
+)
+POD_STATES = tuple(variant.state for variant in POD_VARIANTS if variant.state)
 
 
 class UnknownTemplate(Exception):
@@ -74,12 +96,12 @@ def put_in_state(pod: Object, state: str) -> Object:
     return pod | {"metadata": metadata, "status": status}
 
 
-def vary_pod(pod: Object, number: int, *, is_only_status: bool) -> Object | None:
-    """Return a pod in one of POD_STATES, or beyond them none. Before a write of its status, it was no nearer to its end."""
+def vary_pod(pod: Object, variant: PodVariant, *, is_only_status: bool) -> Object | None:
+    """Return a pod in the state of a variant, or None if it does not exist in that."""
     if not is_only_status:
-        return put_in_state(pod, POD_STATES[number]) if number < len(POD_STATES) else None
-    status = put_in_state(pod, LIVE_STATES[number % len(LIVE_STATES)])["status"]
-    if number >= len(LIVE_STATES):
+        return put_in_state(pod, variant.state) if variant.state else None
+    status = put_in_state(pod, variant.live_state)["status"]
+    if variant.keeps_addresses:
         status |= {name: pod["status"][name] for name in ("podIP", "podIPs") if name in pod["status"]}
     return pod | {"status": status}
 

@@ -7,17 +7,18 @@ a sync has read. What it has no values for is a `lack`, as in any cache, and may
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
-from enum import IntEnum, auto
+from enum import Enum, IntEnum, auto
 from math import inf, nextafter
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache, Omission
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import Digest, Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import (
-    POD_STATES,
+    POD_VARIANTS,
     TWIN,
+    PodVariant,
     infer_claim,
     infer_node,
     infer_ordinals,
@@ -65,12 +66,10 @@ from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.daemon_pods import target_of
 from kubeproof.impl.controllers.revisions import data_of
 from kubeproof.impl.controllers.rollout import template_of
-from kubeproof.impl.release import KNOWN, SUPPORTED
+from kubeproof.impl.release import KNOWN, SUPPORTED, Release
 
 COUNTED = (PODS, NODES, REPLICA_SETS)
 """The collections whose objects a status counts."""
-AS_WRITTEN = 2
-"""The number of the variation in which an unknown status already had what the write has. A sync keeps some of a status."""
 START_S = 2
 """For so long after the start of a recording, a cache may well have versions that were replaced before it."""
 
@@ -89,19 +88,41 @@ class Unknown(IntEnum):
     RELEASE = auto()
 
 
+class Level(Enum):
+    """A value for unknown objects or fields."""
+
+    HIGH = auto()
+    """There is much of it: numbers are large, and nodes fit."""
+    LOW = auto()
+    """There is little of it: numbers are 0, and nodes do not fit."""
+    AS_WRITTEN = auto()
+    """An unknown status already had what the write has. A sync keeps some of a status."""
+
+
+Value = Level | PodVariant | Release
+V = TypeVar("V", bound=Value)
+VALUES: dict[Unknown, Sequence[Value]] = {
+    Unknown.COUNTED_MEMBERS: (Level.HIGH, Level.LOW),
+    Unknown.OTHER_MEMBERS: (Level.HIGH, Level.LOW),
+    Unknown.OBJECTS: (Level.HIGH, Level.LOW),
+    Unknown.POD_STATES: POD_VARIANTS,
+    Unknown.FIELDS: (Level.HIGH, Level.LOW, Level.AS_WRITTEN),
+    Unknown.RELEASE: KNOWN,
+}
+
+
 class Variation(NamedTuple):
-    """One of the values of an unknown, by its number."""
+    """An unknown with one of its VALUES."""
 
     unknown: Unknown
-    number: int
+    value: Value
 
 
 def list_variations(unknowns: Iterable[Unknown]) -> Iterator[Variation]:
-    """Yield the values to try for some unknowns. Most have a high one and a low one."""
-    counts = {Unknown.POD_STATES: len(POD_STATES) + 1, Unknown.FIELDS: AS_WRITTEN + 1, Unknown.RELEASE: len(KNOWN)}
+    """Yield the values to try for some unknowns."""
     for unknown in sorted(unknowns):
-        for number in range(counts.get(unknown, 2)):
-            yield Variation(unknown, number)
+        for value in VALUES[unknown]:
+            yield Variation(unknown, value)
 
 
 class World(Cache):
@@ -118,8 +139,8 @@ class World(Cache):
         ]
         self._earlier = earlier
         self._may_lack_writes = bool(store.find_lack(call.began, call.key.namespace))
-        self._open: dict[Hashable, str] = {}
-        self._fields: dict[Version, set[Field]] = {}
+        self._selection_lacks: dict[Hashable, str] = {}
+        self._unknown_fields: dict[Version, set[Field]] = {}
         settings = store.settings
         lag_s = store.find_longest_lag(until)
         release = call.release or SUPPORTED[0]
@@ -135,19 +156,23 @@ class World(Cache):
         self.unknowns: set[Unknown] = set()
         self.has_inferred_pods = False
         self._owner: Object | None = None
+        """The DaemonSet or StatefulSet that the sync has read, from which its pods, nodes and revisions are inferred."""
         self._synced: Object | None = None
+        """The first object that the sync has read, which is that of its key."""
         if self._call.release is None:
-            self.release = KNOWN[self._choose_value(Unknown.RELEASE) or 0]
+            self.release = self._read_unknown(Unknown.RELEASE, Release) or KNOWN[0]
 
     def _note_unknown(self, what: str) -> None:
-        self._noted = what
+        """Record nothing, since a world tries values instead. Where it has none, it calls `note_lack`."""
 
-    def _choose_value(self, unknown: Unknown) -> int | None:
-        """Note that the sync reads an unknown. Return the number of its value, or None for the likeliest one."""
+    def _read_unknown(self, unknown: Unknown, type_: type[V]) -> V | None:
+        """Note that the sync depends on an unknown. Return its value in this variation, or None for the likeliest one."""
         self.unknowns.add(unknown)
-        if self.variation and self.variation.unknown is unknown:
-            return self.variation.number
-        return None
+        if self.variation is None or self.variation.unknown is not unknown:
+            return None
+        value = self.variation.value
+        assert isinstance(value, type_)
+        return value
 
     # ---- objects
 
@@ -173,12 +198,11 @@ class World(Cache):
         elif resource == SERVICES:
             value = infer_service(key, self._call, self.store)
         if value is None:
-            self._noted = ""
-            self.list_recent(resource, key, self.until)
-            self.note_lack(self._noted or self.store.find_lack(self.until, key.namespace))
+            self.note_lack(self._find_object_lack(resource, key) or self.store.find_lack(self.until, key.namespace))
             return None
-        number = self._choose_value(Unknown.OBJECTS)
-        return value if number is None else vary_stand_in(resource, value, is_raised=not number)
+        if level := self._read_unknown(Unknown.OBJECTS, Level):
+            return vary_stand_in(resource, value, is_raised=level is Level.HIGH)
+        return value
 
     def _needs_only_existence(self, resource: Resource) -> bool:
         """Whether these are the claims of a StatefulSet, which decide when it creates a pod, but not what it writes."""
@@ -187,23 +211,25 @@ class World(Cache):
     def _is_unmentioned(self, resource: Resource, key: Key) -> bool:
         return not any(version.value for version in self.store.list_versions(resource, key))
 
+    def _is_written(self, resource: Resource, key: Key) -> bool:
+        return (resource, key) == (self._call.resource, self._call.key)
+
     # ---- selections
 
     def check_selection(self, resource: Resource, index: Index, value: Hashable) -> None:
-        self._noted = ""
-        super().check_selection(resource, index, value)
         is_of_orphans = index is by_controller and isinstance(value, tuple)
         if not is_of_orphans:
-            self._open[resource, index, value] = self._noted or self.store.find_lack(self.until, self.namespace)
+            lack = self._find_selection_lack(resource, index, value) or self.store.find_lack(self.until, self.namespace)
+            self._selection_lacks[resource, index, value] = lack
 
     def select(self, resource: Resource, index: Index, value: Hashable) -> list[Object]:
         members = super().select(resource, index, value)
-        lack = self._open.get((resource, index, value))
+        lack = self._selection_lacks.get((resource, index, value))
         if not lack:
             return members
         if resource == REPLICA_SETS and (uncounted := self._make_uncounted(members)):
             return members + uncounted
-        number = self._choose_value(Unknown.COUNTED_MEMBERS if resource in COUNTED else Unknown.OTHER_MEMBERS)
+        level = self._read_unknown(Unknown.COUNTED_MEMBERS if resource in COUNTED else Unknown.OTHER_MEMBERS, Level)
         cached = {*map(key_of, members)}
         disrupted = at(self._synced, "status", "disruptedPods") or ()
         if any(self._is_unmentioned(PODS, Key(self.namespace, name)) for name in disrupted):
@@ -214,31 +240,49 @@ class World(Cache):
             if key_of(other) not in cached and self._may_be_unseen(resource, key_of(other), index, value)
         ]
         self.has_inferred_pods |= resource == PODS and bool(inferred)
-        if number is None:
+        if level is None:
             return members + inferred
-        known = members + inferred + self._list_ever(resource, index, value)
-        if not known and resource == CONTROLLER_REVISIONS and self._owner:
-            known = [make_revision(self._owner, "unknown")]
-        if not known and resource == PODS and self._synced:
-            known = [pod for pod in infer_pods(self._synced) if value in index(pod)]
-        if resource == PODS and reads_owners(self._synced):
-            # A later pod may have an owner that does not exist yet. Without a known owner, an unseen one may have any size.
-            known = [*filter(controller_of, members)]
-        if not known:
+        originals = self._list_originals(resource, index, value, members, inferred)
+        if not originals:
             # The twin of an owner needs no dependents of its own.
             if not str(value).startswith(TWIN):
                 self.note_lack(lack)
             return members
-        if number and resource == CONTROLLER_REVISIONS and self._owner:
+        if level is Level.HIGH:
+            return [*members, *inferred, *self._make_high_twins(resource, originals)]
+        return [*members, *self._lower_inferred(resource, members, inferred), *make_twins(resource, originals, is_raised=False)]
+
+    def _list_originals(
+        self, resource: Resource, index: Index, value: Hashable, members: list[Object], inferred: list[Object]
+    ) -> list[Object]:
+        """Return the objects whose copies, their *twins*, stand for the unknown members of a selection."""
+        if resource == PODS and reads_owners(self._synced):
+            # A later pod may have an owner that does not exist yet. Without a known owner, an unseen one may have any size.
+            return [*filter(controller_of, members)]
+        if known := members + inferred + self._list_ever(resource, index, value):
+            return known
+        if resource == CONTROLLER_REVISIONS and self._owner:
+            return [make_revision(self._owner, "unknown")]
+        if resource == PODS and self._synced:
+            return [pod for pod in infer_pods(self._synced) if value in index(pod)]
+        return []
+
+    def _make_high_twins(self, resource: Resource, originals: list[Object]) -> Iterator[Object]:
+        """Yield the twins of the high value. A DaemonSet also gets pods on the known nodes, and updated ones."""
+        if resource == PODS and self._owner and self._owner["kind"] == "DaemonSet":
+            yield from place_twins(originals[0], self.store.list_keys(NODES))
+            originals = [*originals, make_updated(originals[0], self._owner)]
+        yield from make_twins(resource, originals, is_raised=True)
+
+    def _lower_inferred(self, resource: Resource, members: list[Object], inferred: list[Object]) -> list[Object]:
+        """Return what the low value has in place of the inferred members: unfit nodes, or only the current revision."""
+        if resource == NODES:
+            return [make_unfit_node(key_of(node).name) for node in inferred]
+        if resource == CONTROLLER_REVISIONS and self._owner:
             data = data_of(self._owner)
-            is_cached = any(revision["data"] == data for revision in members)
-            inferred = [] if is_cached else [make_revision(self._owner, "unknown") | {"data": data}]
-        elif number:
-            inferred = [make_unfit_node(key_of(other).name) for other in inferred if resource == NODES]
-        elif resource == PODS and self._owner and self._owner["kind"] == "DaemonSet":
-            inferred += place_twins(known[0], self.store.list_keys(NODES))
-            known.append(make_updated(known[0], self._owner))
-        return [*members, *inferred, *make_twins(resource, known, is_raised=not number)]
+            if not any(revision["data"] == data for revision in members):
+                return [make_revision(self._owner, "unknown") | {"data": data}]
+        return []
 
     def _make_uncounted(self, members: Sequence[Object]) -> list[Object]:
         """Return the ReplicaSets of a variation that no status would reveal: old ones beside a new one, or else the newest."""
@@ -247,10 +291,10 @@ class World(Cache):
             return []
         if not self._new_replica_sets and template_of(deployment) in map(template_of, members):
             return []
-        number = self._choose_value(Unknown.OTHER_MEMBERS)
-        if number is None:
+        level = self._read_unknown(Unknown.OTHER_MEMBERS, Level)
+        if level is None:
             return []
-        return [make_retired(new, is_raised=not number) for new in self._new_replica_sets] or [make_newest(deployment)]
+        return [make_retired(new, is_raised=level is Level.HIGH) for new in self._new_replica_sets] or [make_newest(deployment)]
 
     def _may_be_unseen(self, resource: Resource, key: Key, index: Index, value: Hashable) -> bool:
         """Whether an object may be in a selection although the recording does not say so. A guess may have a later owner."""
@@ -285,18 +329,18 @@ class World(Cache):
 
     def list_recent(self, resource: Resource, key: Key, until: float, digest: Digest | None = None) -> list[Version]:
         recent = super().list_recent(resource, key, until, digest)
-        if (resource, key) != (self._call.resource, self._call.key):
+        if not self._is_written(resource, key):
             return recent
         # The write names the version that its sync has read, so unknown ones before that excuse nothing.
         return [version for version in recent if not version.lack or version.high >= self._base]
 
     def _read_version(self, key: Key, version: Version) -> Object | None:
         resource = version.call.resource
-        if version not in self._fields:
-            self._fields[version] = self._find_unknown_fields(key, version)
-        fields = self._fields[version]
+        if version not in self._unknown_fields:
+            self._unknown_fields[version] = self._find_unknown_fields(key, version)
+        fields = self._unknown_fields[version]
         value = version.value
-        is_written = (resource, key) == (self._call.resource, self._call.key)
+        is_written = self._is_written(resource, key)
         if is_written and resource == PODS and version.lack and self._call.method == "PATCH":
             self.note_lack(version.lack)
         if is_written and resource in (ENDPOINTS, ENDPOINT_SLICES) and version.lack and value:
@@ -305,16 +349,9 @@ class World(Cache):
         if not fields or (resource == NODES and self._is_unmentioned(resource, key)):
             return value
         if resource == PODS and value and not is_written:
-            number = self._choose_value(Unknown.POD_STATES)
-            if number is None:
-                return value
-            return vary_pod(value, number, is_only_status=fields == {STATUS} and version.lack == NO_START)
+            return self._vary_pod(value, is_only_status=fields == {STATUS} and version.lack == NO_START)
         if resource == NODES and value and (self._owner or self._call.resource == ENDPOINT_SLICES):
-            number = self._choose_value(Unknown.OBJECTS)
-            if number is None:
-                return value
-            # The low value of a Service replaces its slices, so the high one must have the node of the write.
-            return make_unfit_node(key.name) if number else infer_node(key.name, self._call, self._owner)
+            return self._vary_node(key.name, value)
         if value and self._needs_only_existence(resource):
             return value
         if ANYTHING in fields and resource != NODES and self._has_woken(version):
@@ -322,13 +359,34 @@ class World(Cache):
         if not value or ANYTHING in fields or (is_written and not self._call.subresource):
             self.note_lack(version.lack or self.store.find_lack(self._call.began, self.namespace))
             return value
-        number = self._choose_value(Unknown.FIELDS)
-        if number == AS_WRITTEN:
-            is_replaced = is_written and STATUS in fields and self._call.method == "PUT"
-            return value | {"status": self._call.body.get("status") or {}} if is_replaced else value
-        return value if number is None else vary_fields(value, fields, is_raised=not number)
+        return self._vary_fields(value, fields, is_written=is_written)
+
+    def _vary_pod(self, pod: Object, *, is_only_status: bool) -> Object | None:
+        variant = self._read_unknown(Unknown.POD_STATES, PodVariant)
+        if variant is None:
+            return pod
+        return vary_pod(pod, variant, is_only_status=is_only_status)
+
+    def _vary_node(self, name: str, node: Object) -> Object:
+        level = self._read_unknown(Unknown.OBJECTS, Level)
+        if level is None:
+            return node
+        if level is Level.LOW:
+            return make_unfit_node(name)
+        # The low value of a Service replaces its slices, so the high one must have the node of the write.
+        return infer_node(name, self._call, self._owner)
+
+    def _vary_fields(self, value: Object, fields: set[Field], *, is_written: bool) -> Object:
+        level = self._read_unknown(Unknown.FIELDS, Level)
+        if level in (Level.HIGH, Level.LOW):
+            return vary_fields(value, fields, is_raised=level is Level.HIGH)
+        is_status_replaced = is_written and STATUS in fields and self._call.method == "PUT"
+        if level is Level.AS_WRITTEN and is_status_replaced:
+            return value | {"status": self._call.body.get("status") or {}}
+        return value
 
     def _find_unknown_fields(self, key: Key, version: Version) -> set[Field]:
+        """Return the fields in which the real version may have differed from the recorded or guessed one."""
         store = self.store
         resource = version.call.resource
         if not version.lack and not self._may_lack_writes:
@@ -338,12 +396,14 @@ class World(Cache):
         versions = store.list_versions(resource, key)
         position = versions.index(version)
         later = versions[position + 1 :]
-        if self._may_lack_writes or version.lack == NO_REACTION or not all(earlier.lack for earlier in versions[:position]):
+        follows_known_version = not all(earlier.lack for earlier in versions[:position])
+        if self._may_lack_writes or version.lack == NO_REACTION or follows_known_version:
             return find_unsteady(version, later)
         if not version.value:
             return {ANYTHING}
         fields = find_overwritten(later)
-        if self.until < store.calls[0].ended + START_S or (resource == PODS and not store.has_kubelets):
+        is_near_start = self.until < store.calls[0].ended + START_S
+        if is_near_start or (resource == PODS and not store.has_kubelets):
             fields.add(STATUS)
         return fields
 
