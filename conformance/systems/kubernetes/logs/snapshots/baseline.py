@@ -45,6 +45,8 @@ LISTING_S = 10
 """A snapshot is usually finished within this time of the last renewal in it."""
 Area = str | Resource
 """What a contradiction puts in doubt: a namespace, or a collection that has none."""
+Scope = tuple[Resource, str]
+"""A collection in a namespace, or with "" in all."""
 
 
 class Trust(IntEnum):
@@ -81,9 +83,9 @@ class Baseline:
         if self._live_nodes:
             self._namespaces.add("")
         self._requested = recorded.audited.requested if recorded.may_show_author() else set()
-        self.listed: dict[tuple[Resource, str], float] = {}
+        self.listed: dict[Scope, float] = {}
         """As in `Settings`."""
-        self.complete: set[tuple[Resource, str]] = set()
+        self.complete: set[Scope] = set()
         """Those of `listed` that are not only presumed."""
         self.foreign: list[str] = []
         """The paths of the snapshots that were not used, because they seem to be of another cluster."""
@@ -104,19 +106,29 @@ class Baseline:
         for (resource, key), state in self._states.items():
             value = state.value
             call = Call(state.place, "", "GET", resource, key, "", None, 200, value, since, since)
-            mention = self._mentions.objects[resource].get(key)
-            revision = read_revision(value)
             if state.trust is Trust.CERTAIN:
+                revision = read_revision(value)
                 versions[resource, key] = Version(call, since, since, revision, revision, value)
-            elif not mention or not mention.is_shown or self._precedes(value, mention):
-                created = seconds(value["metadata"]["creationTimestamp"])
-                began = created if created > since and not mention else -inf
-                value = value | {"metadata": value["metadata"] | {"resourceVersion": ANY_REVISION}}
-                if state.trust is Trust.STAND_IN:
-                    versions[resource, key] = Version(call, began, began, 0, 0, value, NO_START)
-                else:
-                    hints[resource, key] = Version(call, began, began, 0, 0, value, NO_MATCH)
-        return Summary(versions, set(), []), Summary(versions | hints, set(), []) if hints else None
+                continue
+            mention = self._mentions.objects[resource].get(key)
+            if mention and mention.is_shown and not self._precedes(value, mention):
+                continue  # The logs show the object themselves, and nearer to their start.
+            if state.trust is Trust.STAND_IN:
+                versions[resource, key] = self._make_uncertain(call, value, mention, NO_START)
+            else:
+                hints[resource, key] = self._make_uncertain(call, value, mention, NO_MATCH)
+        without_hints = Summary(versions, set(), [])
+        if not hints:
+            return without_hints, None
+        return without_hints, Summary(versions | hints, set(), [])
+
+    def _make_uncertain(self, call: Call, value: Object, mention: Mention | None, lack: str) -> Version:
+        """Return a version of any revision. It has always existed, unless the logs have missed its creation."""
+        created = _read_creation_time(value)
+        is_creation_missed = created > self._span.since and not mention
+        began = created if is_creation_missed else -inf
+        value = value | {"metadata": value["metadata"] | {"resourceVersion": ANY_REVISION}}
+        return Version(call, began, began, 0, 0, value, lack)
 
     def list_objects(self) -> Iterator[tuple[Resource, Key, Object | None]]:
         """Yield the objects that may have existed at the start, each with its content if that is certain."""
@@ -140,26 +152,29 @@ class Baseline:
         """Whether the logs have another object under the name of one of a snapshot."""
         for listed, key, value in _list_objects(snapshot):
             mention = self._mentions.objects[listed.resource].get(key)
-            if mention and mention.uid not in ("", value["metadata"]["uid"]):
+            if mention and _has_other_uid(value, mention):
                 return True
         return False
 
     # ---- present objects
 
     def _add(self, snapshot: Snapshot, place: int, *, is_linked: bool) -> None:
+        """Take the objects of a snapshot, unless another has them with more trust. It `is_linked` to the logs by a uid."""
         doubted = {*self._list_contradictions(snapshot)}
         is_reliable = is_linked and not snapshot.is_reduced and not snapshot.is_redacted
-        unsure: set[tuple[Resource, str]] = set()
+        unsure: set[Scope] = set()
         for listed, key, value in _list_objects(snapshot):
             mention = self._mentions.objects[listed.resource].get(key)
-            is_new = mention and mention.is_created and not (mention.has_hidden_past and read_revision(value) < self._first.at)
-            if is_new or seconds(value["metadata"]["creationTimestamp"]) > self._span.until:
+            if self._is_created_later(value, mention):
                 continue
             area = key.namespace or listed.resource
-            if (snapshot.is_reduced and listed.resource not in (NODES, NAMESPACES)) or list_trimmed_parts(value):
+            is_reduced = snapshot.is_reduced and listed.resource not in (NODES, NAMESPACES)
+            if is_reduced or list_trimmed_parts(value):
                 doubted.add(area)  # Without its template, selector or address, it cannot even stand in.
                 continue
-            trust = self._assess(listed, key, mention, is_doubted=area in doubted) if is_reliable else Trust.HINT
+            trust = Trust.HINT
+            if is_reliable:
+                trust = self._assess(listed, key, mention, is_doubted=area in doubted)
             if trust is Trust.HINT and not mention:
                 unsure |= {(listed.resource, key.namespace), (listed.resource, "")}
             known = self._states.get((listed.resource, key))
@@ -168,19 +183,38 @@ class Baseline:
         if is_reliable:
             self._add_scopes(snapshot, doubted, unsure)
 
+    def _is_created_later(self, value: Object, mention: Mention | None) -> bool:
+        """Whether a logged call has created an object, or it was created after the end of the logs."""
+        if mention and mention.is_created:
+            # A call that names no object may have deleted this one, before its namesake was created.
+            is_predecessor = mention.has_hidden_past and self._is_before_logs(read_revision(value))
+            if not is_predecessor:
+                return True
+        return _read_creation_time(value) > self._span.until
+
     def _assess(self, listed: ObjectList, key: Key, mention: Mention | None, *, is_doubted: bool) -> Trust:
         """Return how sure it is that an object had its listed state from the start of the logs to its first write in them."""
         value = listed.objects[key]
         revision = read_revision(value)
-        if mention and self._first.at <= revision <= self._span.last_revision and not mention.is_deleted:
-            return Trust.STAND_IN
-        if revision >= self._first.at or (mention and not self._precedes(value, mention)):
+        if mention and not mention.is_deleted and self._is_within_logs(revision):
+            return Trust.STAND_IN  # Logged writes have led to this state.
+        if not self._is_before_logs(revision):
             return Trust.HINT
-        if listed.revision >= self._span.last_revision or (mention and _read_base(mention.first) == revision):
-            return Trust.CERTAIN
-        if self._reaches_logs(listed) and self._is_logged(listed.resource, key.namespace) and not is_doubted:
+        if mention and not self._precedes(value, mention):
+            return Trust.HINT
+        # The state is older than the logs. Each of these shows that it has lasted until they start.
+        has_outlasted_logs = listed.revision >= self._span.last_revision
+        is_found_by_first_call = mention is not None and _read_base(mention.first) == revision
+        would_change_be_logged = self._reaches_logs(listed) and self._is_logged(listed.resource, key.namespace) and not is_doubted
+        if has_outlasted_logs or is_found_by_first_call or would_change_be_logged:
             return Trust.CERTAIN
         return Trust.HINT
+
+    def _is_before_logs(self, revision: int) -> bool:
+        return revision < self._first.at
+
+    def _is_within_logs(self, revision: int) -> bool:
+        return self._first.at <= revision <= self._span.last_revision
 
     def _reaches_logs(self, listed: ObjectList) -> bool:
         """Whether no write lies between a list and the start of the logs."""
@@ -197,13 +231,23 @@ class Baseline:
         """Whether the first call about an object can have found it in a state."""
         call = mention.first
         revision = read_revision(value)
-        if revision >= self._first.at or _contradicts(value, mention):
+        if not self._is_before_logs(revision) or _contradicts(value, mention):
             return False
         # The logs' first writes may have made this very state.
-        return call.method == "GET" or call.began > self._first.ended or read_revision(call.response) > revision
+        is_among_first_writes = call.method != "GET" and call.began <= self._first.ended
+        return not is_among_first_writes or read_revision(call.response) > revision
+
+    # ---- contradictions
 
     def _list_contradictions(self, snapshot: Snapshot) -> Iterator[Area]:
         """Yield where a snapshot is filtered, or where objects have changed between it and the logs."""
+        yield from self._list_incomplete(snapshot)
+        for listed, key, _ in _list_objects(snapshot):
+            if self._has_unlogged_change(listed, key):
+                yield key.namespace or listed.resource
+
+    def _list_incomplete(self, snapshot: Snapshot) -> Iterator[Area]:
+        """Yield where a snapshot lacks an object that must have existed, according to the logs or to its own pods."""
         keys: dict[Resource, set[Key]] = defaultdict(set)
         revisions: dict[Resource, int] = {}
         for listed in snapshot.lists:
@@ -215,16 +259,19 @@ class Baseline:
         for resource, revision in revisions.items():
             for key in self._mentions.list_existing(resource, revision) - keys[resource]:
                 yield key.namespace or resource
-        for listed, key, value in _list_objects(snapshot):
-            mention = self._mentions.objects[listed.resource].get(key)
-            revision = read_revision(value)
-            if (mention and revision < self._first.at and _contradicts(value, mention)) or (
-                not mention and self._first.at <= revision <= self._span.last_revision and not self._is_implied(listed, key)
-            ):
-                yield key.namespace or listed.resource
-            node = at(value, "spec", "nodeName") if listed.resource == PODS and listed.scope is None else None
-            if node and Key("", str(node)) not in keys[NODES]:
-                yield NODES
+        for listed, _, value in _list_objects(snapshot):
+            if listed.resource == PODS and listed.scope is None:
+                node = at(value, "spec", "nodeName")
+                if node and Key("", str(node)) not in keys[NODES]:
+                    yield NODES
+
+    def _has_unlogged_change(self, listed: ObjectList, key: Key) -> bool:
+        """Whether the logs lack a write of an object: one after its listed state, or the one that has made that state."""
+        value = listed.objects[key]
+        revision = read_revision(value)
+        if mention := self._mentions.objects[listed.resource].get(key):
+            return self._is_before_logs(revision) and _contradicts(value, mention)
+        return self._is_within_logs(revision) and not self._is_implied(listed, key)
 
     def _is_implied(self, listed: ObjectList, key: Key) -> bool:
         """Whether an object may change without a request that names it, even if the logs have all others of its namespace."""
@@ -233,41 +280,55 @@ class Baseline:
 
     # ---- absent objects
 
-    def _add_scopes(self, snapshot: Snapshot, doubted: set[Area], unsure: set[tuple[Resource, str]]) -> None:
+    def _add_scopes(self, snapshot: Snapshot, doubted: set[Area], unsure: set[Scope]) -> None:
         """Note the collections and namespaces of which a snapshot and the logs together have all objects."""
         span = self._span
         namespaces = {key.namespace for _, key, _ in _list_objects(snapshot)} - {""}
         latest = max((listed.revision for listed in snapshot.lists), default=0)
         for listed in snapshot.lists:
             resource = listed.resource
-            revision = latest if listed.scope is None else listed.revision
-            is_within = revision <= span.last_revision and listed.time <= span.until
-            is_dated_within = span.since <= listed.time <= span.until - LISTING_S
-            if not listed.is_list or resource in doubted or not self._reaches_logs(listed) or not (is_within or is_dated_within):
+            if not listed.is_list or resource in doubted or not self._reaches_logs(listed):
                 continue
-            for scope in self._list_scopes(listed, namespaces, doubted):
-                may_hide = (resource, scope) in unsure or self._mentions.has_purge(resource, scope, revision)
-                if self._is_logged(resource, scope) and not may_hide:
-                    self.listed[resource, scope] = span.since
-                    if is_within and listed.scope is not None:
-                        self.complete.add((resource, scope))
+            revision = latest if listed.scope is None else listed.revision
+            is_surely_within_logs = revision <= span.last_revision and listed.time <= span.until
+            is_presumably_within_logs = span.since <= listed.time <= span.until - LISTING_S
+            if not (is_surely_within_logs or is_presumably_within_logs):
+                continue
+            is_surely_unfiltered = listed.scope is not None
+            for namespace in self._list_namespaces(listed, namespaces, doubted):
+                may_hide_objects = (resource, namespace) in unsure or self._mentions.has_purge(resource, namespace, revision)
+                if may_hide_objects or not self._is_logged(resource, namespace):
+                    continue
+                self.listed[resource, namespace] = span.since
+                if is_surely_within_logs and is_surely_unfiltered:
+                    self.complete.add((resource, namespace))
 
-    def _list_scopes(self, listed: ObjectList, namespaces: set[str], doubted: set[Area]) -> set[str]:
+    def _list_namespaces(self, listed: ObjectList, namespaces: set[str], doubted: set[Area]) -> set[str]:
         """Return the namespaces that a list covers, and "" if it covers all. `namespaces` are those of its snapshot."""
-        if any(not key.namespace for key in listed.objects):
+        is_cluster_scoped = any(not key.namespace for key in listed.objects)
+        if is_cluster_scoped:
             return {""}
         if listed.scope:
             return {listed.scope} - doubted
         # Without --all-namespaces, `cluster-info dump` has kube-system and one other.
         if listed.scope is None and len(namespaces - {"kube-system"}) <= 1:
             return namespaces - doubted
-        if any(isinstance(area, str) for area in doubted):
+        is_any_namespace_doubted = any(isinstance(area, str) for area in doubted)
+        if is_any_namespace_doubted:
             return self._namespaces - doubted - {""}
         return self._namespaces
 
 
 def _list_objects(snapshot: Snapshot) -> Iterator[tuple[ObjectList, Key, Object]]:
     return ((listed, key, value) for listed in snapshot.lists for key, value in listed.objects.items())
+
+
+def _read_creation_time(value: Object) -> float:
+    return seconds(value["metadata"]["creationTimestamp"])
+
+
+def _has_other_uid(value: Object, mention: Mention) -> bool:
+    return mention.uid not in ("", value["metadata"]["uid"])
 
 
 def _read_base(call: Call) -> int:
@@ -281,15 +342,18 @@ def _contradicts(value: Object, mention: Mention) -> bool:
         return False
     call = mention.first
     revision = read_revision(value)
-    if mention.uid not in ("", value["metadata"]["uid"]) and not mention.is_deleted:
+    if _has_other_uid(value, mention) and not mention.is_deleted:
         return True
     if base := _read_base(call):
         return base > revision
-    if not call.response or call.response.get("kind") != value["kind"] or read_revision(call.response) <= revision:
+    if not call.response or call.response.get("kind") != value["kind"]:
+        return False  # The response does not have the object.
+    if read_revision(call.response) <= revision:
         return False
     try:
         generations = call.response["metadata"].get("generation", 0) - value["metadata"].get("generation", 0)
-        return shows_unlogged_write(value, call) or (generations > 1 and call.method != "DELETE")
+        skips_generation = generations > 1 and call.method != "DELETE"
+        return shows_unlogged_write(value, call) or skips_generation
     except READ_ERRORS:
         if any(find_stored_problem(state, value["apiVersion"], value["kind"]) for state in (value, call.response)):
             return True
