@@ -18,10 +18,12 @@ impl/client/manager.py runs controllers with shared informers and a work queue f
 writes that its controller `expects`. The flaws of the release are the default, and fixes.py has switches that remove them.
 Where releases differ, a step asks `view.release` (impl/release.py).
 
-Each controller is one file:
+A controller starts in the file of its name. Larger ones have further files, such as rollout.py and job_pods.py, and some files
+serve several, such as adoption.py and revisions.py.
 
 - deployment, replica_set (also ReplicationControllers), stateful_set, daemon_set and job create, replace and delete pods.
 - cron_job creates Jobs by a schedule, and autoscaler scales anything that has a `scale` subresource.
+- disruption counts how many pods a budget lets be evicted, and ttl_after_finished deletes Jobs that have ended.
 - events reports what the controllers of workloads and claims have done, or why they cannot.
 - endpoint_slice, endpoints and endpoint_slice_mirroring publish the addresses of the pods of a Service.
 - topology_hints divides those addresses among the zones.
