@@ -5,6 +5,7 @@ import pytest
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios import track_record
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
+from kubeproof.conformance.scenarios.scenario import load_in_default_release
 from tests.sampling import sample
 
 pytestmark = pytest.mark.long
@@ -41,6 +42,13 @@ DEEP = """
     store-lease-revoked-apart
 """
 """Even the search with the bug is long for these, so only the slow tier runs it."""
+FIXED = ["controller-stale-job"]
+"""The default release does not have these."""
+
+
+def load_with_bug(id_):
+    """Load a scenario in the default release, or in its own if the default one has fixed the bug."""
+    return BUGS[id_] if id_ in FIXED else load_in_default_release(id_)
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")  # PySyncObj's journal leaves a file open.
@@ -49,15 +57,31 @@ def test_a_bug_is_found_with_a_silent_control(id_, tmp_path, monkeypatch):
     if reason := track_record.find_skip_reason(BUGS[id_]):
         pytest.skip(reason)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    scenario = load_with_bug(id_)
+    result = track_record.check_bug_scenario(id_, scenario, Limits())
+    assert (result.verdict, result.message) == ("holds", "")
+    assert scenario.get_pinned_count() in (None, result.details["states"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("id_", [id_ for id_ in BUGS if BUGS[id_].find_release() and id_ not in FIXED])
+def test_a_bug_of_kubernetes_is_found_in_the_release_of_its_file(id_, tmp_path, monkeypatch):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     result = track_record.check_bug(id_, Limits())
     assert (result.verdict, result.message) == ("holds", "")
     assert BUGS[id_].get_pinned_count() in (None, result.details["states"])
 
 
+@pytest.mark.parametrize("id_", FIXED)
+def test_a_fixed_bug_is_not_found_in_the_default_release(id_):
+    result = explore_scenario(id_, load_in_default_release(id_), Limits())
+    assert (result.verdict, result.details["as_expected"]) == ("holds", True)
+
+
 @pytest.mark.parametrize("id_", [id_ for id_ in LARGE.split() if id_ not in DEEP.split()])
 def test_a_bug_with_a_large_control_is_found(id_, tmp_path, monkeypatch):
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    scenario = BUGS[id_]
+    scenario = load_with_bug(id_)
     result = explore_scenario(id_, scenario, Limits(), How(refines=tuple(scenario.bug.refused_by)))
     assert scenario.expects(result.verdict, result.property), result.message
     assert scenario.get_pinned_count() in (None, result.details["distinct"])

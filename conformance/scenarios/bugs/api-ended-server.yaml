@@ -5,6 +5,7 @@ bugs: [ended_servers_keep_their_address]
 expected: violated
 property: living_servers
 distinct:
-  - {size: {}, states: 4}
+  - {size: {}, states: 4, release: 1.36}
+  - {size: {}, states: 4, release: mixed}
 bug:
   effect: the Service kubernetes keeps the address of an API server that has exited

@@ -5,6 +5,7 @@ bugs: [forgotten_changes_not_noted]
 expected: violated
 property: nothing_missed
 distinct:
-  - {size: {}, states: 34}
+  - {size: {}, states: 34, release: 1.36}
+  - {size: {}, states: 34, release: mixed}
 bug:
   effect: a watch misses a change

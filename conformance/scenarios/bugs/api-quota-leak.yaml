@@ -5,6 +5,7 @@ bugs: [failed_creations_stay_counted]
 expected: violated
 property: usage_is_right
 distinct:
-  - {size: {}, states: 3}
+  - {size: {}, states: 3, release: 1.36}
+  - {size: {}, states: 3, release: mixed}
 bug:
   effect: a ResourceQuota counts a creation that has failed

@@ -5,6 +5,7 @@ bugs: [unseen_nodes_without_routes]
 expected: violated
 property: routes_stay
 distinct:
-  - {size: {}, states: 117}
+  - {size: {}, states: 117, release: 1.36}
+  - {size: {}, states: 117, release: mixed}
 bug:
   effect: the route of an existing node is deleted

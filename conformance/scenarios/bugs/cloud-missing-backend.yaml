@@ -11,4 +11,5 @@ bug:
   control: {slow_calls: false}
   refused_by: {load_balancers: update_backends.no_call_in_flight}
 distinct:
-  - {size: {}, states: 20}
+  - {size: {}, states: 20, release: 1.34}
+  - {size: {}, states: 20, release: 1.36}

@@ -5,7 +5,8 @@ forbid: [routes_stay]
 expected: violated
 property: routes_stay
 distinct:
-  - {size: {}, states: 13}
+  - {size: {}, states: 13, release: 1.36}
+  - {size: {}, states: 13, release: mixed}
 bug:
   effect: the route of an existing node is deleted
   reference: "k/k#60646"

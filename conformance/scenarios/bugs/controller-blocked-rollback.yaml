@@ -5,7 +5,8 @@ bugs: [unhealthy_pods_kept]
 expected: violated
 property: rollouts_complete
 distinct:
-  - {size: {}, states: 51}
+  - {size: {}, states: 51, release: 1.36}
+  - {size: {}, states: 51, release: mixed}
 bug:
   effect: a rollback is stuck with pods that never become ready
   refused_by: {surge: finish.nothing_to_do}

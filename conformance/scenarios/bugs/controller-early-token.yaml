@@ -5,7 +5,8 @@ bugs: [unseen_accounts_missing]
 expected: violated
 property: tokens_stay
 distinct:
-  - {size: {}, states: 5}
+  - {size: {}, states: 5, release: 1.36}
+  - {size: {}, states: 5, release: mixed}
 bug:
   effect: the token of an existing service account is deleted
   refused_by: {accounts: look_up.not_found}

@@ -5,6 +5,7 @@ bugs: [own_writes_not_awaited]
 expected: violated
 property: endpoints_converge
 distinct:
-  - {size: {}, states: 239}
+  - {size: {}, states: 239, release: 1.36}
+  - {size: {}, states: 239, release: mixed}
 bug:
   effect: a Service is left with wrong endpoints

@@ -5,7 +5,8 @@ bugs: [own_writes_awaited_briefly]
 expected: violated
 property: no_more_pods
 distinct:
-  - {size: {}, states: 16}
+  - {size: {}, states: 16, release: 1.36}
+  - {size: {}, states: 16, release: mixed}
 bug:
   effect: a ReplicaSet creates a surplus pod
   refused_by: {replica_set: expects}

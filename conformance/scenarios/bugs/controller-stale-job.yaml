@@ -5,7 +5,8 @@ forbid: [completions_not_exceeded]
 expected: violated
 property: completions_not_exceeded
 distinct:
-  - {size: {}, states: 13}
+  - {size: {}, states: 16, release: 1.36, expected: holds}
+  - {size: {}, states: 13, release: mixed}
 bug:
   effect: a Job starts a pod for work that is already done
   reference: "k/k#130103"

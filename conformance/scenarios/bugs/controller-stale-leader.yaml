@@ -5,7 +5,8 @@ bugs: [any_state_at_the_start]
 expected: violated
 property: no_more_pods
 distinct:
-  - {size: {}, states: 35}
+  - {size: {}, states: 32, release: 1.36}
+  - {size: {}, states: 35, release: mixed}
 bug:
   effect: a second pod is created
   refused_by: {replica_set: sees}

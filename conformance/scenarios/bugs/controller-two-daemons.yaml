@@ -5,6 +5,7 @@ bugs: [own_writes_not_awaited]
 expected: violated
 property: one_daemon
 distinct:
-  - {size: {}, states: 28}
+  - {size: {}, states: 28, release: 1.36}
+  - {size: {}, states: 28, release: mixed}
 bug:
   effect: a DaemonSet creates a second pod for one node

@@ -5,6 +5,7 @@ bugs: [unseen_accounts_missing]
 expected: violated
 property: tokens_stay
 distinct:
-  - {size: {}, states: 17}
+  - {size: {}, states: 17, release: 1.36}
+  - {size: {}, states: 17, release: mixed}
 bug:
   effect: the token of an existing service account is deleted

@@ -10,4 +10,5 @@ bug:
   control: {fixed: true}
   refused_by: {taint_eviction: taint.not_paused}
 distinct:
-  - {size: {}, states: 130}
+  - {size: {}, states: 130, release: 1.36}
+  - {size: {}, states: 130, release: mixed}

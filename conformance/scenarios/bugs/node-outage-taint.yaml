@@ -5,6 +5,7 @@ bugs: [outage_leaves_taint]
 expected: violated
 property: no_eviction_in_an_outage
 distinct:
-  - {size: {}, states: 22}
+  - {size: {}, states: 22, release: 1.36}
+  - {size: {}, states: 22, release: mixed}
 bug:
   effect: a pod is evicted in an outage of all nodes

@@ -5,6 +5,7 @@ bugs: [unseen_taints_stay]
 expected: violated
 property: evicted_for_a_reason
 distinct:
-  - {size: {}, states: 28}
+  - {size: {}, states: 28, release: 1.36}
+  - {size: {}, states: 28, release: mixed}
 bug:
   effect: a pod is evicted for a taint that its node no longer has

@@ -5,7 +5,8 @@ bugs: [ranges_of_unseen_nodes_free]
 expected: violated
 property: own_range
 distinct:
-  - {size: {}, states: 143}
+  - {size: {}, states: 143, release: 1.36}
+  - {size: {}, states: 143, release: mixed}
 bug:
   effect: two nodes get the same pod CIDR
   refused_by: {cloud: assign_range.range_is_free}

@@ -5,6 +5,7 @@ bugs: [evicted_pods_forgotten]
 expected: violated
 property: running_pods_are_known
 distinct:
-  - {size: {}, states: 205}
+  - {size: {}, states: 205, release: 1.36}
+  - {size: {}, states: 205, release: mixed}
 bug:
   effect: a pod whose containers still run is removed

@@ -5,7 +5,8 @@ bugs: [assumed_pods_queued]
 expected: violated
 property: nodes_have_room
 distinct:
-  - {size: {}, states: 305}
+  - {size: {}, states: 305, release: 1.36}
+  - {size: {}, states: 305, release: mixed}
 bug:
   effect: a node is given more pods than it has capacity for
   refused_by: {scheduling: assume.not_assumed}

@@ -5,6 +5,7 @@ bugs: [nomination_outlives_rejection]
 expected: violated
 property: room_is_given_back
 distinct:
-  - {size: {}, states: 263}
+  - {size: {}, states: 263, release: 1.36}
+  - {size: {}, states: 263, release: mixed}
 bug:
   effect: a pod that cannot run keeps capacity reserved

@@ -5,6 +5,7 @@ bugs: [nominated_anti_affinity_unseen]
 expected: violated
 property: promises_are_kept
 distinct:
-  - {size: {}, states: 73}
+  - {size: {}, states: 73, release: 1.36}
+  - {size: {}, states: 73, release: mixed}
 bug:
   effect: a pod is bound beside a nominated pod that must not run with it

@@ -9,4 +9,5 @@ bug:
   control: {cluster: one-scheduler}
   refused_by: {scheduling: start.no_other_leader}
 distinct:
-  - {size: {}, states: 359}
+  - {size: {}, states: 359, release: 1.36}
+  - {size: {}, states: 359, release: mixed}

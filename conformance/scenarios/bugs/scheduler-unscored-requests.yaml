@@ -5,6 +5,7 @@ bugs: [pod_level_requests_not_scored]
 expected: violated
 property: least_used_first
 distinct:
-  - {size: {}, states: 7}
+  - {size: {}, states: 7, release: 1.36}
+  - {size: {}, states: 7, release: mixed}
 bug:
   effect: a pod is bound to the fuller node
