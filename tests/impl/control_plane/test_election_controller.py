@@ -6,11 +6,14 @@ from kubeproof.impl.client.coordination import LEASE_CANDIDATES
 from kubeproof.impl.control_plane.cluster import Flags
 from kubeproof.impl.control_plane.names import SCHEDULER
 from kubeproof.impl.election.coordinator import Coordinator
-from tests.impl.control_plane.test_timeouts import find_leader, read, start, wait
+from kubeproof.impl.release import Release
+from tests.impl.control_plane.clusters import build, find_leader, read, run, start, wait
 
 
 def start_coordinated(**settings):
-    return start(SCHEDULER, flags=Flags(coordinator=Coordinator(**settings)))
+    cluster = build(SCHEDULER, masters=3, release=Release.V1_34, flags=Flags(coordinator=Coordinator(**settings)))
+    run(cluster, 20)
+    return cluster
 
 
 def lose_next_update(cluster, senders):
@@ -31,9 +34,9 @@ def test_a_failover_waits_for_the_ping_of_the_crashed_leader_whose_candidate_is_
     find_leader(cluster).crash()
     assert 18 <= wait(cluster, lambda: find_leader(cluster)) <= 35
     assert len(read(cluster, LEASE_CANDIDATES.everywhere)["items"]) == 3
-    wait(cluster, limit_s=25)
+    run(cluster, 25)
     next(each for each in cluster.election_controllers if each.leads).restart()  # The next one starts with a collection.
-    wait(cluster, limit_s=6)
+    run(cluster, 6)
     assert len(read(cluster, LEASE_CANDIDATES.everywhere)["items"]) == 2
 
 
@@ -76,3 +79,19 @@ def test_an_older_candidate_replaces_the_leader_after_the_controller_has_failed_
     older.restart()
     assert 26 <= wait(cluster, lambda: older.leads) <= 55
     assert [each for each in cluster.components if each.leads] == [older]
+
+
+def test_the_controller_starts_pauses_and_exits_with_its_server():
+    cluster = start(SCHEDULER, flags=Flags(coordinator=Coordinator()))
+    [server], [controller] = cluster.servers, cluster.election_controllers
+    [candidate] = read(cluster, LEASE_CANDIDATES.everywhere)["items"]
+    assert candidate["spec"]["emulationVersion"] == "1.36.0"
+    server.pause()
+    assert controller.is_paused
+    server.resume()
+    controller.restart()
+    assert wait(cluster, lambda: not controller.is_running) < 1
+    assert wait(cluster, lambda: controller.is_running) == 2
+    server.crash()
+    controller.start()
+    assert not controller.is_running

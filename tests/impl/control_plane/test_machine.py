@@ -2,39 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 
-from kubeproof.impl.control_plane.machine import KEEPALIVE_MS, RESET_MS, Connections, Machine, Process
-from kubeproof.impl.sim.network import Network
-from kubeproof.impl.sim.world import World
-
-
-class Peer(Process):
-    """Keeps what it has received."""
-
-    def __init__(self, name: str, connections: Connections, world: World) -> None:
-        super().__init__(name, Machine(world, f"{name}-host"), connections)
-        self.got: list[Any] = []
-        self.start()
-
-    def receive(self, message: Any) -> None:
-        self.got.append(message)
-
-    def disconnected(self, peer: str) -> None:
-        self.got.append(f"without {peer}")
-
-
-class Pair:
-    def __init__(self) -> None:
-        self.world = World(1)
-        self.network = Network(self.world, lambda *lost: self.connections.lost(*lost))
-        self.connections = Connections(self.world, self.network)
-        self.a, self.b = (Peer(name, self.connections, self.world) for name in "ab")
-
-    def run(self, ms: int) -> None:
-        self.world.run(self.world.now_ms + ms)
+from kubeproof.impl.control_plane.machine import KEEPALIVE_MS, RESET_MS, STALL_MS
+from tests.impl.control_plane.clusters import Pair
 
 
 def test_no_message_is_lost_in_the_middle() -> None:
@@ -94,3 +65,64 @@ def test_clocks_differ() -> None:
     machine.rate, machine.ahead_s = 1.0, -5.0
     pair.run(1000)
     assert (machine.now - begin, machine.wall - begin) == (3.0, -2.0)
+
+
+def test_a_message_to_a_process_that_is_down_resets_the_connection_once():
+    pair = Pair()
+    pair.b.crash()
+    pair.run(10)
+    assert pair.a.got == []
+    pair.a.send("b", 1)
+    pair.run(10)
+    assert (pair.a.take(), pair.a.peers, pair.b.got) == (["without b"], {}, [])
+    pair.connections.reset("a", "b")
+    pair.connections.reset("b", "a")
+    pair.run(10)
+    assert pair.a.got == ["without b"]
+
+
+def test_a_broken_connection_leaves_the_others_alone():
+    pair = Pair()
+    other = pair.add("c")
+    pair.connections.reset("a", "b")
+    pair.a.send("c", 1)
+    pair.run(10)
+    assert other.got == [1]
+
+
+def test_a_second_start_or_pause_loses_nothing():
+    pair = Pair()
+    pair.b.after(0.1, pair.b.receive, "timer")
+    pair.b.start()
+    pair.b.pause()
+    pair.run(200)
+    pair.b.pause()
+    pair.b.resume()
+    assert pair.b.got == ["timer"]
+
+
+def test_a_process_that_is_down_has_no_timers_and_no_peers_and_needs_its_machine():
+    pair = Pair()
+    pair.b.send("a", 1)
+    pair.b.after(0.1, pair.b.receive, "timer")
+    pair.b.crash()
+    pair.b.pause()
+    pair.b.machine.is_up = False
+    pair.b.start()
+    assert (pair.b.is_running, pair.b.is_paused, pair.b.peers) == (False, False, {})
+    pair.run(200)
+    assert pair.b.got == []
+    assert not pair.connections.are_linked("a", "b")
+    assert not pair.connections.are_linked("b", "a")
+
+
+@pytest.mark.parametrize(("paused_ms", "got"), [(STALL_MS, [1]), (STALL_MS + 1, [])])
+def test_only_a_long_pause_is_a_stall(paused_ms, got):
+    pair = Pair()
+    pair.b.after_stall = lambda _waiting: []
+    pair.run(5000)
+    pair.b.pause()
+    pair.a.send("b", 1)
+    pair.run(paused_ms)
+    pair.b.resume()
+    assert pair.b.got == got

@@ -1,98 +1,82 @@
-"""Clients outside the simulated world reach each API server at its port."""
-
-from __future__ import annotations
-
-from typing import Any
+"""Clients outside the simulated world always get one response from the port of an API server or of a member of etcd."""
 
 import pytest
 
-from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.requests import create
-from kubeproof.impl.control_plane.api_server import NO_ANSWER, Unobserved
-from kubeproof.impl.control_plane.cluster import Cluster, Options
-from kubeproof.impl.sim.world import World
-
-MAPS = "/api/v1/namespaces/default/configmaps"
-
-
-@pytest.fixture
-def cluster() -> Cluster:
-    cluster = Cluster(World(1), Options(masters=3, nodes=0), Unobserved())
-    wait(cluster, 10)
-    return cluster
+from kubeproof.impl.apiserver.messages import Response
+from kubeproof.impl.control_plane.api_server import NO_ANSWER
+from kubeproof.impl.control_plane.messages import Close, Events, Reply, StoreAnswer, StoreEvents
+from kubeproof.impl.control_plane.port import Port
+from kubeproof.impl.control_plane.store_port import StorePort
+from kubeproof.impl.etcd.errors import ErrStopped
+from tests.impl.control_plane.clusters import Pair, call, run, wait
 
 
-def wait(cluster: Cluster, seconds: float) -> None:
-    cluster.world.run(until_ms=cluster.world.now_ms + int(seconds * 1000))
+def send(kind):
+    """Send a request through a port to the server `a`."""
+    pair, responses = Pair(), []
+    port = kind(pair.a)
+    port.start()
+    port.ask("request", responses.append)
+    pair.run(10)
+    assert [message.request for message in pair.a.take()] == ["request"]
+    return pair, port, responses
 
 
-def ask(cluster: Cluster, master: int, request: Request, seconds: float = 1) -> Response:
-    """The response that has come after a while."""
-    responses: list[Response] = []
-    cluster.ports[master].ask(request, responses.append)
-    wait(cluster, seconds)
-    (response,) = responses
-    return response
+@pytest.mark.parametrize(("kind", "reply"), [(Port, Reply), (StorePort, StoreAnswer)])
+def test_a_response_is_passed_on_once(kind, reply):
+    pair, port, responses = send(kind)
+    port.receive(reply("a", 0, "response"))
+    port.receive(reply("a", 0, "again"))
+    run(pair, 60)
+    assert responses == ["response"]
 
 
-@pytest.mark.long
-def test_a_write_at_one_server_is_seen_by_a_watch_at_another(cluster: Cluster) -> None:
-    watch = ask(cluster, 1, Request.to("GET", f"{MAPS}?watch=1")).body
-    assert ask(cluster, 0, create(MAPS, {"metadata": {"name": "a"}})).code == 201
-    events: list[Any] = watch.take("")
-    assert [(event.type, event.object["metadata"]["name"]) for event in events][-1] == ("ADDED", "a")
-    assert not watch.has_ended
+@pytest.mark.parametrize(("kind", "failure"), [(Port, Response), (StorePort, ErrStopped)])
+def test_requests_fail_with_the_server_or_the_port(kind, failure):
+    pair, port, responses = send(kind)
+    pair.a.crash()
+    pair.run(10)
+    assert [*map(type, responses)] == [failure]
+    port.crash()
+    assert type(call(pair, port, "request")) is failure
+    assert pair.world.now_ms == 20
 
 
-@pytest.mark.long
-def test_a_rejected_watch_has_a_response(cluster: Cluster) -> None:
-    assert ask(cluster, 0, Request.to("GET", "/api/v1/nothing?watch=1")).code == 404
+def test_a_request_times_out():
+    pair, _, responses = send(Port)
+    assert wait(pair, lambda: responses) == 30
+    assert responses == [NO_ANSWER]
 
 
-@pytest.mark.long
-def test_clients_notice_the_end_of_a_server(cluster: Cluster) -> None:
-    watch = ask(cluster, 0, Request.to("GET", f"{MAPS}?watch=1")).body
-    cluster.servers[0].crash()
-    assert ask(cluster, 0, Request.to("GET", MAPS)) == NO_ANSWER
-    watch.take("")
-    assert watch.has_ended
+@pytest.mark.parametrize("end", [lambda port: port.receive(Events("a", 0, (), True)), Port.crash], ids=["server", "port"])
+def test_a_client_learns_of_the_end_of_its_watch(end):
+    _, port, responses = send(Port)
+    port.receive(Events("a", 0, ("x",), False))
+    watch, taken = responses[0].body, []
+    watch.notify = lambda: taken.append((watch.take(""), watch.has_ended))
+    port.receive(Events("a", 0, ("y",), False))
+    end(port)
+    assert taken == [(["x", "y"], False), ([], True)]
 
 
-@pytest.mark.long
-def test_a_machine_that_is_off_does_not_answer(cluster: Cluster) -> None:
-    cluster.ports[0].crash()
-    assert ask(cluster, 0, Request.to("GET", MAPS), seconds=0) == NO_ANSWER
+def test_the_server_learns_of_a_closed_watch():
+    pair, port, _ = send(Port)
+    port.receive(Events("a", 0, (), False))
+    port.close(0)
+    port.close(0)
+    pair.run(10)
+    assert pair.a.got == [Close(port.name, 0)]
 
 
-@pytest.mark.long
-def test_requests_wait_for_a_server_that_is_paused(cluster: Cluster) -> None:
-    responses: list[Response] = []
-    cluster.servers[0].pause()
-    cluster.ports[0].ask(Request.to("GET", MAPS), responses.append)
-    wait(cluster, 0.5)
-    assert not responses
-    cluster.servers[0].resume()
-    wait(cluster, 0.5)
-    assert [each.code for each in responses] == [200]
-
-
-@pytest.mark.long
-def test_a_server_may_see_changes_late(cluster: Cluster) -> None:
-    cluster.servers[1].behind_s = 3.0
-    watch = ask(cluster, 1, Request.to("GET", f"{MAPS}?watch=1")).body
-    ask(cluster, 0, create(MAPS, {"metadata": {"name": "a"}}))
-    assert not watch.take("")[1:]
-    wait(cluster, 3)
-    assert [event.object["metadata"]["name"] for event in watch.take("")][-1] == "a"
-
-
-@pytest.mark.long
-def test_a_server_that_is_late_follows_another_start_of_etcd(cluster: Cluster) -> None:
-    cluster.servers[0].behind_s = 1.5
-    ask(cluster, 1, create(MAPS, {"metadata": {"name": "a"}}))
-    cluster.etcd[0].crash()
-    cluster.etcd[0].start()
-    wait(cluster, 5)
-    ask(cluster, 1, create(MAPS, {"metadata": {"name": "b"}}), seconds=3)
-    assert cluster.servers[0].api
-    assert cluster.servers[0].api.caches.get("/configmaps/default/b")
+def test_a_watch_stream_ends_with_its_member():
+    pair, port, _ = send(StorePort)
+    taken = []
+    stream = port.open(lambda: taken.append(([*stream.responses], stream.has_ended)))
+    stream.request("create")
+    pair.a.send(stream.name, StoreEvents("a", ("x",)))
+    pair.run(10)
+    pair.a.crash()
+    pair.run(10)
+    assert taken == [(["x"], False), (["x"], True)]
+    pair.a.machine.is_up = False
+    assert port.open(list).has_ended

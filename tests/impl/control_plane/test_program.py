@@ -1,53 +1,160 @@
-"""Components hand over when they are restarted, and work when it is time."""
+"""Components work when it is time, and only while they are leaders. The times follow from the timers of client-go."""
 
-from __future__ import annotations
+from dataclasses import replace
 
 import pytest
 
-from kubeproof.impl.client.process import Requests
-from kubeproof.impl.control_plane.api_server import Unobserved
-from kubeproof.impl.control_plane.cluster import Cluster, Options
-from kubeproof.impl.control_plane.machine import Machine
-from kubeproof.impl.control_plane.program import Component
-from kubeproof.impl.sim.world import World
+from kubeproof.impl.client.candidate import DEFAULT, TICKS
+from kubeproof.impl.client.requests import LEASES, get
+from kubeproof.impl.control_plane.machine import BEGIN_S, Machine
+from kubeproof.impl.control_plane.messages import Reply
+from kubeproof.impl.control_plane.program import Component, Elected
+from kubeproof.impl.release import DEFAULT_RELEASE, MIXED
+from tests.impl.apiserver.client import Client
+from tests.impl.control_plane.clusters import Pair, run, wait
 
-
-@pytest.mark.long
-def test_a_leader_that_is_restarted_releases_its_lease() -> None:
-    cluster = Cluster(World(1), Options(masters=3, nodes=0), Unobserved())
-    cluster.world.run(until_ms=10_000)
-    (leader,) = [each for each in cluster.components if each.lease == "kube-scheduler" and each.leads]
-    leader.restart()
-    cluster.world.run(until_ms=16_000)  # a Lease that is not released stays for 15 seconds
-    (other,) = [each for each in cluster.components if each.lease == "kube-scheduler" and each.leads]
-    assert other is not leader
+WORK = get("/version")
 
 
 class Alarm:
-    """Works once, when the clock of its machine says that it is time."""
+    """Sends requests at some times, in seconds since the start."""
 
-    user_agent = "alarm"
+    def __init__(self, *times, requests=0):
+        self.due = [BEGIN_S + time for time in times]
+        self.requests = requests
+        self.worked, self.codes = [], []
 
-    def __init__(self, machine: Machine) -> None:
-        self.due, self.worked_at = machine.now + 10, 0.0
+    def update(self, now):
+        return bool(self.due) and now >= self.due[0]
 
-    def update(self, now: float) -> bool:
-        return now >= self.due and not self.worked_at
+    def next_time(self):
+        return min(self.due, default=None)
 
-    def next_time(self) -> float | None:
-        return None if self.worked_at else self.due
+    def work(self, now):
+        del self.due[:1]
+        self.worked.append(round(now - BEGIN_S, 1))
+        for _ in range(self.requests):
+            self.codes.append((yield WORK).code)
 
-    def work(self, now: float) -> Requests:
-        self.worked_at = now
-        return iter(())
+
+def start(alarm, release=DEFAULT_RELEASE, period_s=None):
+    """Start a component whose server never responds."""
+    pair = Pair(release=release)
+    component = Component("alarm", Machine(pair.world, "host"), pair.connections, ["a"], lambda *_: alarm, period_s)
+    component.start()
+    return pair, component
 
 
-def test_a_timer_is_set_again_if_the_clock_has_become_slower() -> None:
-    cluster = Cluster(World(1), Options(masters=1, nodes=0), Unobserved())
-    machine = Machine(cluster.world, "host")
-    alarm, machine.rate = Alarm(machine), 1.1
-    Component("alarm", machine, cluster.connections, [cluster.servers[0].name], lambda _handle, _notify: alarm).start()
-    cluster.world.run(until_ms=1_000)
-    machine.rate = 1.0
-    cluster.world.run(until_ms=12_000)
-    assert alarm.due <= alarm.worked_at <= alarm.due + 0.1
+@pytest.mark.parametrize(("times", "period_s", "worked"), [((2, 7), None, [2, 7]), ((), 3, [0, 3, 6, 9])])
+def test_a_component_works_when_it_is_due(times, period_s, worked):
+    alarm = Alarm(*times)
+    pair, _ = start(alarm, period_s=period_s)
+    run(pair, 10)
+    assert alarm.worked == worked
+
+
+def test_an_earlier_time_gets_a_timer_of_its_own():
+    alarm = Alarm(7)
+    pair, component = start(alarm)
+    run(pair, 1)
+    alarm.due.insert(0, BEGIN_S + 3)
+    component.work.note()
+    run(pair, 10)
+    assert alarm.worked == [3, 7]
+
+
+def test_a_timer_is_set_again_if_the_clock_has_become_slower():
+    alarm = Alarm(10)
+    pair, component = start(alarm)
+    component.machine.rate = 1.1
+    run(pair, 1)
+    component.machine.rate = 1.0
+    run(pair, 11)
+    assert alarm.worked == [10]
+
+
+@pytest.mark.parametrize(("release", "timeout_s"), [(DEFAULT_RELEASE, 60), (MIXED, 4)])
+def test_a_component_waits_for_each_response_until_it_times_out_or_disconnects(release, timeout_s):
+    alarm = Alarm(0, 1, requests=1)
+    pair, component = start(alarm, release)
+    run(pair, 2)
+    component.work.note()
+    run(pair, timeout_s)
+    assert (alarm.worked, alarm.codes) == ([0, timeout_s], [504])
+    pair.a.crash()
+    run(pair, 0.1)
+    assert alarm.codes == [504, 504]
+    component.crash()
+    assert component.connection is component.work is None
+
+
+class Election(Pair):
+    """A leader that sends one request after the other, each of which takes a second. Its Lease was acquired at the start."""
+
+    def __init__(self, release, **options):
+        super().__init__(release=release)
+        self.client = Client()
+        self.serves_leases = True
+        self.worked_s, self.released = [], []
+        self.a.receive = self.serve
+        self.alarm = Alarm(0, requests=100)
+        machine, timing = Machine(self.world, "host"), replace(DEFAULT, **options)
+        self.component = Elected("one", "work", machine, self.connections, ["a"], lambda *_: self.alarm, timing)
+        self.component.released = self.released.append
+        self.component.start()
+        assert not self.component.leads
+        assert wait(self, lambda: self.component.leads) == 0.1
+
+    def serve(self, call):
+        if call.request == WORK:
+            self.worked_s.append(self.world.now_ms // 1000)
+            self.a.after(1, self.respond, call)
+        elif self.serves_leases:
+            self.respond(call)
+
+    def respond(self, call):
+        self.a.send(call.sender, Reply("a", call.number, self.client.server.handle(call.request)))
+
+    def read_holder(self):
+        return self.client.get(LEASES.path("kube-system", "work"))["spec"].get("holderIdentity", "")
+
+
+@pytest.mark.parametrize(("release", "last_request_s"), [(DEFAULT_RELEASE, 11), (MIXED, 6)])
+def test_a_leader_that_cannot_renew_exits_and_is_restarted(release, last_request_s):
+    election = Election(release)
+    election.serves_leases = False
+    assert wait(election, lambda: not election.component.is_running) == pytest.approx(12, abs=0.15)
+    assert (election.worked_s[-1], election.component.candidate) == (last_request_s, None)
+    assert wait(election, lambda: election.component.is_running) == 5
+
+
+def test_a_fenced_leader_resumes_after_a_delayed_renewal():
+    election = Election(MIXED, request_timeout=7 * TICKS)
+    election.serves_leases = False
+    run(election, 7.5)
+    election.serves_leases = True
+    run(election, 7)
+    assert election.worked_s[-1] >= 13
+    assert 8 not in election.worked_s
+
+
+@pytest.mark.parametrize(("release", "is_released"), [(DEFAULT_RELEASE, True), (MIXED, False)])
+def test_a_fenced_leader_does_not_release_a_lease_that_it_has_failed_to_renew(release, is_released):
+    election = Election(release, release_on_cancel=True)
+    election.serves_leases = False
+    run(election, 11.5)
+    election.serves_leases = True
+    run(election, 1)
+    assert not election.component.leads
+    assert (election.read_holder() == "") == is_released
+
+
+@pytest.mark.parametrize(("release", "exit_s"), [(DEFAULT_RELEASE, 0), (MIXED, 1)])
+@pytest.mark.parametrize("releases", [False, True])
+def test_at_a_restart_only_a_fenced_leader_waits_for_its_last_response(release, exit_s, releases):
+    election = Election(release, release_on_cancel=releases)
+    election.component.restart()
+    assert not election.component.leads
+    assert round(wait(election, lambda: not election.component.is_running)) == exit_s
+    assert (election.worked_s, election.alarm.codes) == ([0], [])
+    assert (election.read_holder() == "") == (election.released == [True]) == releases

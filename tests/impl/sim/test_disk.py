@@ -122,3 +122,16 @@ def test_a_held_disk_syncs_when_it_is_released() -> None:
     assert disk.release()
     assert not disk.release()
     assert (contents, done) == ([0, 1], [0, 1])
+
+
+def test_a_sync_from_before_a_crash_does_not_complete_a_later_one():
+    world, synced_ms = World(1), []
+    disk = Disk(world, "a")
+    disk.latency_ms = 10, 10
+    for time_ms in (0, 5):
+        world.run(time_ms)
+        disk.crash()
+        disk.write(list)
+        disk.sync(lambda: synced_ms.append(world.now_ms))
+    world.run()
+    assert synced_ms == [15]

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.impl.sim.network import HeldNetwork, Network
+from kubeproof.impl.sim.network import Conditions, HeldNetwork, Network
 from kubeproof.impl.sim.world import World
 
 pytestmark = pytest.mark.fast
@@ -121,3 +121,59 @@ def test_what_a_delivery_causes_stays_held() -> None:
     network.send("a", "b", "question")
     assert network.deliver(lambda _: True) == 1
     assert network.held == [("b", "a", "answer")]
+
+
+@pytest.mark.parametrize(("late", "lag", "arrival_ms"), [(0, None, 103), (1, None, 123), (0, lambda *_: 7, 110)])
+def test_the_delays_of_a_message_add_up(late, lag, arrival_ms):
+    world = World(1)
+    world.run(100)
+    network = Network(world)
+    network.conditions = Conditions(late=late, delay_ms=(3, 3), late_ms=(20, 20))
+    network.lag = lag
+    assert sent(network, world, 1) == [0]
+    assert (world.now_ms, network.delivered) == (arrival_ms, 1)
+
+
+def test_a_link_is_cut_if_either_direction_is():
+    events = []
+    network = Network(World(1), lambda *event: events.append(event))
+    network.cut(["a"], ["b"])
+    assert [network.is_cut(*link) for link in ("ab", "ba", "ac")] == [True, True, False]
+    assert [network.send(*link, 1) for link in ("ab", "ba")] == [False, True]
+    assert events == [("drop", "a", "b", 1)]
+
+
+def test_faults_that_are_off_take_no_random_numbers():
+    """Otherwise a new kind of fault would change the run of each known seed."""
+    world, expected = World(1), World(1).stream("network")
+    network = Network(world)
+    network.conditions.delay_ms = 1, 10**6
+    for _ in range(2):
+        arrival_ms = world.now_ms + expected.between(1, 10**6)
+        sent(network, world, 1)
+        assert world.now_ms == arrival_ms
+
+
+def test_a_held_network_observes_what_it_does_not_simply_deliver():
+    events = []
+    network = HeldNetwork(lambda what, *_: events.append(what))
+    network.attach("b", events.append)
+    network.detach("b")
+    network.send("a", "b", 1)
+    network.duplicate(bool)
+    network.deliver(bool)
+    network.send("a", "b", 2)
+    network.drop(bool)
+    assert events == ["duplicate", "drop", "drop", "drop"]
+
+
+def test_only_some_messages_are_duplicated_or_late():
+    world, arrivals_ms = World(1), []
+    network = Network(world)
+    network.conditions = Conditions(duplicate=0.5, late=0.5, delay_ms=(1, 1), late_ms=(20, 20))
+    network.attach("b", lambda _: arrivals_ms.append(world.now_ms))
+    for number in range(COUNT):
+        network.send("a", "b", number)
+    world.run()
+    assert {*arrivals_ms} == {1, 21}
+    assert COUNT < len(arrivals_ms) < 2 * COUNT
