@@ -17,7 +17,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.schedule.placement import place
 from kubeproof.conformance.systems.raft.interaction import run_file
-from tests.recorded import MISSING, TESTDATA
+from tests.recorded import EXTERNAL, TESTDATA, skip_without
 from tests.timing import TIMEOUT_S
 
 pytestmark = pytest.mark.fast
@@ -48,12 +48,12 @@ RECORDINGS = [
     ROOT / "traces/bad-vote-not-stored.ndjson",
     TESTDATA / "etcd-raft/traces",
     TESTDATA / "etcd/answers",
-    TESTDATA / "histories/jepsen-etcd",
-    TESTDATA / "histories/kv",
+    pytest.param(EXTERNAL / "histories/jepsen-etcd", marks=skip_without("histories/jepsen-etcd")),
+    pytest.param(EXTERNAL / "histories/kv", marks=skip_without("histories/kv")),
     TESTDATA / "kubernetes-answers/api",
     TESTDATA / "kubernetes-answers/controllers",
     TESTDATA / "kubernetes-answers/scheduler",
-    TESTDATA / "kubernetes-answers/storage",
+    pytest.param(EXTERNAL / "kubernetes-answers/storage", marks=skip_without("kubernetes-answers/storage")),
     TESTDATA / "kubernetes/small",
 ]
 
@@ -112,8 +112,6 @@ def judge(read: Callable[[str], object], data: bytes, path: Path, count: int) ->
 @pytest.mark.parametrize("source", RECORDINGS, ids=lambda path: path.name)
 @pytest.mark.long
 def test_recordings(source: Path, count: int, tmp_path: Path) -> None:
-    if not source.exists():
-        pytest.skip(MISSING)
     judge(lambda path: check_file(path, None, Limits(10)), sample(source), tmp_path / "file", count)
 
 

@@ -22,7 +22,7 @@ from kubeproof.conformance.library.arguments import open_execution
 from kubeproof.conformance.run.details.kinds import KINDS
 from kubeproof.conformance.workers.executor import InProcess
 from tests.commands import run
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 from tools.manual.entries import list_entry_keys
 
 ROOT = Path(__file__).parents[3]
@@ -157,7 +157,6 @@ def test_front_ends_and_writers_agree(name):
 
 
 @pytest.mark.long
-@needs_recordings
 def test_a_log_and_its_snapshot_are_one_cluster_among_other_traces():
     shutil.copytree(TESTDATA / "trials/house/inputs", ".", dirs_exist_ok=True)
     shutil.copy(ROOT / "traces/good-plain.ndjson", "raft.ndjson")

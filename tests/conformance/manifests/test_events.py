@@ -22,8 +22,9 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.workers.processes import make_local_executor
+from kubeproof.impl.release import MIXED, Release
 from tests.conformance.manifests import builders as b
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 from tests.timing import expire_after
 
 DATA = TESTDATA / "manifests"
@@ -143,7 +144,8 @@ def test_each_possible_victim_is_tried() -> None:
 
 @pytest.mark.long
 def test_a_stale_scheduler_breaks_a_spread_constraint() -> None:
-    verdicts = [outcome(stale_scheduler(True), event).properties["spread_kept"] for event in ("rollout", "failover")]
+    problem = Problem(tuple(stale_scheduler(True)), release=Release.V1_34)
+    verdicts = [outcome(problem, event).properties["spread_kept"] for event in ("rollout", "failover")]
     assert verdicts == ["holds", "violated"]
 
 
@@ -157,7 +159,8 @@ def test_a_budget_that_is_not_counted_during_a_failover_lets_a_second_pod_go() -
 @pytest.mark.long
 def test_a_stale_successor_updates_a_second_node_of_a_daemon_set() -> None:
     objects = [*b.nodes(3), b.workload("agent", 1, "DaemonSet"), b.budget("agent", minAvailable=2)]
-    found = [outcome(objects, event).counterexamples for event in ("rollout", "failover")]
+    problem = Problem(tuple(objects), release=MIXED)  # Only the mix lets a controller start with a stale cache.
+    found = [outcome(problem, event).counterexamples for event in ("rollout", "failover")]
     assert [[each.violation.property for each in some] for some in found] == [[], ["budget_kept"]]
 
 
@@ -297,7 +300,6 @@ def test_bad_events(text: str) -> None:
 
 
 @pytest.mark.long
-@needs_recordings
 def test_cases_that_were_confirmed_on_the_real_components() -> None:
     for line in (DATA / "EXPECTED.tsv").read_text().splitlines()[1:]:
         file, event, verdict, name, *_ = line.split("\t")

@@ -18,7 +18,7 @@ from kubeproof.conformance.scenarios.track_record import find_skip_reason
 from tests import commands
 from tests.conformance.proofs.test_custom import COUNTER, HEAD, QUEUE
 from tests.conformance.scenarios.test_replay import ARRIVES, WHEEL
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 pytestmark = pytest.mark.long
 pytest.importorskip("jinja2")
@@ -176,7 +176,6 @@ def test_a_served_cluster(tmp_path):
     assert draw("replay", "run") == draw("report", "run") == ("holds", None, "run")
 
 
-@needs_recordings
 def test_a_history_of_conform_apiserver_is_checked():
     run = TESTDATA / "stored/c38782bc/apiserver-pages.ndjson"
     assert draw("replay", run) == draw("report", run) == ("violated", "list_consistent", "run")

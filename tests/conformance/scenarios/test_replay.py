@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.raft.simulation import simulate
 from kubeproof.conformance.systems.raft.simulation.plan import draw_plan, read_plan
 from kubeproof.conformance.systems.raft.simulation.simulate import run_plan
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import EXTERNAL, TESTDATA, skip_without
 from tests.timing import expire_after
 
 pytestmark = pytest.mark.long
@@ -269,7 +269,6 @@ def test_the_same_words_with_other_numbers_are_found(tmp_path: Path, counterexam
     assert (result.verdict, "revision 7" in result.message) == (Verdict.VIOLATED, True)
 
 
-@needs_recordings
 def test_counterexamples_of_earlier_versions_happen_again(monkeypatch: pytest.MonkeyPatch) -> None:
     with (STORED / "EXPECTED.tsv").open() as file:
         rows = [row for row in csv.DictReader(file, delimiter="\t", quoting=csv.QUOTE_NONE) if row["command"] == "replay"]
@@ -283,10 +282,10 @@ def test_counterexamples_of_earlier_versions_happen_again(monkeypatch: pytest.Mo
 
 
 @pytest.mark.slow
-@needs_recordings
+@skip_without("stored/judge")
 def test_all_files_of_earlier_versions_open() -> None:
     environment = os.environ | {"KUBEPROOF": str(Path(sys.executable).with_name("kubeproof"))}
-    done = subprocess.run([STORED / "judge"], env=environment, capture_output=True, text=True, check=False)
+    done = subprocess.run([EXTERNAL / "stored/judge"], env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 
 

@@ -11,7 +11,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.schedule.placement import place
 from tests.conformance.schedule.test_schedule import listed, node, pod
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 FIELD = TESTDATA / "field" / "schedule"
 NOW = "2026-01-01T00:00:00Z"
@@ -238,7 +238,6 @@ def test_a_missing_claim_awaits_no_provisioner_whatever_the_message_quotes(place
     assert placed([], pod("web", volumes=volumes)).verdict is Verdict.VIOLATED
 
 
-@needs_recordings
 @pytest.mark.parametrize(
     ("name", "fits"),
     [

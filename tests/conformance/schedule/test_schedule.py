@@ -20,7 +20,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.schedule.placement import place
 from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
 from tests.conformance.cli.test_contract import COMMON, run
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 GIVEN = sorted((TESTDATA / "kubernetes").glob("*/final-*.json.gz"))
 
@@ -252,8 +252,8 @@ def test_what_the_files_lack_is_named(tmp_path):
 
 
 @pytest.mark.long
-@needs_recordings
 def test_pods_of_recorded_clusters():
+    assert GIVEN
     for path in GIVEN[::10]:
         with gzip.open(path) as file:
             pods = json.load(file)["pods"]["items"]

@@ -20,7 +20,7 @@ from kubeproof.conformance.validation.formats.ndjson import read_ndjson
 from kubeproof.conformance.validation.search import deciding
 from tests import commands
 from tests.conformance.validation import specs
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 SPECS = Path(specs.__file__)
 TWO = {"sorts": {"node": ["a", "b"]}}
@@ -317,7 +317,6 @@ def test_a_hint_about_the_option_appears_only_without_it(tmp_path):
     assert not commands.run(["check", "trace", "--spec", f"{SPECS}:barrier"], tmp_path).stderr
 
 
-@needs_recordings
 @pytest.mark.long
 def test_traces_of_other_specifications(monkeypatch):
     folder = TESTDATA / "trials" / "own-specs"

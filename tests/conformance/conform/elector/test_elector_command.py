@@ -9,10 +9,10 @@ import pytest
 
 import kubeproof
 from tests.commands import run
-from tests.recorded import TESTDATA, list_recorded, read_expected
+from tests.recorded import EXTERNAL, skip_without
 
 PLANTED = (sys.executable, str(Path(__file__).with_name("planted.py")))
-TRIALS = TESTDATA / "trials/electors"
+TRIALS = EXTERNAL / "trials/electors"
 QUICK = ("--lease", "3", "--renew", "2", "--retry", "1")
 OWN = {
     "": ("partition-silent|pause-sigterm|renew-.*-errors|takeover-.*-late-request", []),
@@ -25,7 +25,7 @@ OWN = {
     "stale-release": ("pause-sigterm", ["stale_release"]),
 }
 """For the traits of planted.py, which the recorded trials have too: the tests to run, and the causes to find."""
-FOREIGN = [bug for bug, *_ in read_expected(TRIALS)]
+FOREIGN = ["none", "no-timeout", "remote-clock", "own-duration", "no-version", "needs-fields", "stale-release"]
 
 
 def conform(*arguments):
@@ -36,8 +36,9 @@ def conform(*arguments):
 @pytest.fixture(scope="module")
 def results():
     commands = {("own", traits): (only, *PLANTED, traits) for traits, (only, _) in OWN.items()}
-    for bug in FOREIGN:
-        commands["foreign", bug] = OWN[bug.replace("none", "")][0], sys.executable, str(TRIALS / "planted.py"), bug
+    if TRIALS.exists():
+        for bug in FOREIGN:
+            commands["foreign", bug] = OWN[bug.replace("none", "")][0], sys.executable, str(TRIALS / "planted.py"), bug
     with ThreadPoolExecutor(len(commands)) as pool:
         yield {key: pool.submit(conform, "--only", only, "--", *command) for key, (only, *command) in commands.items()}
 
@@ -58,7 +59,8 @@ def test_a_planted_elector(results, traits):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("bug", list_recorded(FOREIGN))
+@pytest.mark.parametrize("bug", FOREIGN)
+@skip_without("trials/electors")
 def test_a_planted_elector_of_the_trials(results, bug):
     assert_causes(results["foreign", bug], OWN[bug.replace("none", "")][1])
 

@@ -14,12 +14,13 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.etcd.histories.run import read_run
 from kubeproof.conformance.systems.etcd.translation.locks import find_handovers
 from tests.commands import run
-from tests.recorded import TESTDATA, list_recorded, needs_recordings
+from tests.recorded import TESTDATA, find_recording, read_expected, skip_without
 from tests.timing import count_lines, expire_after
 
 SHIPPED = Path(__file__).parents[4] / "traces" / "real" / "etcd"
 RESTORES = Path(__file__).with_name("restores")
 RUNS = TESTDATA / "etcd" / "runs"
+RIGHT_REPORTS = sorted({Path(path).name for path, *_ in read_expected(RUNS.parent) if Path(path).match("runs/[gsx]*")})
 COMPACTED = {"err": {"code": 11, "msg": "etcdserver: mvcc: required revision has been compacted"}}
 TIMEOUT = {"unknown": "deadline exceeded"}
 
@@ -298,13 +299,12 @@ def test_only_edits_that_the_reference_rejects_are_violated(tmp_path, name, coun
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("report", list_recorded(sorted(path.name for path in RUNS.glob("[gsx]*"))))
+@pytest.mark.parametrize("report", [pytest.param(name, marks=skip_without(f"etcd/runs/{name}")) for name in RIGHT_REPORTS])
 def test_right_reports_hold(report):
-    result = check("all", RUNS / report)
+    result = check("all", find_recording(f"etcd/runs/{report}"))
     assert result.verdict is Verdict.HOLDS, result.message
 
 
-@needs_recordings
 @pytest.mark.parametrize(
     ("report", "name", "guard"),
     [

@@ -17,12 +17,12 @@ from kubeproof.conformance.systems.jepsen.edn import Keyword, read
 from kubeproof.conformance.systems.jepsen.entries import read_log_entries
 from tests.conformance.histories.mutation import Edit, Legal, Lines, edits, outcomes, sample
 from tests.conformance.histories.wing_gong import is_linearizable
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import EXTERNAL, skip_without
 
 pytestmark = pytest.mark.long
 
 
-GIVEN = TESTDATA / "histories"
+GIVEN = EXTERNAL / "histories"
 TYPES = "invoke", "ok", "fail", "info"
 FUNCTIONS = {"register": ("read", "write", "cas"), "log": ("get", "put", "append"), "transactions": ("txn",)}
 
@@ -147,7 +147,7 @@ def test_edits(tmp_path: Path, kind: str, seeds: list[int], each: int) -> None:
 
 
 @pytest.mark.slow
-@needs_recordings
+@skip_without("histories")
 def test_edits_of_recorded_histories(tmp_path: Path) -> None:
     appends = [{str(key): each for key, each in entry.items()} for _, entry in read((GIVEN / "kv" / "c01-ok.txt").read_text())]
     mutate(tmp_path / "history", appends, 5)

@@ -14,7 +14,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.report.opening import list_amounts
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 GIVEN = TESTDATA / "etcd"
 
@@ -360,7 +360,6 @@ def test_nothing_is_asked_of_a_dead_server(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-@needs_recordings
 def test_recordings_of_real_servers() -> None:
     rows = [row.split("\t") for row in (GIVEN / "EXPECTED.tsv").read_text().splitlines()]
     rows = [row for row in rows if row[0].startswith(("answers/a", "answers/edited")) and "a16" not in row[0]]
@@ -373,7 +372,6 @@ def test_recordings_of_real_servers() -> None:
             assert str(result.details["line"]) == row[-1]
 
 
-@needs_recordings
 def test_quirks_of_real_servers() -> None:
     result = check_file(str(GIVEN / "answers" / "quirks.ndjson"), None, Limits())
     assert (result.verdict, result.details["events"]) == (Verdict.HOLDS, 126)

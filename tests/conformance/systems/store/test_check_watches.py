@@ -15,7 +15,6 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from tests.conformance.systems.store.test_check_answers import GIVEN, Line, ok
-from tests.recorded import needs_recordings
 
 Change = Callable[[list[Line]], object]
 
@@ -270,14 +269,12 @@ NAMES = sorted(path.name for path in (GIVEN / "answers").glob("w*.ndjson.gz"))
 SMALL = [name for name in NAMES if "fragment" not in name]
 
 
-@needs_recordings
 @pytest.mark.parametrize("name", NAMES)
 def test_given_recordings(name: str) -> None:
     assert check_file(str(GIVEN / "answers" / name), None, Limits()).verdict is Verdict.HOLDS
 
 
 @pytest.mark.long
-@needs_recordings
 @pytest.mark.parametrize("name", SMALL)
 @pytest.mark.parametrize("nth", range(8))
 def test_a_changed_event_is_found_at_its_line(tmp_path: Path, name: str, nth: int) -> None:

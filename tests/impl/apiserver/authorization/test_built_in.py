@@ -11,7 +11,7 @@ from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.authorization.built_in import AUTOUPDATE
 from tests.impl.apiserver.client import Client
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
 GIVEN = TESTDATA / "kubernetes-answers" / "extensions" / "built-in-roles.json.gz"
@@ -35,7 +35,6 @@ def permissions(role: Any) -> set[tuple[str, str, str]]:
     }
 
 
-@needs_recordings
 def test_they_are_those_of_a_real_server() -> None:
     client = Client(access=Access("RBAC"))
     own = {

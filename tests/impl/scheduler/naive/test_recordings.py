@@ -11,7 +11,7 @@ from tests.impl.scheduler.naive.cluster import Cluster
 from tests.impl.scheduler.naive.decisions import refusals
 from tests.impl.scheduler.naive.objects import name
 from tests.impl.scheduler.naive.scores import SCORES, scores
-from tests.recorded import TESTDATA, list_recorded
+from tests.recorded import TESTDATA
 
 GIVEN = TESTDATA / "kubernetes-answers" / "scheduler"
 FILES = [path for path in sorted(GIVEN.glob("*.jsonl.gz")) if not path.name.startswith(("edited-", "sequences"))]
@@ -24,7 +24,7 @@ def cases(path):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("path", list_recorded(FILES), ids=lambda path: path.name)
+@pytest.mark.parametrize("path", FILES, ids=lambda path: path.name)
 def test_recorded_decisions(path):
     for case in cases(path):
         cluster, pod, expected = Cluster(case["cluster"]), case["pod"], case["expect"]

@@ -23,7 +23,7 @@ from tests.conformance.histories.mutation import Edit, Legal, Lines, edits, outc
 from tests.conformance.histories.wing_gong import is_linearizable
 from tests.conformance.systems.etcd.histories.etcd_model import EtcdModel, called
 from tests.conformance.systems.etcd.histories.random_etcd import Clients, Etcd
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 # The checker of long reports takes half a minute to compile, which one worker should do.
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("long-reports")]
@@ -168,7 +168,6 @@ def test_edits(tmp_path: Path, seeds: list[int], each: int) -> None:
 
 
 @pytest.mark.slow
-@needs_recordings
 def test_edits_of_a_recorded_report(tmp_path: Path) -> None:
     """Only responses are edited: no oracle can order these operations, to tell which other requests would fit."""
     paths = [path for name in ("operations", "serializable", "watch") for path in find_client_files(GIVEN, f"{name}.json")]

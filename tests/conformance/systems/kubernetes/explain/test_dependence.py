@@ -32,7 +32,7 @@ from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.job_indexes import parse_indexes
 from tests.conformance.systems.kubernetes.logs.test_explanations import ID, list_statuses, record, select
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 pytestmark = pytest.mark.long
 
@@ -188,7 +188,6 @@ def test_no_cut_of_a_log_that_holds_is_violated(release, seed):
         assert result.verdict in (Verdict.HOLDS, Verdict.UNKNOWN), (cut, result.message)
 
 
-@needs_recordings
 @pytest.mark.parametrize(
     ("name", "verdict"),
     [

@@ -33,7 +33,7 @@ from tests.conformance.systems.kubernetes.explain.test_dependence import check, 
 from tests.conformance.systems.kubernetes.explain.test_scheduler import Log
 from tests.conformance.systems.kubernetes.logs.test_cuts import load
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import EXTERNAL, skip_without
 
 RELEASED = sorted(Path(__file__).with_name("released").iterdir())
 CLAIM = {"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}
@@ -134,11 +134,11 @@ def test_a_policy_that_omits_a_resource_makes_no_field_wrong(prove, omitted):
     assert prove([event for event in events if "{resource}/{subresource}".format(**event["objectRef"]) != omitted]) == []
 
 
-@needs_recordings
 @pytest.mark.long
 @pytest.mark.parametrize("omitted", ["/eviction", "/deployments"])
+@skip_without("trials/lived-in-logs")
 def test_a_snapshot_does_not_stand_in_for_omitted_writes(omitted):
-    folder = TESTDATA / "trials" / "lived-in-logs" / "wrong-writes"
+    folder = EXTERNAL / "trials" / "lived-in-logs" / "wrong-writes"
     events = map(json.loads, lzma.decompress((folder / "guestbook-unedited.log.xz").read_bytes()).splitlines())
     kept = [event for event in events if omitted not in event["requestURI"]]
     result = check_log(kept, is_eks=False, snapshot=folder / "guestbook.json.xz")

@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
 from kubeproof.impl.client.times import micro_timestamp
 from tests.commands import run
 from tests.conformance.systems.kubernetes.logs.test_cuts import NAMES, RELEASED, load, read_end
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import EXTERNAL, TESTDATA, skip_without
 
 pytestmark = pytest.mark.long
 
@@ -232,9 +232,9 @@ def test_less_input_never_makes_a_right_run_violated(path, seed, tmp_path):
 TRIALS = TESTDATA / "trials"
 
 
-@needs_recordings
+@skip_without("trials/lived-in-logs")
 def test_a_snapshot_decides_the_writes_to_older_objects(tmp_path):
-    folder = TRIALS / "lived-in-logs" / "wrong-writes"
+    folder = EXTERNAL / "trials" / "lived-in-logs" / "wrong-writes"
     wrong = folder / "collector-deletes-owned-pod.log.xz"
     snapshot = folder / "ingress.json.xz"
     assert kubeproof.check(wrong, spec="ownership").verdict == "unknown"
@@ -247,7 +247,6 @@ def test_a_snapshot_decides_the_writes_to_older_objects(tmp_path):
     assert "other.json was not used" in kubeproof.check(right, other, spec="disruption").message
 
 
-@needs_recordings
 @pytest.mark.parametrize(
     ("log", "name", "verdict", "says"),
     [

@@ -23,7 +23,7 @@ from kubeproof.impl.cloud.resources import Address, Instance, Resources
 from kubeproof.impl.cloud.routes import CREATED
 from kubeproof.impl.cloud.taints import SHUTDOWN_TAINT, UNINITIALIZED
 from kubeproof.impl.release import Release
-from tests.recorded import TESTDATA, list_recorded, needs_recordings
+from tests.recorded import TESTDATA
 
 REAL = TESTDATA / "trials" / "cloud-and-nodes" / "audit"
 NODE, ROUTE, SERVICE = CONTROLLERS = "cloud-node-controller", "route-controller", "service-controller"
@@ -209,7 +209,7 @@ def test_a_wait_that_starts_in_an_earlier_segment_is_no_violation(check, monkeyp
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", list_recorded(sorted(path.name for path in REAL.glob("*.gz"))))
+@pytest.mark.parametrize("name", sorted(path.name for path in REAL.glob("*.gz")))
 def test_only_the_added_write_of_a_real_log_is_unexplained(name):
     result = check_file(str(REAL / name), None, Limits())
     is_real = name in ("one-account.log.gz", "own-accounts.log.gz")
@@ -219,7 +219,7 @@ def test_only_the_added_write_of_a_real_log_is_unexplained(name):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", list_recorded(sorted(path.name for path in REAL.glob("*-account*-*.gz"))))
+@pytest.mark.parametrize("name", sorted(path.name for path in REAL.glob("*-account*-*.gz")))
 def test_the_added_write_is_a_violation_if_the_log_goes_on(check, name):
     events = read_real(name)
     time = (datetime.fromisoformat(events[-1]["stageTimestamp"]) + timedelta(seconds=8)).isoformat()
@@ -231,7 +231,6 @@ def test_the_added_write_is_a_violation_if_the_log_goes_on(check, name):
 
 
 @pytest.mark.slow
-@needs_recordings
 @pytest.mark.parametrize("name", ["one-account.log.gz", "own-accounts.log.gz"])
 def test_no_part_of_a_real_log_has_an_unexplained_write(check, name):
     events = read_real(name)

@@ -14,7 +14,7 @@ from kubeproof.conformance.commands.check.time_axis import build_time_axis
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from tests.conformance.systems.kubernetes.logs.test_exports import SOUND, lines
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 GIVEN = TESTDATA / "field" / "logs"
 BEGIN = datetime(2025, 12, 31, 23, 59, 30, tzinfo=UTC)
@@ -282,7 +282,6 @@ def test_every_violation_is_on_the_time_axis(tmp_path):
 
 
 @pytest.mark.long
-@needs_recordings
 def test_a_write_counts_although_another_request_has_returned_its_version():
     """Of the 100 accepted writes, one deletes a pod that a user has just deleted."""
     folder = GIVEN.parents[1] / "kubernetes" / "kcm_zombie"
@@ -310,7 +309,6 @@ def test_a_trace_after_an_ordinary_log_is_a_trace(tmp_path):
     assert check_file(str(tmp_path / "log"), None, Limits()).details["format"] == "run"
 
 
-@needs_recordings
 @pytest.mark.parametrize("run", ["etcd-3.4-text", "etcd-3.5", "etcd-3.5-old-disk", "nomad", "controller-managers"])
 def test_the_sentences_tell_what_was_done_to_the_processes(run):
     """The oracle is the list of signals, which is no input."""

@@ -12,7 +12,7 @@ from benchmarks.mutated_writes import check_log, is_controller_write
 from benchmarks.real_logs.cuts import POLICIES, draw_cut
 from kubeproof.impl.client.times import micro_timestamp
 from tests.conformance.systems.kubernetes.logs.test_explanations import plant_image, record, select
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 pytestmark = pytest.mark.long
 
@@ -137,7 +137,6 @@ def test_an_excerpt_may_end_with_its_wrong_write():
     assert "excerpt" not in check_log(events, is_eks=False, snapshot=None).details.violations[0].evidence[0].what
 
 
-@needs_recordings
 def test_an_excerpt_may_end_within_a_slow_sync():
     events = keep_accepted_writes(load(TESTDATA / "trials" / "wild-logs" / "legal" / "mirrored-subsets.log.gz"))
     assert check_log(events[:-1], is_eks=False, snapshot=None).verdict == "holds"

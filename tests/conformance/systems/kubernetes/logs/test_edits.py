@@ -10,7 +10,7 @@ import pytest
 
 from tests.conformance.systems.kubernetes.logs.cluster_logs import story
 from tests.conformance.systems.kubernetes.logs.edits import checked, edits, encoded, is_detected
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 pytestmark = pytest.mark.long
 
@@ -92,7 +92,6 @@ def test_edits_of_all_kinds_of_logs():
 
 
 @pytest.mark.slow
-@needs_recordings
 def test_edits_of_a_real_recording():
     """The lines are about what watches have recorded, in the time in which they did."""
     paths = [path for path in sorted(GIVEN.iterdir()) if path.suffix == ".gz"]

@@ -30,7 +30,7 @@ from kubeproof.impl.client.requests import (
     merge,
 )
 from tests.commands import run
-from tests.recorded import TESTDATA, list_recorded, needs_recordings
+from tests.recorded import TESTDATA
 
 pytestmark = pytest.mark.long
 
@@ -289,13 +289,12 @@ def test_malformed_objects_cause_no_internal_error(check, seeds):
         assert "internal error" not in check(events).message
 
 
-@pytest.mark.parametrize("name", list_recorded(sorted(path.name for path in TRIALS.glob("no-rule/*"))))
+@pytest.mark.parametrize("name", sorted(path.name for path in TRIALS.glob("no-rule/*")))
 def test_bugs_without_a_rule_are_found_in_real_logs(name):
     result = check_file(str(TRIALS / "no-rule" / name), None, Limits())
     assert (result.verdict, result.property) == (Verdict.VIOLATED, ID)
 
 
-@needs_recordings
 @pytest.mark.parametrize(
     "name",
     [

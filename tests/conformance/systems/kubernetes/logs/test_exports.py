@@ -16,9 +16,8 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.readers.exports import Export
 from kubeproof.conformance.systems.kubernetes.logs.readers.gke import convert_gke_entry
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, pod_spec
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
-GIVEN = TESTDATA
 ID = "one_active_leader"
 
 
@@ -214,12 +213,11 @@ def test_subfolders_are_read_and_their_other_files_skipped(tmp_path):
 
 
 @pytest.mark.long
-@needs_recordings
 @pytest.mark.parametrize(("run", "verdict"), [("kcm_zombie", "violated"), ("kcm_kill", "holds")])
 @pytest.mark.parametrize("kept", ["", "leases"])
 def test_the_verdict_with_bodies_is_that_without(tmp_path, run, verdict, kept):
     """The rule that reads the holders in the Leases is the oracle."""
-    for path in (GIVEN / "kubernetes" / run).glob("audit-a*"):
+    for path in (TESTDATA / "kubernetes" / run).glob("audit-a*"):
         events = [*map(json.loads, gzip.decompress(path.read_bytes()).splitlines())]
         resources = {event.get("objectRef", {}).get("resource") for event in events} - {kept}
         (tmp_path / path.stem).write_text(lines(without_bodies(events, resources)))

@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, L
 from kubeproof.conformance.systems.kubernetes.logs.facts.order import FACTS_PER_BATCH, ExternalSorter
 from kubeproof.conformance.systems.kubernetes.logs.readers.etcd import parse_etcd_key
 from tests.conformance.systems.kubernetes.logs.cluster_logs import story
-from tests.recorded import TESTDATA, list_recorded, read_expected
+from tests.recorded import TESTDATA, read_expected
 from tests.sampling import sample
 
 GIVEN = TESTDATA / "kubernetes"
@@ -144,7 +144,7 @@ def table() -> dict[str, dict[str, str]]:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("run", list_recorded(sample(table(), table().keys() - {"restore_bump", "kcm_zombie"})))
+@pytest.mark.parametrize("run", sample(table(), table().keys() - {"restore_bump", "kcm_zombie"}))
 def test_recorded_clusters(run: str) -> None:
     result = check_file(str(GIVEN / run), None, Limits())
     violated = [name for name, verdict in result.details["properties"].items() if verdict == "violated"]

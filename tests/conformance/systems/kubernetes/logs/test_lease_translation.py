@@ -11,7 +11,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.translation.steps import Election
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs
-from tests.recorded import TESTDATA, list_recorded, read_expected
+from tests.recorded import TESTDATA, read_expected
 
 OTHER = "kube-system/kube-controller-manager"
 RECORDED = TESTDATA / "kubernetes"
@@ -251,7 +251,7 @@ def mark_by_length(name):
     return pytest.param(name, marks=pytest.mark.long if name in QUICK else pytest.mark.slow)
 
 
-@pytest.mark.parametrize("name", list_recorded(map(mark_by_length, sorted({row[0] for row in read_expected(RECORDED)}))))
+@pytest.mark.parametrize("name", list(map(mark_by_length, sorted({row[0] for row in read_expected(RECORDED)}))))
 def test_recordings(name):
     rejected = {row[2].split()[0]: row[3] for row in read_expected(RECORDED) if row[:2] == [name, "reject"]}
     result = check(RECORDED / name)

@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.coord
 from kubeproof.conformance.systems.kubernetes.logs.specifications.registry import NOT_SHOWN, OF_VERSIONS, OF_WRITES
 from kubeproof.conformance.systems.kubernetes.rules.jobs import TRACKING
 from kubeproof.models import catalogue
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA, find_recording, skip_without
 
 OF_ETCD = {"raft", "membership", "reads", "lease_reads", "mvcc", "watch", "lease", "backup"}
 FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
@@ -273,10 +273,9 @@ def test_a_range_may_have_leading_zeros(check, cidr, overlaps):
 
 
 def check_recorded(path, specification):
-    return check_against(specification, [str(TESTDATA / path)], None, Limits())
+    return check_against(specification, [str(find_recording(path))], None, Limits())
 
 
-@needs_recordings
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("path", "specification", "reason"),
@@ -287,7 +286,12 @@ def check_recorded(path, specification):
         ("kubernetes/edited_bind_nowhere", "scheduling", "assume.sees_node"),
         ("kubernetes/edited_quota_exceeded", "admission", "reserve.is_free"),
         ("kubernetes/edited_evict_fresh_node", "nodes", "evict.grace_period"),
-        ("trials/lived-in-logs/wrong-writes/eviction-from-healthy-node.log.xz", "taint_eviction", "evict.is_scheduled"),
+        pytest.param(
+            "trials/lived-in-logs/wrong-writes/eviction-from-healthy-node.log.xz",
+            "taint_eviction",
+            "evict.is_scheduled",
+            marks=skip_without("trials/lived-in-logs"),
+        ),
         ("trials/audit/no-rule/pending-pod-ready-endpoint.log.gz", "endpoints", "the other readiness"),
     ],
 )
@@ -297,7 +301,6 @@ def test_an_edited_log_is_rejected(path, specification, reason):
     assert reason in result.message
 
 
-@needs_recordings
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("path", "specifications"),
@@ -313,32 +316,27 @@ def test_an_unedited_log_holds(path, specifications):
     assert [name for name in specifications.split() if not count(result, name).accepted] == []
 
 
-@needs_recordings
 @pytest.mark.slow
 def test_a_paused_former_leader_excuses_a_healthy_node_that_is_declared_unreachable():
     assert count(check_recorded("kubernetes/kcm_zombie", "nodes"), "nodes").outside == 2
 
 
-@needs_recordings
 @pytest.mark.slow
 def test_a_simulated_kubelet_may_report_the_start_of_a_pod_that_is_deleted():
     assert check_recorded("kubernetes/kcm_zombie", "kubelets").verdict is Verdict.HOLDS
 
 
-@needs_recordings
 @pytest.mark.long
 def test_a_watch_shows_no_forced_deletion():
     message = check_recorded("kubernetes/node_dead/watch-a1.ndjson.gz", "kubelets").message
     assert "7 writes could not be checked, since only an audit log tells whether its kubelet has removed a pod" in message
 
 
-@needs_recordings
 @pytest.mark.slow
 def test_lost_writes_are_no_reason_for_a_specification_without_writes():
     assert "the logs lack a Job" in check_recorded("kubernetes/restore_bump", "job").message
 
 
-@needs_recordings
 def test_a_watch_that_skips_an_event_is_named_once():
     result = check_against("api", [str(TESTDATA / "kubernetes/edited_watch_event_missing")], None, Limits())
     assert result.message.count("the watch ") == 1

@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers import exports, paral
 from kubeproof.conformance.systems.kubernetes.logs.readers.servers import Journal, Servers
 from kubeproof.conformance.workers.processes import Processes, make_local_executor
 from tests.conformance.systems.kubernetes.logs.test_exports import ENVELOPES, election, lines, without_bodies
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 from tests.sampling import sample
 
 EVENTS = election(*["A", "A!"] * 12, "A", "B", "A!", *["B", "B!"] * 4)
@@ -198,7 +198,6 @@ def test_the_time_limit_ends_the_workers(tmp_path, monkeypatch):
 
 
 @pytest.mark.long
-@needs_recordings
 @pytest.mark.parametrize(
     "run", ["small", *[pytest.param(run, marks=pytest.mark.slow) for run in ("kcm_zombie", "edited_ok_audit_concatenated")]]
 )

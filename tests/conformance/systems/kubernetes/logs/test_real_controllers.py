@@ -13,13 +13,13 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
 from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 from tests.sampling import sample
 
 GIVEN = TESTDATA / "kubernetes" / "baseline"
 RULES = {rule.id for rule in select_rules_for_logs()}
 SERVERS = "a1", "a2", "a3"
-pytestmark = [pytest.mark.long, needs_recordings]
+pytestmark = pytest.mark.long
 
 
 def read(*names):

@@ -14,10 +14,10 @@ from tests.conformance.systems.kubernetes.logs.variants import (
     lower,
     read_events,
 )
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 from tests.sampling import sample
 
-pytestmark = [needs_recordings, pytest.mark.long]
+pytestmark = pytest.mark.long
 GIVEN = TESTDATA / "trials" / "audit"
 RULES = {rule.id for rule in select_rules_for_logs()}
 PLANTED = {

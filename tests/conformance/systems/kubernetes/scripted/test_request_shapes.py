@@ -43,7 +43,7 @@ from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.release import SUPPORTED
 from tests.conformance.systems.kubernetes.scripted.request_shapes import Shape, read_audit_log, read_table, run_scripts
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 RECORDINGS = TESTDATA / "kubernetes"
 ROWS = read_table()
@@ -173,7 +173,6 @@ def test_the_shapes_of_an_audit_log(tmp_path: Path) -> None:
     assert describe(shapes - AUDITED) == ["node-controller delete pods - uid grace=0"]
 
 
-@needs_recordings
 @pytest.mark.parametrize("recording", ["baseline", "admission", "kcm_kill", "node_dead"])
 def test_the_table_has_the_requests_of_real_audit_logs(recording: str) -> None:
     shapes = {shape for path in (RECORDINGS / recording).glob("audit-*") for shape in read_audit_log(path)}

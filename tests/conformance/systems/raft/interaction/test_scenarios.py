@@ -12,13 +12,15 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.raft.interaction import rewrite_file, run_file
 from kubeproof.conformance.systems.raft.interaction.commands import COMMANDS
 from kubeproof.conformance.systems.raft.interaction.datadriven import Directive, parse
-from tests.recorded import TESTDATA, list_recorded, needs_recordings
+from tests.recorded import EXTERNAL, skip_without
 
 ROOT = Path(__file__).parents[5]
 SCENARIOS = sorted((ROOT / "conformance/systems/raft/interaction/testdata").glob("*.txt"))
-GIVEN = TESTDATA / "etcd-raft"
+GIVEN = EXTERNAL / "etcd-raft"
 GIVEN_FILES = sorted(path for suite in ("interaction", "confchange", "quorum") for path in (GIVEN / suite).glob("*.txt"))
-FILES = [*SCENARIOS, *list_recorded(GIVEN_FILES)]
+FILES = [*SCENARIOS, *GIVEN_FILES]
+if not GIVEN_FILES:
+    FILES.append(pytest.param(GIVEN / "interaction", marks=skip_without("etcd-raft/interaction")))
 
 
 def name(path: Path) -> str:
@@ -33,7 +35,7 @@ def test_file_holds(path: Path) -> None:
     assert result.details["directives"] == len(parse(path.read_text()))
 
 
-@needs_recordings
+@skip_without("etcd-raft/interaction")
 def test_given_files_are_run() -> None:
     assert {path.parent.name for path in GIVEN_FILES} == {"interaction", "confchange", "quorum"}
 

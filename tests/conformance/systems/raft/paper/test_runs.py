@@ -12,7 +12,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.systems.raft.facts.samples import text
 from tests.conformance.systems.raft.trace.samples import BAD
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 Event = dict[str, Any]
 HEADER = {"kubeproof": "run", "version": 1, "system": "raft"}
@@ -128,7 +128,6 @@ def test_the_rules_can_be_chosen(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@needs_recordings
 def test_recordings_of_other_libraries() -> None:
     rows = [line.split("\t") for line in (OTHERS / "EXPECTED.tsv").read_text().splitlines() if ".gz\t" in line]
     assert rows

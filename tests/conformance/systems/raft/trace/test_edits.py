@@ -27,7 +27,7 @@ from kubeproof.impl.raft.types import MessageType
 from kubeproof.impl.sim.world import World
 from tests.conformance.systems.raft.trace.simulated import planned_run, scheduled_run
 from tests.conformance.systems.raft.trace.with_tla import Record, with_tla, write_trace
-from tests.recorded import TESTDATA, list_recorded, read_expected
+from tests.recorded import TESTDATA, find_recording, read_expected, skip_without
 
 pytestmark = pytest.mark.long
 
@@ -889,13 +889,16 @@ def test_lines_are_counted_with_other_records(tmp_path: Path) -> None:
 
 # ---- recorded traces
 
-RECORDED = TESTDATA / "etcd-raft" / "traces"
+RECORDED = [
+    pytest.param(row, id=row[0], marks=skip_without(f"etcd-raft/traces/{row[0]}"))
+    for row in read_expected(TESTDATA / "etcd-raft/traces")
+]
 
 
-@pytest.mark.parametrize("row", list_recorded(read_expected(RECORDED)), ids=lambda row: row[0])
+@pytest.mark.parametrize("row", RECORDED)
 def test_recorded_traces(row: list[str]) -> None:
     name, verdict, broken, line = row[:4]
-    result = check_file(str(RECORDED / name), None, Limits())
+    result = check_file(str(find_recording(f"etcd-raft/traces/{name}")), None, Limits())
     found = (result.verdict, (result.property or "-").replace("_", ""), str(result.details["line"] or "-"))
     expected = Verdict.HOLDS if verdict == "accept" else Verdict.VIOLATED
     assert found == (expected, broken.lower().replace("_", ""), line), result.message

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 import kubeproof
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA
 
 SHIPPED = Path(__file__).parents[5] / "traces"
 
@@ -34,7 +34,6 @@ def test_a_cause_in_the_rejected_line_is_printed_too():
     assert (text.count("line 175: "), text.count("line 175: the violation happens here")) == (2, 1)
 
 
-@needs_recordings
 def test_a_state_that_was_never_written_is_not_called_a_loss():
     result = kubeproof.check(TESTDATA / "etcd-raft/traces/bad-disk-loses-last-entries-01.ndjson")
     assert "that a crash cannot have left on its disk" in result.message

@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.raft.simulation.plan import Plan, draw_plan
 from tests.commands import run
 from tests.conformance.systems.raft.trace.simulated import first_violation, planned_run
 from tests.conformance.systems.raft.trace.with_tla import with_tla, write_trace
-from tests.recorded import TESTDATA, list_recorded, needs_recordings, read_expected
+from tests.recorded import TESTDATA, find_recording, read_expected, skip_without
 
 SHIPPED = Path(__file__).parents[5] / "traces"
 RECORDED = TESTDATA / "etcd-raft" / "traces"
@@ -205,13 +205,14 @@ ALLOWED = "edit-ack-altered-on-wire"
 
 
 def mark_by_length(row):
-    return pytest.param(row, id=row[0], marks=pytest.mark.long if int(row[5]) <= 1100 else pytest.mark.slow)
+    tier = pytest.mark.long if int(row[5]) <= 1100 else pytest.mark.slow
+    return pytest.param(row, id=row[0], marks=[tier, skip_without(f"etcd-raft/traces/{row[0]}")])
 
 
-@pytest.mark.parametrize("row", list_recorded(map(mark_by_length, read_expected(RECORDED))))
+@pytest.mark.parametrize("row", list(map(mark_by_length, read_expected(RECORDED))))
 def test_recordings(row):
     name, verdict, _, first_line = row[:4]
-    result = check(RECORDED / name)
+    result = check(find_recording(f"etcd-raft/traces/{name}"))
     if name.startswith(UNRECEIVED):
         assert (result.verdict, "has not received one" in result.message) == (Verdict.UNKNOWN, True)
     elif result.verdict is Verdict.UNKNOWN:
@@ -223,7 +224,6 @@ def test_recordings(row):
         assert result.details["line"] >= int(first_line)
 
 
-@needs_recordings
 @pytest.mark.long
 def test_files_that_start_at_different_times(tmp_path):
     from benchmarks.real_traces.raft_variants import make_right

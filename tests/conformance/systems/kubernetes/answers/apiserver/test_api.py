@@ -19,9 +19,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import ApiChecker, Exchange
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import ResponseMismatch
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import EXTERNAL, skip_without
 
-GIVEN = TESTDATA / "kubernetes-answers" / "api"
+GIVEN = EXTERNAL / "kubernetes-answers" / "api"
 
 Line = dict[str, Any]
 HEAD = {"format": "kubernetes-answers", "version": 1, "of": "api"}
@@ -236,8 +236,8 @@ def test_what_no_recorder_writes_is_invalid(tmp_path: Path, line: Line, problem:
 
 
 @pytest.mark.long
-@needs_recordings
 @pytest.mark.parametrize("name", ["bad-requests-1", "list-versions-2", "watch-selectors-2", "expired-1", "owner-references-1"])
+@skip_without("kubernetes-answers/api/normal.py")
 def test_the_same_lines_are_wrong_as_for_the_normal_form_of_the_recorder(name: str) -> None:
     """The recorder's own program normalises whole files; ours compares answer by answer."""
     specification = importlib.util.spec_from_file_location("normal", GIVEN / "normal.py")

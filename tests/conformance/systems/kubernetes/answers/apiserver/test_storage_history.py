@@ -11,9 +11,9 @@ import pytest
 from kubeproof.conformance.histories import REJECTED, UNKNOWN, Operation, judge
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.storage_history import StorageModel
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import EXTERNAL, skip_without
 
-CASES = TESTDATA / "kubernetes-answers" / "storage" / "storage.ndjson"
+CASES = EXTERNAL / "kubernetes-answers" / "storage" / "storage.ndjson"
 KEY = "/pods/ns1/a"
 
 
@@ -60,7 +60,7 @@ def test_an_explanation_has_only_what_excludes_the_answer() -> None:
 
 
 @pytest.mark.long
-@needs_recordings
+@skip_without("kubernetes-answers/storage")
 def test_the_recorded_cases() -> None:
     """Every right answer is accepted, and every wrong one is rejected."""
     model, state = StorageModel(), StorageModel.initial
