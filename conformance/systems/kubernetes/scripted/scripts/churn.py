@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     DRIVER,
     HOLD,
     PRIORITY_CLASSES,
+    bind,
     claim,
     container,
     node,
@@ -203,6 +204,23 @@ def assumed_pods() -> Script:
     return script._replace(rules=[*RULES, volumes.volumes_keep_their_claim])
 
 
+def rival_bindings() -> Script:
+    """A pod is assumed on one node, and another scheduler, such as a former leader, binds it to the other.
+
+    It then takes the capacity of its real node and of no other, until it is removed.
+    """
+    setup = [node("a"), node("b"), create_delayed_class("made", DRIVER), claim("data", storageClassName="made")]
+    return make_scheduler_script(
+        setup,
+        _create_pod_for("contested", "", "data"),
+        bind("contested", "b"),
+        together(_create_pod_for("surplus", "b"), _create_pod_for("heir", "a")),
+        Converge(11),
+        remove("contested"),
+        disturbed=["pods/binding"],
+    )
+
+
 def missed_deletions() -> Script:
     """A node, pods, a claim and a volume are deleted while the watches are broken. Then pods come that depend on them."""
     beside = {"podAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "db"}}}]}}
@@ -259,4 +277,4 @@ def replaced_victim() -> Script:
     return fixed.as_released([placement.victims_make_way], scheduler=script.scheduler)
 
 
-SCRIPTS = churn, churn_of_priorities, assumed_pods, missed_deletions, queued_pods, replaced_victim
+SCRIPTS = churn, churn_of_priorities, assumed_pods, rival_bindings, missed_deletions, queued_pods, replaced_victim

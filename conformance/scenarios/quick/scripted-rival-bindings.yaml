@@ -1,0 +1,7 @@
+# A pod is assumed on one node, and another scheduler binds it to the other. It takes only the capacity of its real node.
+system: scripted
+options: {script: rival-bindings, errors: true}
+expected: holds
+distinct:
+  - {size: {}, states: 35, release: 1.36}
+  - {size: {}, states: 35, release: mixed}
