@@ -16,7 +16,7 @@ from typing import Any
 
 from msgspec import json
 
-from kubeproof.conformance.commands.verify.shipped import REAL
+from kubeproof.conformance.commands.verify.checks import REAL
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.nodes.conversation import OBSERVE, Conversation
 from kubeproof.conformance.nodes.options import collect_all_options

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Sequence
 from functools import partial
@@ -20,6 +21,7 @@ from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.properties import AS_EXPECTED
+from kubeproof.conformance.run.unfinished import PACKAGE
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.models import catalogue
 
@@ -46,7 +48,8 @@ def check_coverage(name: str, limits: Limits, *, sample: int | None = None, fold
     actions = f"{len(Claims(recordings).list_actions())} of {coverage.actions.total} actions occur"
     message = f"{actions}, {len(guards)} of {coverage.guards.total} guards reject an edit"
     decision = decide(account)
-    details = CheckDetails(spec=name, recordings=len(recordings))
+    files = [os.path.relpath(folder / recording.files[0], PACKAGE) for recording in recordings]
+    details = CheckDetails(spec=name, recordings=len(recordings), recorded_files=files)
     seconds = time.perf_counter() - started
     return decision.make_result(subject, "check", details, message=decision.explain() or message, seconds=seconds)
 

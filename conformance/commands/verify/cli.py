@@ -31,10 +31,12 @@ from kubeproof.conformance.commands.manifests.text import format_closing_notes, 
 from kubeproof.conformance.commands.prove.text import count_conditional
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.commands.verify.options import VerifyOptions
+from kubeproof.conformance.commands.verify.parts import format_parts
 from kubeproof.conformance.commands.verify.summary import (
     GROUP_NAMES,
     format_ending,
     format_group,
+    format_kept,
     format_passed,
     format_total,
     list_caveats,
@@ -54,7 +56,7 @@ if TYPE_CHECKING:
 
 
 @click.command(cls=Command, manual="ci.md")
-@click.option("--quick", is_flag=True, help="Of what ships, run all proofs, and some traces, explorations and simulations.")
+@click.option("--quick", is_flag=True, help="Of what ships, run all proofs, and the checks that notice mistakes soonest.")
 @click.option("--shipped", is_flag=True, help="Check what ships with kubeproof, whatever the configuration says.")
 @click.option("--no-shipped", is_flag=True, help="Fail without a configuration, instead of checking what ships.")
 @click.option(
@@ -104,7 +106,7 @@ def verify(
 
 
 def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report) -> int:
-    """Print a line for each group of what ships, and then the failures. JSON and `-v` have every result instead."""
+    """Print a line for each group of what ships, the table of parts, and the failures. JSON and `-v` have each result."""
     presenters: list[AnyPresenter] = []
     if report.as_json or report.verbose:
         presenters = [report.print(result) for _, group in groups for result in group]
@@ -112,6 +114,7 @@ def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report)
         for name, group in groups:
             pending = (present(report.required.apply(result)) for result in group)
             presenters += _print_group(name, pending, report, time.perf_counter(), has_caveats=False)
+        report.print_lines(format_parts([presenter.result for presenter in presenters]))
         has_limit = report.time_limit is not None or report.memory_limit is not None  # Then the last lines name it.
         for presenter in presenters:
             if has_limit and _is_only_stopped(presenter.result):
@@ -162,7 +165,10 @@ def _print_group(
         presenters.append(presenter)
         show_position(f"{name}, part {len(presenters) + 1}")
     results = [presenter.result for presenter in presenters]
-    remarks = [*filter(None, [count_conditional(results)]), *(list_caveats(results) if has_caveats else ())]
+    if has_caveats:
+        remarks = filter(None, [count_conditional(results), *list_caveats(results)])
+    else:
+        remarks = filter(None, [format_kept(results), count_conditional(results)])
     report.print_lines([format_group(name, results, time.perf_counter() - started, remarks, shows_hazards=has_caveats)])
     if has_caveats:
         report.print_lines(format_passed(presenters))

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
 from itertools import groupby
 from typing import BinaryIO
 
@@ -28,6 +29,7 @@ from kubeproof.conformance.commands.manifests.text import (
 )
 from kubeproof.conformance.commands.prove.text import list_unmet
 from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.report.fields import get_kept_time
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import indent, select_brief
 from kubeproof.conformance.report.opening import format_release
@@ -73,6 +75,15 @@ def format_group(name: str, results: Sequence[Result], seconds: float, remarks: 
     coverage = coverage or f"{counts[Verdict.HOLDS]} of {len(results)} {'as expected' if has_reproduced else 'hold'}"
     label = "SKIPPED " if is_skipped(results) else format_verdict(_choose_heading(presenters, worst) if shows_hazards else worst)
     return f"{label}  {name}  ({coverage}{others}, {seconds:.1f} s)  {make_printable('; '.join(remarks))}".rstrip()
+
+
+def format_kept(results: Sequence[Result]) -> str:
+    """Say how many of the results come from the cache, and when the oldest was kept. Without any it is empty."""
+    times = [*filter(None, map(get_kept_time, results))]
+    if not times:
+        return ""
+    share = "" if len(times) == len(results) else f"{len(times)} "
+    return f"{share}cached since {datetime.fromisoformat(min(times)):%Y-%m-%d %H:%M} UTC"
 
 
 def _count_failures(presenters: Iterable[AnyPresenter]) -> Counter[str]:

@@ -203,6 +203,10 @@ class CheckDetails(RejectionDetails):
     """The number of facts that the trace leaves open, and that the checker has assumed."""
     recordings: int | UnsetType = UNSET
     """In `verify`, the number of shipped traces that this result sums up."""
+    recorded_files: list[str] | UnsetType = UNSET
+    """The first file of each of those traces, within kubeproof."""
+    kept: str | UnsetType = UNSET
+    """In `verify`, the time of the check in UTC, if the result comes from the cache."""
     violations: Sequence[PropertyViolation] | UnsetType = UNSET
     """The violations, the main one first. For a Run of `manifests`, each is a ManifestViolation."""
     skipped_files: list[str] | UnsetType = UNSET

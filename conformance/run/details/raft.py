@@ -66,3 +66,5 @@ class InteractionDetails(EvidenceDetails):
     """1 if a directive has failed, which ends the file, and else 0."""
     diff: str | None = None
     """The unified diff of the expected and the actual output of that directive."""
+    kept: str | UnsetType = UNSET
+    """In `verify`, the time of the check in UTC, if the result comes from the cache."""

@@ -25,6 +25,8 @@ class SimulationDetails(RejectionDetails):
 
     seeds: int | UnsetType = UNSET
     """In `verify`, the number of seeds that this result sums up."""
+    kept: str | UnsetType = UNSET
+    """In `verify`, the time of the check in UTC, if the result comes from the cache."""
     events: int | UnsetType = UNSET
     """For Raft, the number of events. For a specification, that of steps."""
     spec: str | UnsetType = UNSET

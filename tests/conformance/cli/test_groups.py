@@ -30,7 +30,7 @@ def test_failures_follow_the_groups(capsys):
     lines = capsys.readouterr().out.splitlines()
     assert lines[0].startswith("HOLDS     proofs  (2 of 2 hold, ")
     assert lines[1].startswith("VIOLATED  explorations  (1 of 3 hold, 1 unknown, 1 violated, ")
-    assert [line.split()[:2] for line in lines[2:-1:2]] == [["UNKNOWN", "empty"], ["VIOLATED", "failover"]]
+    assert [line.split()[:2] for line in lines[-5:-1:2]] == [["UNKNOWN", "empty"], ["VIOLATED", "failover"]]
     assert lines[-1] == "3 of 5 checks passed, 1 unknown, 1 violated"
 
 
@@ -42,7 +42,8 @@ def test_a_part_that_checked_nothing_is_no_pass(capsys):
 def test_the_parts_that_a_limit_has_stopped_are_only_counted(capsys):
     stopped = report_gap("raft", "proof", Gap(GapKind.LIMIT, "time limit of 0 s reached"))
     assert print_groups([("proofs", [stopped, stopped, EMPTY])], Report(as_json=False, time_limit=9)) == 2
-    group, shown, _, *ending = capsys.readouterr().out.splitlines()
+    group, _, failures = capsys.readouterr().out.split("\n\n")
+    shown, _, *ending = failures.splitlines()
     assert group.startswith("UNKNOWN   proofs  (0 of 3 hold, 3 unknown, ")
     assert shown.startswith("UNKNOWN   empty")
     assert ending == [

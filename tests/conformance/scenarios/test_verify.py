@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.commands.verify.shipped import REAL, list_real_traces, replay_real_traces
+from kubeproof.conformance.commands.verify.checks import REAL, list_replays
+from kubeproof.conformance.commands.verify.shipped import Groups
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.actions import check_action_coverage
@@ -18,13 +19,12 @@ from kubeproof.impl.store import transactions
 from kubeproof.models.catalogue import NAMES, load
 
 
+def replay(folder: Path) -> list[Result]:
+    return [*Groups(Limits, make_local_executor(1)).replay(list_replays(folder))]
+
+
 def verdicts(folder: Path) -> list[tuple[str, Verdict]]:
-    return [(Path(result.subject).name, result.verdict) for result in replay_real_traces(folder, Limits, make_local_executor(1))]
-
-
-def test_a_sample_has_traces_of_every_component():
-    components = [path.parent.name for path in list_real_traces(REAL, per_component=1)]
-    assert components == ["apiserver", "controllers", "etcd", "raft", "scheduler"]
+    return [(Path(result.subject).name, result.verdict) for result in replay(folder)]
 
 
 @pytest.mark.long
@@ -42,7 +42,7 @@ def test_a_raft_that_votes_for_a_shorter_log_differs_from_the_library(tmp_path: 
     shutil.copy(REAL / "raft/asynchronous.ndjson.gz", tmp_path / "raft")
     assert verdicts(tmp_path) == [("raft", Verdict.HOLDS)]
     monkeypatch.setattr(RaftLog, "is_up_to_date", lambda *_: True)
-    [result] = replay_real_traces(tmp_path, Limits, make_local_executor(1))
+    [result] = replay(tmp_path)
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "same_steps")
     assert "MsgVote has another effect on member" in result.message
 
@@ -54,12 +54,12 @@ def test_a_recording_of_raft_without_steps_is_no_pass(tmp_path: Path) -> None:
 
 
 def test_missing_recordings_are_no_pass(tmp_path: Path) -> None:
-    assert verdicts(tmp_path) == [("real", Verdict.INVALID)]
+    assert verdicts(tmp_path) == [("check", Verdict.INVALID)]
 
 
 def test_each_component_has_recordings_and_they_stay_small() -> None:
-    assert {path.parent.name for path in list_real_traces(REAL)} == {"apiserver", "controllers", "etcd", "raft", "scheduler"}
-    assert sum(path.stat().st_size for path in list_real_traces(REAL)) < 5_000_000
+    assert {path.parent.name for path in REAL.glob("*/*.gz")} == {"apiserver", "controllers", "etcd", "raft", "scheduler"}
+    assert sum(path.stat().st_size for path in REAL.glob("*/*.gz")) < 5_000_000
 
 
 def explored(*untaken: str) -> list[Result]:

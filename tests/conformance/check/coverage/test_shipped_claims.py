@@ -7,10 +7,9 @@ import pytest
 
 from kubeproof.conformance.check.check import detect_format
 from kubeproof.conformance.check.coverage.claims import FOLDER, list_recorded, load_claims
-from kubeproof.conformance.commands.verify.shipped import check_specifications_on_traces
+from kubeproof.conformance.commands.verify.checks import list_validations
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.models import catalogue
 
 RECORDINGS = sorted(path for path in FOLDER.glob("*/**/*") if path.is_file())
@@ -27,10 +26,9 @@ def test_all_that_the_table_counts_is_checked():
 
 @pytest.mark.long
 def test_verify_checks_a_sample_when_it_is_quick():
-    results = [*check_specifications_on_traces(Limits, make_local_executor(1), is_quick=True)]
-    assert {result.verdict for result in results} == {Verdict.HOLDS}
-    [job] = [result for result in results if result.subject == "traces of job"]
-    assert job.message == "9 of 9 actions occur, 2 of 15 guards reject an edit"
+    job = list_validations(is_quick=True)["validate/job"](Limits())
+    assert job.verdict is Verdict.HOLDS
+    assert job.message == "9 of 9 actions occur, 1 of 15 guards reject an edit"
 
 
 @pytest.mark.long

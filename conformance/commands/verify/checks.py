@@ -1,0 +1,156 @@
+"""The checks that ship with kubeproof besides its proofs, each under a name such as `explore/etcd/etcd-crash`.
+
+`kubeproof verify --shipped` runs them in groups (shipped.py). `make mutants` runs them one by one on mistakes in impl/, and so
+chooses those of `--quick`. A check holds if its outcome is the expected one: a scenario that must find a violation holds when it
+finds it. A name without its last part is that of a *family* of similar checks.
+"""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from kubeproof.conformance.catalogue import load_simulation
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.check.coverage.checking import check_coverage
+from kubeproof.conformance.check.coverage.claims import list_recorded
+from kubeproof.conformance.nodes.recorded_steps import replay_steps
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.properties import AS_EXPECTED
+from kubeproof.conformance.run.unfinished import PACKAGE
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.scenarios.explore import How, explore_scenario
+from kubeproof.conformance.scenarios.scenario import list_shipped, load_in_default_release
+from kubeproof.conformance.systems.raft.interaction import run_file
+from kubeproof.conformance.systems.raft.simulation import simulate_varied
+
+Checks = dict[str, Callable[[Limits], Result]]
+
+REAL = PACKAGE / "traces/real"
+"""It has a folder of recordings for each real component."""
+INTERACTIONS = PACKAGE / "conformance/systems/raft/interaction/testdata"
+FENCED: dict[str, Any] = {"nodes": 5, "release": "mixed"}
+"""The mix fences its leaders, so any write of a former one reveals a mistake."""
+FAILOVERS = "cluster, failovers"
+"""In this simulation of the default release, the Lease of each elected component passes to another control-plane node."""
+SIMULATED: dict[str, tuple[str, dict[str, Any]]] = {
+    "cluster, all faults": ("cluster", FENCED | {"faults": ["all"]}),
+    "cluster, stale caches": (
+        "cluster",
+        FENCED | {"faults": ["restart", "late_server", "late_events"], "workload": ["agents", "tuned", "ownership"]},
+    ),
+    "cluster, concurrent clients": (
+        "cluster",
+        FENCED | {"faults": ["partition", "pause", "slow_disk"], "workload": ["scripts", "quotas"]},
+    ),
+    FAILOVERS: ("cluster", {"nodes": 3, "faults": ["restart", "unfinished_work"]}),
+    "etcd, all faults": ("etcd", {"faults": ["all"]}),
+    "etcd, five members": ("etcd", {"nodes": 5, "seed": 2, "faults": ["all", "leader_pause"]}),
+}
+"""Simulations of whole systems by name, each with its subject and options."""
+SEEDS = 200
+
+
+def list_all() -> Checks:
+    """Return all checks from which those of `--quick` are chosen."""
+    return {
+        **list_interactions(),
+        **list_replays(),
+        **list_validations(is_quick=True),
+        **list_explorations(),
+        **list_raft_simulations(),
+        **list_system_simulations(),
+    }
+
+
+def list_interactions() -> Checks:
+    """Return the runs of our files in etcd-io/raft's datadriven format on the reference."""
+    return {f"interaction/{path.name}": partial(_run_interaction, path.name) for path in sorted(INTERACTIONS.glob("*.txt"))}
+
+
+def _run_interaction(name: str, limits: Limits) -> Result:
+    return replace(run_file(str(INTERACTIONS / name), limits), subject=f"scenarios/{name}")
+
+
+def list_replays(folder: Path = REAL) -> Checks:
+    """Return the replays of the recordings of real components on the reference."""
+    # A worker gets the path within the package, which may be installed elsewhere on its machine.
+    paths = [path.relative_to(PACKAGE) if path.is_relative_to(PACKAGE) else path for path in sorted(folder.glob("*/*.gz"))]
+    return {f"check/{path.parent.name}/{path.name}": partial(replay_recording, path) for path in paths}
+
+
+def replay_recording(path: Path, limits: Limits) -> Result:
+    """Replay a recording of a real component on the reference. A relative path is one within the package."""
+    if path.parent.name == "raft":
+        result = replay_steps(PACKAGE / path, limits)
+    else:
+        result = check_file(str(PACKAGE / path), None, limits)
+    return replace(result, subject=str(path))
+
+
+def list_validations(*, is_quick: bool) -> Checks:
+    """Return the checks of each specification against its real traces and their edits, or against the first of both."""
+    sample = 1 if is_quick else None
+    return {f"validate/{name}": partial(check_coverage, name, sample=sample) for name in list_recorded()}
+
+
+def list_explorations(scenarios: Iterable[str] | None = None) -> Checks:
+    """Return the explorations of these shipped scenarios, or of all quick ones."""
+    if scenarios is None:
+        scenarios = [path.stem for path in list_shipped()]
+    return {f"explore/{name.partition('-')[0]}/{name}": partial(_verify_scenario, name) for name in scenarios}
+
+
+def explore_smallest(name: str, limits: Limits) -> Result:
+    """Explore a shipped scenario at its smallest pinned size, and check the specifications that it refines."""
+    scenario = load_in_default_release(name).shrink_to_smallest()
+    return explore_scenario(name, scenario, limits, How(refines=tuple(scenario.refines)))
+
+
+def _verify_scenario(name: str, limits: Limits) -> Result:
+    result = explore_smallest(name, limits)
+    if result.verdict is Verdict.UNKNOWN:
+        return result
+    details = result.get_details(ExplorationDetails)
+    account = Account([AS_EXPECTED], gaps=[gap for gap in result.gaps if gap.kind in (GapKind.LIMIT, GapKind.FAILED_WORK)])
+    if not (details.as_expected or account.gaps):
+        account.findings.append(Finding(AS_EXPECTED, f"expected otherwise: {result.message}"))
+    elif details.counterexample:
+        shutil.rmtree(Path(details.counterexample).parent)  # the counterexample is expected, so it is not kept
+    decision = decide(account)
+    message = decision.explain() or f"{result.verdict} as expected"
+    summary = ExplorationDetails(
+        distinct=details.distinct,
+        generated=details.generated,
+        refines=details.refines,
+        bounds=details.bounds,
+        release=details.release,
+        properties=details.properties,
+        not_judged=details.not_judged,
+    )
+    return decision.make_summary(result.subject, "exploration", summary, message=message, seconds=result.seconds)
+
+
+def list_raft_simulations() -> Checks:
+    """Return simulations of Raft clusters of varied size, options and faults, which are checked while they run."""
+    return {f"simulate/raft/{seed}": partial(simulate_varied, seed) for seed in range(1, SEEDS + 1)}
+
+
+def list_system_simulations() -> Checks:
+    """Return the simulations of SIMULATED."""
+    return {f"simulate/{subject}/{name}": partial(simulate_system, name) for name, (subject, _) in SIMULATED.items()}
+
+
+def simulate_system(name: str, limits: Limits) -> Result:
+    """Run one of SIMULATED."""
+    subject, options = SIMULATED[name]
+    result: Result = load_simulation(subject).simulate(subject, **options, limits=limits)
+    return replace(result, subject=name)
