@@ -11,8 +11,9 @@ import pytest
 
 from benchmarks.mutants.coverage import IMPORTS, Covered
 from benchmarks.mutants.mutations import Mutation, apply, generated, listed
+from benchmarks.mutants.selection import TABLES, Credits, estimate_rates, select
 from benchmarks.mutants.statements import ROOT
-from benchmarks.mutants.trial import Fate, covering, trial
+from benchmarks.mutants.trial import OTHER_OUTCOME, Effort, Fate, Outcome, covering, trial
 
 PATH = "impl/controllers/zones.py"
 MUTATION = Mutation.of(PATH, "if down and down == len(are_ready):", "if False:")
@@ -43,18 +44,18 @@ def test_fates(monkeypatch: pytest.MonkeyPatch) -> None:
     assert outage() == ""
     forget(MUTATION, monkeypatch)
     checks = {"finds": outage, "misses": lambda: "", "crashes": lambda: str(1 / 0)}
-    fates = {name: trial(MUTATION, checks.copy, {name: Covered(1, EXECUTED)}, 10).fate for name in checks}
+    fates = {name: trial(MUTATION, checks.copy, {name: Covered(1, EXECUTED)}, Effort(10)).fate for name in checks}
     assert fates == {"finds": Fate.FOUND, "misses": Fate.SURVIVED, "crashes": Fate.CRASHED}
-    assert trial(MUTATION, checks.copy, {"finds": Covered(1, {})}, 10).fate is Fate.NOT_EXECUTED
-    assert trial(MUTATION, checks.copy, {"finds": Covered(1, EXECUTED)}, -1).fate is Fate.UNDECIDED
+    assert trial(MUTATION, checks.copy, {"finds": Covered(1, {})}, Effort(10)).fate is Fate.NOT_EXECUTED
+    assert trial(MUTATION, checks.copy, {"finds": Covered(1, EXECUTED)}, Effort(-1)).fate is Fate.UNDECIDED
     assert MUTATION.module not in sys.modules
 
 
 @pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
 def test_a_mutant_that_was_not_applied_has_not_survived() -> None:
     import_module(MUTATION.module)
-    outcome = trial(MUTATION, lambda: {"finds": outage}, {"finds": Covered(1, EXECUTED)}, 10)
-    assert outcome == (Fate.UNDECIDED, f"{PATH} is imported already")
+    outcome = trial(MUTATION, lambda: {"finds": outage}, {"finds": Covered(1, EXECUTED)}, Effort(10))
+    assert outcome == Outcome(Fate.UNDECIDED, f"{PATH} is imported already")
 
 
 @pytest.mark.long
@@ -79,7 +80,7 @@ def test_a_declaration_is_mutated_and_tried_against_the_checks_of_its_file(monke
         return "" if import_module(mutation.module).TTL_AFTER_FINISHED.watches else "no watch"
 
     covered = {"other": Covered(0, EXECUTED), "own": Covered(1, {mutation.path: [1]})}
-    assert trial(mutation, lambda: {"own": watches}, covered, 10) == (Fate.FOUND, "own: no watch")
+    assert trial(mutation, lambda: {"own": watches}, covered, Effort(10)) == Outcome(Fate.FOUND, "no watch", "own")
 
 
 def test_a_statement_that_an_import_executes_concerns_the_checks_of_its_file() -> None:
@@ -104,3 +105,44 @@ def test_families_of_checks_share_the_time() -> None:
         "few/1",
         "many/3",
     ]
+
+
+@pytest.mark.parametrize("table", TABLES, ids=lambda path: path.stem)
+def test_the_mutants_of_the_selection_still_fit_the_source(table: Path) -> None:
+    assert len({*listed(table)}) == len(table.read_text().splitlines()) - 1
+
+
+@pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
+def test_another_outcome_ends_only_a_hasty_trial(monkeypatch: pytest.MonkeyPatch) -> None:
+    forget(MUTATION, monkeypatch)
+    checks = {"misses": lambda: "", "differs": lambda: OTHER_OUTCOME, "finds": outage}
+    covered = {name: Covered(1, EXECUTED) for name in checks}
+    assert trial(MUTATION, checks.copy, covered, Effort(100)) == (Fate.FOUND, "no outage", "finds", ("misses",))
+    hasty = trial(MUTATION, checks.copy, covered, Effort(100, is_hasty=True))
+    assert hasty == (Fate.CHANGED, OTHER_OUTCOME, "differs", ("misses",))
+
+
+TRIED = [Outcome(Fate.FOUND, check="sharp/absent", passed=("blunt/absent",))] * 8
+
+
+def choose(measured, budget_s, outcomes=TRIED, required=()):
+    credit = Credits(measured, outcomes, {(PATH, line): 1 / 4 for line in range(4)})
+    return select(credit, {name: covered.seconds for name, covered in measured.items()}, required, budget_s)
+
+
+def test_a_family_that_notices_more_is_preferred() -> None:
+    assert estimate_rates(TRIED) == {"sharp": 0.9, "blunt": 0.1}
+    assert choose({"blunt/a": Covered(1, {PATH: [0, 1, 2]}), "sharp/a": Covered(1, {PATH: [0]})}, 1) == ["sharp/a"]
+
+
+def test_the_selection_prefers_cheap_checks_and_new_statements() -> None:
+    measured = {
+        "sharp/costly": Covered(2, {PATH: [0, 1, 2]}),
+        "sharp/first": Covered(1, {PATH: [0, 1]}),
+        "sharp/same": Covered(1, {PATH: [0, 1]}),
+        "sharp/other": Covered(1, {PATH: [3]}),
+        "sharp/idle": Covered(0.1, {}),
+    }
+    assert choose(measured, 2.5) == ["sharp/first", "sharp/other"]
+    assert choose(measured, 3, required=["sharp/costly"]) == ["sharp/costly", "sharp/other"]
+    assert choose(measured, 1, [*TRIED, Outcome(Fate.FOUND, check="sharp/same")]) == ["sharp/same"]

@@ -4,24 +4,14 @@ from __future__ import annotations
 
 import argparse
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
-from random import Random
 
 from benchmarks.mutants import coverage
-from benchmarks.mutants.mutations import Mutation, generated, listed
+from benchmarks.mutants.mutations import PACKAGES, listed, sample
+from benchmarks.mutants.own_tests import try_own_tests
 from benchmarks.mutants.statements import Lines, all_statements
-from benchmarks.mutants.trial import Fate, trial
-
-PACKAGES = "raft", "store", "etcd", "election", "apiserver", "client", "scheduler", "controllers", "cloud", "node"
-"""The components. The other packages of impl/ are the worlds in which they are simulated."""
-
-
-def sample(package: str, paths: Iterable[str], count: int, seed: int) -> list[Mutation]:
-    """Return mutations of a package. A larger sample begins with the smaller one."""
-    mutations = [mutation for path in paths if path.startswith(f"impl/{package}/") for mutation in generated(path)]
-    Random(f"{package} {seed}").shuffle(mutations)
-    return mutations[:count]
+from benchmarks.mutants.trial import FINDINGS, Effort, Fate, trial
 
 
 def executed(package: str, statements: Lines, measured: Mapping[str, coverage.Covered], prefix: str = "") -> float:
@@ -39,6 +29,7 @@ def main() -> None:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--table", type=Path, help="try the mutants of this file instead, such as benchmarks/mutants/unsafe.tsv")
     parser.add_argument("--seconds", type=float, default=60, help="processor time after which no check of a mutant starts")
+    parser.add_argument("--own-tests", action="store_true", help="run the default tests of the mutant's package, not the checks")
     options = parser.parse_args()
     statements, measured = all_statements(), coverage.read()
     fates = {package: Counter[Fate]() for package in options.package or PACKAGES}
@@ -47,12 +38,15 @@ def main() -> None:
     else:
         mutations = [mutation for package in fates for mutation in sample(package, statements, options.count, options.seed)]
     for mutation in mutations:
-        fate, reason = trial(mutation, coverage.load_checks, measured, options.seconds)
-        fates[mutation.package][fate] += 1
-        print(f"{fate}{reason and f' ({reason})'}: {mutation}", flush=True)
+        if options.own_tests:
+            outcome = try_own_tests(mutation)
+        else:
+            outcome = trial(mutation, coverage.load_checks, measured, Effort(options.seconds))
+        fates[mutation.package][outcome.fate] += 1
+        print(f"{outcome}: {mutation}", flush=True)
     print(_row("package", *Fate, "score", "explored", "executed"))
     for package, counts in fates.items():
-        score = (counts[Fate.FOUND] + counts[Fate.CRASHED]) / max(1, counts.total())
+        score = sum(counts[fate] for fate in FINDINGS) / max(1, counts.total())
         shares = score, executed(package, statements, measured, coverage.EXPLORE), executed(package, statements, measured)
         print(_row(package, *(counts[fate] for fate in Fate), *(f"{share:.0%}" for share in shares)))
     total = sum(fates.values(), Counter[Fate]())
@@ -60,7 +54,7 @@ def main() -> None:
 
 
 def _row(first: str, *others: object) -> str:
-    return f"{first:<12}" + "".join(f"{other!s:>14}" for other in others)
+    return f"{first:<14}" + "".join(f"{other!s:>14}" for other in others)
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ from importlib import import_module
 from typing import NamedTuple
 
 from benchmarks.mutants.statements import ROOT, Lines, Recorder
+from kubeproof.conformance.run.collector import throttle_collector
 
 FILE = ROOT / "build/mutants/coverage.json"
 EXPLORE = "explore"
@@ -33,22 +34,30 @@ def read() -> dict[str, Covered]:
 def load_checks() -> Mapping[str, Callable[[], str]]:
     """Import impl/ and the scripts, so that this is no part of the time of a check. Returns the checks by name."""
     import_module("kubeproof.conformance.systems.kubernetes.scripted.model")
-    from benchmarks.mutants.checks import checks
+    from benchmarks.mutants.checks import list_checks
 
-    return checks()
+    return list_checks()
 
 
 def main() -> None:
     """Run the checks, which must find nothing, and write FILE. Mutants are tried only against these."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.mutants.coverage", description=__doc__)
     parser.add_argument("prefix", nargs="?", default="", help="only the checks whose name starts so, such as explore/scripted")
-    prefix = parser.parse_args().prefix
+    parser.add_argument("--quick", action="store_true", help="only the checks of `make verify`")
+    options = parser.parse_args()
     recorder = Recorder()
     checks = load_checks()
+    names = [name for name in checks if name.startswith(options.prefix)]
+    if options.quick:
+        from kubeproof.conformance.commands.verify.shipped import read_selection  # It imports impl/.
+
+        names = sorted(read_selection().intersection(names))
     measured = {IMPORTS: Covered(0, recorder.take())}
-    for name in [name for name in checks if name.startswith(prefix)]:
+    for name in names:
         begun = time.process_time()
-        if found := checks[name]():
+        with throttle_collector():  # as `verify` does
+            found = checks[name]()
+        if found:
             raise SystemExit(f"{name} finds {found} without any mutation")
         measured[name] = Covered(time.process_time() - begun, recorder.take())
     FILE.parent.mkdir(parents=True, exist_ok=True)

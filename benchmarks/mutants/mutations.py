@@ -6,10 +6,12 @@ import ast
 import csv
 import gc
 import sys
-from collections.abc import Iterator, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from pathlib import Path
+from random import Random
 from types import CodeType, FunctionType, ModuleType
 from typing import NamedTuple
 
@@ -26,6 +28,7 @@ COMPARISONS: dict[type[ast.cmpop], tuple[type[ast.cmpop], ...]] = {
     ast.NotIn: (ast.In,),
 }
 OPPOSITES = {"min": "max", "max": "min", "any": "all", "all": "any"}
+PACKAGES = tuple(sorted(path.parent.name for path in ROOT.glob("impl/*/__init__.py")))
 
 
 class Mutation(NamedTuple):
@@ -47,7 +50,7 @@ class Mutation(NamedTuple):
     @property
     def package(self) -> str:
         """The folder of impl/ that has the file."""
-        return self.path.split("/")[1]
+        return get_package(self.path)
 
     @property
     def module(self) -> str:
@@ -64,18 +67,41 @@ class Mutation(NamedTuple):
     @property
     def statement(self) -> int:
         """The first line of the innermost statement that contains the line, or 0 outside of functions."""
-        found = statements(ast.parse((ROOT / self.path).read_text()))
-        return max((node.lineno for node in found if node.lineno <= self.line <= (node.end_lineno or 0)), default=0)
+        return _map_statements(self.path).get(self.line, 0)
 
     def __str__(self) -> str:
         old = (ROOT / self.path).read_text().splitlines()[self.line - 1]
         return f"{self.path}:{self.line}\n    - {old.strip()}\n    + {self.text.strip()}"
 
 
+def get_package(path: str) -> str:
+    """Return the folder of impl/ that has a file."""
+    return path.split("/")[1]
+
+
+def _map_statements(path: str) -> dict[int, int]:
+    """Return for each line within a function the first line of its innermost statement."""
+    found = sorted(statements(ast.parse((ROOT / path).read_text())), key=lambda node: node.lineno)
+    return {line: node.lineno for node in found for line in range(node.lineno, (node.end_lineno or 0) + 1)}
+
+
+def count_mutations(path: str) -> Counter[int]:
+    """Return the number of generated mutations of each statement in a file, by its first line."""
+    firsts = _map_statements(path)
+    return Counter(firsts.get(mutation.line, 0) for mutation in generated(path))
+
+
 def listed(file: Path) -> list[Mutation]:
     """Return the mutations of a table with tabs and a header, which has the columns file, line, old and new."""
     rows = csv.DictReader(file.read_text().splitlines(), delimiter="\t", quoting=csv.QUOTE_NONE)
     return [Mutation.of(row["file"], row["old"], row["new"], int(row["line"])) for row in rows]
+
+
+def sample(package: str, paths: Iterable[str], count: int, seed: int) -> list[Mutation]:
+    """Return mutations of a package. A larger sample begins with the smaller one."""
+    mutations = [mutation for path in paths if path.startswith(f"impl/{package}/") for mutation in generated(path)]
+    Random(f"{package} {seed}").shuffle(mutations)
+    return mutations[:count]
 
 
 def generated(path: str) -> Iterator[Mutation]:

@@ -13,21 +13,29 @@ from multiprocessing.connection import Connection
 from typing import NamedTuple
 
 from benchmarks.mutants.coverage import IMPORTS, Covered
-from benchmarks.mutants.mutations import Mutation, import_mutated
+from benchmarks.mutants.mutations import Mutation, apply, import_mutated
 from kubeproof.conformance.run.collector import throttle_collector
 
 SLOWER, GRACE_S = 3, 5
 """A check is given up when it takes so many times as long as without the mutation, and so much more to load the search."""
+OTHER_OUTCOME = "not the expected outcome"
+"""What a check returns that fails although nothing is violated, as with another number of states."""
 
 
 class Fate(StrEnum):
-    """What becomes of a mutant. Only the first two make `kubeproof verify` fail for certain."""
+    """What becomes of a mutant. Of the fates that several checks give it, the first in this order counts."""
 
     FOUND = "found"
     CRASHED = "crashed"
-    SURVIVED = "survived"
+    CHANGED = "changed"
     UNDECIDED = "undecided"
+    SURVIVED = "survived"
     NOT_EXECUTED = "not executed"
+
+
+FINDINGS = (Fate.FOUND, Fate.CRASHED)
+NOTICED = (*FINDINGS, Fate.CHANGED)
+"""The fates with which `kubeproof verify` fails."""
 
 
 class Outcome(NamedTuple):
@@ -35,10 +43,21 @@ class Outcome(NamedTuple):
 
     fate: Fate
     reason: str = ""
+    check: str = ""
+    passed: tuple[str, ...] = ()
+    """The checks that have executed the mistake without noticing it."""
+
+    def __str__(self) -> str:
+        return f"{self.fate} ({self.check}: {self.reason})" if self.check else f"{self.fate} {self.reason}".rstrip()
 
 
-class _TooSlow(BaseException):
-    """No code under test may catch it."""
+class TooSlow(BaseException):
+    """A check is given up. No code under test may catch this."""
+
+
+def get_family(check: str) -> str:
+    """Return the name that similar checks share."""
+    return check.rpartition("/")[0]
 
 
 def covering(mutation: Mutation, coverage: Mapping[str, Covered]) -> list[str]:
@@ -51,7 +70,7 @@ def covering(mutation: Mutation, coverage: Mapping[str, Covered]) -> list[str]:
     for name in sorted(coverage, key=lambda name: coverage[name].seconds):
         executed = coverage[name].lines.get(mutation.path, ())
         if name != IMPORTS and (statement in executed or (is_imported and executed)):
-            family = name.rpartition("/")[0]
+            family = get_family(name)
             order[name] = spent[family] = spent[family] + round(1000 * coverage[name].seconds)
     return sorted(order, key=order.__getitem__)
 
@@ -59,15 +78,27 @@ def covering(mutation: Mutation, coverage: Mapping[str, Covered]) -> list[str]:
 Checks = Mapping[str, Callable[[], str]]
 
 
-def trial(mutation: Mutation, load: Callable[[], Checks], coverage: Mapping[str, Covered], seconds: float) -> Outcome:
-    """Return the fate of a mutant, whose module only `load` may import. No check starts after so much processor time."""
+class Effort(NamedTuple):
+    """How a mutant is tried."""
+
+    seconds: float
+    """No check starts that would usually end after so much processor time."""
+    is_hasty: bool = False
+    """Whether the first failure of any kind ends the trial, and the mutation is applied to modules that are imported already.
+
+    That saves seconds, but misses mistakes in the values that an import computes.
+    """
+
+
+def trial(mutation: Mutation, load: Callable[[], Checks], coverage: Mapping[str, Covered], effort: Effort) -> Outcome:
+    """Return the fate of a mutant. Unless the trial is hasty, only `load` may import its module."""
     chosen = {name: coverage[name].seconds for name in covering(mutation, coverage)}
     if not chosen:
         return Outcome(Fate.NOT_EXECUTED)
     fork = multiprocessing.get_context("fork")
     ours, theirs = fork.Pipe(duplex=False)
     with tempfile.TemporaryDirectory() as folder:
-        child = fork.Process(target=_in_child, args=(theirs, folder, mutation, load, chosen, seconds))
+        child = fork.Process(target=_in_child, args=(theirs, folder, mutation, load, chosen, effort))
         child.start()
         theirs.close()
         try:
@@ -83,39 +114,52 @@ Chosen = Mapping[str, float]
 
 
 def _in_child(
-    parent: Connection, folder: str, mutation: Mutation, load: Callable[[], Checks], chosen: Chosen, seconds: float
+    parent: Connection, folder: str, mutation: Mutation, load: Callable[[], Checks], chosen: Chosen, effort: Effort
 ) -> None:
     def give_up(*_: object) -> None:
-        raise _TooSlow
+        raise TooSlow
 
     tempfile.tempdir = folder  # for counterexamples
     signal.signal(signal.SIGPROF, give_up)
     try:
-        import_mutated(mutation)
+        if effort.is_hasty:
+            apply(mutation)
+        else:
+            import_mutated(mutation)
     except ValueError as error:
         parent.send(Outcome(Fate.UNDECIDED, str(error)))
     else:
         with throttle_collector():  # as `verify` does
-            parent.send(_first_finding(load, chosen, seconds))
+            parent.send(_run_until_found(load(), chosen, effort))
 
 
-def _first_finding(load: Callable[[], Checks], chosen: Chosen, seconds: float) -> Outcome:
-    checks = load()
-    end = time.process_time() + seconds
+def _run_until_found(checks: Checks, chosen: Chosen, effort: Effort) -> Outcome:
+    end = time.process_time() + effort.seconds
     outcome = Outcome(Fate.SURVIVED)
+    passed = []
     for name, usual_s in chosen.items():
-        if time.process_time() > end:
-            return Outcome(Fate.UNDECIDED, f"no time for {name}")
-        try:
-            signal.setitimer(signal.ITIMER_PROF, SLOWER * usual_s + GRACE_S)
-            found = checks[name]()
-        except _TooSlow:
-            outcome = Outcome(Fate.UNDECIDED, f"{name} takes too long")
-            continue
-        except Exception as error:
-            return Outcome(Fate.CRASHED, f"{name}: {type(error).__name__}")
-        finally:
-            signal.setitimer(signal.ITIMER_PROF, 0)
-        if found:
-            return Outcome(Fate.FOUND, f"{name}: {found}")
-    return outcome
+        if time.process_time() + usual_s > end:
+            latest = Outcome(Fate.UNDECIDED, "no time is left", name)
+        else:
+            latest = _run_check(name, checks[name], usual_s)
+        if latest.fate is Fate.SURVIVED:
+            passed.append(name)
+        outcome = min(outcome, latest, key=lambda each: [*Fate].index(each.fate))
+        if outcome.fate in FINDINGS or (effort.is_hasty and outcome.fate in NOTICED):
+            break
+    return outcome._replace(passed=tuple(passed))
+
+
+def _run_check(name: str, check: Callable[[], str], usual_s: float) -> Outcome:
+    try:
+        signal.setitimer(signal.ITIMER_PROF, SLOWER * usual_s + GRACE_S)
+        found = check()
+    except TooSlow:
+        return Outcome(Fate.UNDECIDED, "it takes too long", name)
+    except Exception as error:
+        return Outcome(Fate.CRASHED, type(error).__name__, name)
+    finally:
+        signal.setitimer(signal.ITIMER_PROF, 0)
+    if not found:
+        return Outcome(Fate.SURVIVED)
+    return Outcome(Fate.CHANGED if found == OTHER_OUTCOME else Fate.FOUND, found, name)
