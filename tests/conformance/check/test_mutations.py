@@ -48,13 +48,14 @@ RECORDINGS = [
     ROOT / "traces/bad-vote-not-stored.ndjson",
     TESTDATA / "etcd-raft/traces",
     TESTDATA / "etcd/answers",
-    pytest.param(EXTERNAL / "histories/jepsen-etcd", marks=skip_without("histories/jepsen-etcd")),
-    pytest.param(EXTERNAL / "histories/kv", marks=skip_without("histories/kv")),
     TESTDATA / "kubernetes-answers/api",
     TESTDATA / "kubernetes-answers/controllers",
     TESTDATA / "kubernetes-answers/scheduler",
-    pytest.param(EXTERNAL / "kubernetes-answers/storage", marks=skip_without("kubernetes-answers/storage")),
     TESTDATA / "kubernetes/small",
+]
+EXTERNAL_RECORDINGS = [
+    pytest.param(EXTERNAL / name, marks=skip_without(name))
+    for name in ("histories/jepsen-etcd", "histories/kv", "kubernetes-answers/storage")
 ]
 
 
@@ -109,7 +110,7 @@ def judge(read: Callable[[str], object], data: bytes, path: Path, count: int) ->
 
 
 @pytest.mark.parametrize("count", COUNTS)
-@pytest.mark.parametrize("source", RECORDINGS, ids=lambda path: path.name)
+@pytest.mark.parametrize("source", RECORDINGS + EXTERNAL_RECORDINGS, ids=lambda path: path.name)
 @pytest.mark.long
 def test_recordings(source: Path, count: int, tmp_path: Path) -> None:
     judge(lambda path: check_file(path, None, Limits(10)), sample(source), tmp_path / "file", count)

@@ -92,6 +92,9 @@ RUN = sample(ROOT / "traces/good-plain.ndjson")
 READERS: dict[str, tuple[bytes, Callable[[str], str]]] = {
     **{source.name: (sample(source), checked) for source in RECORDINGS if source.is_dir() and source.name != "answers"},
     "answers": (b'{"meta":{"server":"3.6.14","operations":1}}\n', checked),
+    "jepsen log": (b"INFO  jepsen.util - 1\t:invoke\t:read\tnil\n", checked),
+    "jepsen history": (b"{:process 1, :type :invoke, :f :read, :value nil}\n", checked),
+    "storage": (b'{"format":"kubernetes-answers","version":1,"of":"storage"}\n', checked),
     "run": (RUN, checked),
     "replayed run": (RUN, lambda path: replay(path, Limits()).message),
     "shown run": (RUN, rejected(read_history)),
