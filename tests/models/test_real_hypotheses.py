@@ -24,7 +24,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("processes")]
 
 CONTROLLERS = (
     "job,replicaset,deployment,statefulset,disruption,garbagecollector,persistentvolume-binder,nodelifecycle,"
-    "taint-eviction-controller,cronjob,resourcequota,endpointslice,endpointslicemirroring"
+    "taint-eviction-controller,cronjob,resourcequota,endpointslice,endpointslicemirroring,namespace"
 )
 PODS = "/api/v1/namespaces/default/pods"
 MAPS = "/api/v1/namespaces/default/configmaps"
@@ -561,3 +561,26 @@ def test_no_forced_deletion(cluster: Cluster) -> None:
 def test_allocated_ranges(cluster: Cluster) -> None:
     ranges = [cluster.create(NODES, suffix, spec={"podCIDR": "10.0.0.0/24"})["spec"]["podCIDRs"] for suffix in ("-a", "-b")]
     assert ranges == [["10.0.0.0/24"]] * 2
+
+
+# ---- namespaces
+
+
+def test_pods_leave_namespaces_first(cluster: Cluster) -> None:
+    """A policy denies the deletion of a pod, and its namespace loses the other objects nevertheless."""
+    inside = f"/api/v1/namespaces/{cluster.name}"
+    cluster.create("/api/v1/namespaces")
+    cluster.client.require("POST", f"{inside}/serviceaccounts", {"metadata": {"name": "default"}})
+    cluster.create(f"{inside}/pods", spec=BOUND)
+    cluster.create(f"{inside}/secrets")
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["DELETE"], "resources": ["pods"]}
+    constraints = {"resourceRules": [rule], "objectSelector": {"matchLabels": cluster.labels}}
+    admission = "/apis/admissionregistration.k8s.io/v1"
+    policy = {"matchConstraints": constraints, "validations": [{"expression": "false"}]}
+    binding = {"policyName": cluster.name, "validationActions": ["Deny"]}
+    cluster.create(f"{admission}/validatingadmissionpolicies", spec=policy)
+    cluster.create(f"{admission}/validatingadmissionpolicybindings", spec=binding)
+    wait(lambda: cluster.client.send("DELETE", f"{inside}/pods/{cluster.name}?dryRun=All").code >= 400)
+    cluster.client.require("DELETE", inside)
+    wait(lambda: cluster.get(f"{inside}/secrets") is None)
+    assert not is_deleted(cluster.client.require("GET", f"{inside}/pods/{cluster.name}"))
