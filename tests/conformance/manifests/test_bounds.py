@@ -14,6 +14,7 @@ from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.search import bounds
 from kubeproof.conformance.manifests.world.world import Cluster, Scope
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.test_reductions import NONE, findings
 from tests.sampling import sample
@@ -51,7 +52,9 @@ def random_problem(random, replicas):
     local = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "local"}, "provisioner": "local"}
     workload = b.workload("web", replicas, kind, 1, random_rules(random), **spec)
     objects = (*nodes, local, workload, b.service("web"), *random.sample(budgets, random.choice([0, 1, 1])))
-    return Problem(objects, scores=random.choice(["even", "even", "any"]), strict=random.random() < 0.5)
+    is_limited = "maxUnavailable" in spec.get("updateStrategy", {}).get("rollingUpdate", {})
+    release = Release.V1_37 if is_limited else DEFAULT_RELEASE  # Earlier releases drop that field.
+    return Problem(objects, scores=random.choice(["even", "even", "any"]), strict=random.random() < 0.5, release=release)
 
 
 def find_suspects(problem, event):

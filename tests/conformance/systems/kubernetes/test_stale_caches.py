@@ -15,6 +15,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import evict
 from kubeproof.conformance.systems.kubernetes.scripted.script import Delay, Wait, patch
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.impl.client.requests import SERVICES
+from kubeproof.impl.release import Release
 
 # The package exports functions with the names of these modules.
 node_ipam = import_module("kubeproof.impl.controllers.node_ipam")
@@ -47,8 +48,12 @@ def run_script(monkeypatch):
 
 def test_a_job_whose_cached_status_lacks_a_success():
     # The controller later takes the finalizer from the surplus pod, which is still active.
-    assert find_reasons("job", "scripted", script="stale-job") == {"own_status_observed", "untrack.has_ended"}
-    assert find_reasons("job", "scripted", script="stale-job", fixed=True) == set()
+    assert find_reasons("job", "scripted", script="stale-job", release=Release.V1_34) == {
+        "own_status_observed",
+        "untrack.has_ended",
+    }
+    assert find_reasons("job", "scripted", script="stale-job", release=Release.V1_34, fixed=True) == set()
+    assert find_reasons("job", "scripted", script="stale-job") == set()
 
 
 @pytest.mark.long
