@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import format_co
 
 FAILOVER = "failover"
 STEPPERS_KEPT = 8
-OF_SEARCH = ("symmetry", "every_order")
+OF_SEARCH = ("symmetry", "every_order", "prefers_informers")
 """Options that choose how the explorer searches a failover, and not what the cluster is."""
 OF_SHIPPED_WORKLOADS = ("workload", "when_scaled")
 """Options that a workload from the user's files does not have."""

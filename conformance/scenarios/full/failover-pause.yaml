@@ -4,4 +4,5 @@ size: {masters: 2}
 options: {fault: pause, prefers_informers: true}
 expected: holds
 distinct:
-  - {size: {}, states: 4674}
+  - {size: {}, states: 4917, release: 1.36}
+  - {size: {}, states: 4674, release: mixed}

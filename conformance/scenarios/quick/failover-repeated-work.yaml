@@ -9,4 +9,5 @@ property: repeated_work
 bug: {control: {fixes: awaits_own_writes}}
 distinct:
   - {size: {}, states: 242, release: 1.36, expected: holds}
+  - {size: {}, states: 242, release: 1.37, expected: holds}
   - {size: {}, states: 248, release: mixed}

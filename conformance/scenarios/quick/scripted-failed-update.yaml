@@ -5,4 +5,5 @@ expected: holds
 refines: [stateful_set]
 distinct:
   - {size: {}, states: 35, release: 1.36}
+  - {size: {}, states: 76, release: 1.37}
   - {size: {}, states: 76, release: mixed}

@@ -8,16 +8,17 @@ from kubeproof.conformance.catalogue import OF_KUBERNETES
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import explore
-from kubeproof.conformance.scenarios.scenario import QUICK, list_shipped, load, load_in_default_release, select_release
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED
+from kubeproof.conformance.scenarios.scenario import BUGS, GROUPS, list_shipped, load, load_in_default_release, select_release
+from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, SUPPORTED
 
-TEXTS = {path.stem: path.read_text() for path in list_shipped(QUICK)}
+TEXTS = {path.stem: path.read_text() for group in GROUPS for path in list_shipped(group)}
 PINNED = {
     name: sorted({*re.findall(r"states: \d+, release: ([\w.]+)", text)})
     for name, text in TEXTS.items()
     if re.search(r"^system: (.*)", text, re.MULTILINE)[1] in OF_KUBERNETES
 }
 """The releases for which each scenario about Kubernetes has a count. To load all scenarios would slow down the collection."""
+WITH_MUTATING_POLICIES = ["scripted-webhooks", "scripted-policies"]
 PODS_FIRST = "pods_leave_namespaces_first"
 
 
@@ -34,15 +35,23 @@ def test_no_count_selects_the_mix_by_naming_no_release():
     assert [name for name in PINNED if re.search(r"states: \d+}", TEXTS[name])] == []
 
 
+def generate_other_releases():
+    """Yield each scenario with the oldest, the latest and its pinned releases. test_documented_bugs.py has those of bugs."""
+    for name in sorted(PINNED.keys() - {path.stem for path in list_shipped(BUGS)}):
+        releases = {*PINNED[name], SUPPORTED[-1].value}
+        if name not in WITH_MUTATING_POLICIES:
+            releases.add(SUPPORTED[0].value)
+        for release in sorted(releases - {DEFAULT_RELEASE.value}):
+            yield name, release
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("name", "release"), [(name, release) for name in PINNED for release in PINNED[name] if release != DEFAULT_RELEASE]
-)
+@pytest.mark.parametrize(("name", "release"), [*generate_other_releases()])
 def test_a_scenario_has_its_verdict_and_count_in_another_release(name, release):
     scenario = load(name, select_release(release))
     result = explore(name, select_release(release), Limits())
     assert scenario.expects(result.verdict, result.property), result.message
-    assert result.details["distinct"] == scenario.get_pinned_count()
+    assert scenario.get_pinned_count() in (None, result.details["distinct"])
     assert result.details["as_expected"] or (name, release) == ("failover-scaling", "1.34")
 
 
@@ -63,7 +72,7 @@ def test_a_release_deletes_pods_first_only_while_no_request_fails(name, settings
     assert (PODS_FIRST in [invariant.id for invariant in model.always]) is not is_hazard
 
 
-@pytest.mark.parametrize("name", ["scripted-webhooks", "scripted-policies"])
+@pytest.mark.parametrize("name", WITH_MUTATING_POLICIES)
 def test_a_script_is_invalid_in_a_release_that_lacks_one_of_its_kinds(name):
     with pytest.raises(InvalidInput, match="expected one that serves mutatingadmissionpolicies"):
         explore(name, ["release=1.35"], Limits())
