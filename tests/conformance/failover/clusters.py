@@ -4,7 +4,7 @@ import json
 from dataclasses import replace
 
 from kubeproof.conformance.failover.inputs.reading import read_spec
-from kubeproof.conformance.failover.result import check_failover
+from kubeproof.conformance.failover.result import Checker
 from kubeproof.conformance.run.limits import Limits
 
 MANAGER = "kube-controller-manager"
@@ -45,7 +45,13 @@ def read(folder, workloads=(), **keys):
 
 
 def check(folder, workloads=(), seeds=0, faults=1, **keys):
-    return check_failover([write(folder, workloads, **keys)], Limits(), seeds=seeds, faults=faults)
+    return check_spec(read(folder, workloads, **keys), seeds, faults)
+
+
+def check_spec(spec, seeds=0, faults=1):
+    """Return the rows of the table, without the costly search for the hazards of workloads, which changes no verdict."""
+    checker = Checker(spec, seeds, Limits())
+    return [checker.check("cluster", failure) for failure in spec.list_failures(faults)]
 
 
 def change(spec, component, hosts, **fields):

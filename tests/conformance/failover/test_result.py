@@ -351,7 +351,7 @@ def test_an_invariant_counts_the_pod_on_the_dead_node(tmp_path, most, verdict):
     ],
 )
 def test_what_was_not_checked_does_not_hold(tmp_path, keys, reason):
-    [result] = check(tmp_path, **{"failures": ["machine"]} | keys)
+    [result] = check_failover([write(tmp_path, **{"failures": ["machine"]} | keys)], Limits(), seeds=0)
     assert result.verdict == "unknown"
     assert reason in result.message
 

@@ -6,12 +6,11 @@ import pytest
 
 from kubeproof.conformance.failover.describing import format_description
 from kubeproof.conformance.failover.inputs.reading import read_spec
-from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.failover.skew import VERSION_SKEW, account_for_skew
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from tests.commands import run
-from tests.conformance.failover.clusters import BALANCER, MANAGER, SCHEDULER, check, make_zones, read, write
+from tests.conformance.failover.clusters import BALANCER, MANAGER, SCHEDULER, check, check_spec, make_zones, read, write
 from tests.conformance.failover.files import TALOS
 
 SERVER = "kube-apiserver"
@@ -185,18 +184,18 @@ def write_dump(folder, kubelets, servers=()):
     ],
 )
 def test_a_dump_and_its_description_have_the_version_of_each_process(tmp_path, kubelets, servers, release, verdict):
-    paths = write_dump(tmp_path, kubelets, servers)
+    dumped = read_spec(write_dump(tmp_path, kubelets, servers), Limits(), release)
     described = tmp_path / "described.yaml"
-    described.write_text("\n".join(format_description(read_spec(paths, Limits(), release))))
-    for files in (paths, [str(described)]):
-        (result,) = check_failover(files, Limits(), seeds=0, release=release)
+    described.write_text("\n".join(format_description(dumped)))
+    for spec in (dumped, read_spec([str(described)], Limits(), release)):
+        (result,) = check_spec(spec)
         assert result.details.properties.get(VERSION_SKEW) is verdict
         assert result.verdict is (verdict or Verdict.HOLDS)
 
 
 @pytest.mark.long
 def test_the_search_reports_a_skew(tmp_path):
-    done = run(["explore", "failover", write(tmp_path, versions={"cp-1": "1.36"}), "--set", "fault=crash"], tmp_path)
+    done = run(["explore", "failover", write(tmp_path, versions={"cp-1": "1.36"}), "--set", "fault=none", "delays=0"], tmp_path)
     assert done.returncode == 1
     assert "next: correct that in your files" in done.stdout
     assert "is 1.36 on cp-1 and 1.34 on cp-2 and cp-3" in " ".join(done.stdout.split())

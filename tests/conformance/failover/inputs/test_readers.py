@@ -21,7 +21,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from tests.conformance.failover import files
-from tests.conformance.failover.clusters import MANAGER, make_workload
+from tests.conformance.failover.clusters import MANAGER, check_spec, make_workload
 from tests.conformance.failover.files import HAPROXY, KEEPALIVED, KUBE_VIP, SECRET, ZONES
 from tests.conformance.failover.inputs.test_reading import KUBEADM, make_node, make_static_pod
 
@@ -104,8 +104,7 @@ def dump(*others, flags=None, statuses=None, without=()):
     ids=lambda value: value if len(value) < 10 else "",
 )
 def test_the_loss_of_a_machine_depends_on_each_process_of_a_dump(text, verdict):
-    read("failures: [machine]", text)
-    assert max(result.verdict.value for result in check_failover(["a", "b"], Limits(), seeds=0)) == verdict
+    assert max(result.verdict.value for result in check_spec(read("failures: [machine]", text))) == verdict
 
 
 def test_a_description_keeps_the_workloads_of_a_dump_and_the_users_keys():

@@ -4,8 +4,10 @@ import json
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
 import kubeproof
+from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.failover.search import result as of_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.scenario import load
@@ -34,6 +36,11 @@ def explore(*objects, cluster="", **options):
     return kubeproof.explore("failover", *files, **options)
 
 
+def invoke(*arguments):
+    """Run a command in this process, which has already loaded the compiled search."""
+    return CliRunner().invoke(cli, [*arguments, "--jobs", "1"], catch_exceptions=False).stdout
+
+
 def test_the_first_line_names_the_workload_the_faults_and_the_release():
     Path("cluster.yaml").write_text("release: 1.35\nzones: {a: {control-plane: 3, workers: 2}}")
     manifests = Path(write_objects(Path("app.yaml"), {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}}))
@@ -49,6 +56,7 @@ def test_the_first_line_names_the_workload_the_faults_and_the_release():
         "fault=pause,etcd-leader",
         "faults=2",
         "replicas=1",
+        "delays=0",
     ]
     done = commands.run(arguments, stdin=text)
     assert done.returncode == 0
@@ -81,7 +89,7 @@ def test_a_scenario_names_its_files_and_verify_adds_the_configured_invariants():
     Path("deploy/failover.yaml").write_text("system: failover\nfiles: [app.yaml]\noptions: {fault: none, workload: web}\n")
     table = '{ resources = ["deployments"], always = "readyPods.size() >= object.spec.replicas" }'
     Path("kubeproof.toml").write_text(f'explore = ["deploy/failover.yaml"]\n[invariants]\nready = {table}\n')
-    result = json.loads(commands.run(["verify", "--json"]).stdout.splitlines()[0])
+    result = json.loads(invoke("verify", "--json").splitlines()[0])
     assert (result["verdict"], result["property"]) == ("violated", "ready")
 
 
@@ -129,7 +137,7 @@ def test_a_search_that_uses_up_its_time_starves_no_other_and_gets_what_they_leav
     limits = Limits(100, clock=lambda: now[0])
     monkeypatch.setattr(of_result, "explore_scenario", explore_scenario)
     monkeypatch.setattr(of_result, "_Searcher", lambda name, forbidden, _, how: searcher(name, forbidden, limits, how))
-    found = explore(make_workload("StatefulSet", "db", 2), make_workload("DaemonSet", "agent"), fault="crash")
+    found = explore(make_workload("StatefulSet", "db", 2), make_workload("DaemonSet", "agent"), fault="none", delays=0)
     assert allowed[: len(seconds)] == seconds
     assert [search.verdict == "unknown" for search in found.searches] == unknown
     assert ("time limit of 100 s reached" in found.text) == any(unknown)
@@ -154,7 +162,7 @@ def test_a_time_limit_in_a_larger_size_is_no_pass(monkeypatch):
 
 
 def test_a_name_that_looks_like_a_node_of_the_model_is_changed():
-    found = explore(make_workload("StatefulSet", "redis-node", 1), fault="none")
+    found = explore(make_workload("StatefulSet", "redis-node", 1), fault="none", delays=0)
     assert found.holds
     assert "the steps call StatefulSet prod/redis-node redis-nodes" in found.text
 
@@ -177,7 +185,8 @@ TWINS = {
     "anti-affinity": (
         "broken_anti_affinity",
         lambda has: explore(
-            make_workload("Deployment", "web", 2, keep_apart("web", ZONE), strategy=RECREATE),
+            make_workload("Deployment", "web", 2, keep_apart("web", ZONE)),
+            workload="creation",
             fault="pause" if has else "crash",
             replicas=2,
         ),
@@ -255,9 +264,10 @@ def test_only_the_runs_of_the_reported_size_remain_and_nothing_else_is_deleted()
     path = write_objects(Path("app.yaml"), make_workload("StatefulSet", "db", 2))
     Path("kubeproof-mine").mkdir()
     Path("kubeproof-mine/failover.ndjson").write_text("mine")
-    result = json.loads(commands.run(["explore", "failover", path, "--set", "fault=partition", "--out", ".", "--json"]).stdout)
+    result = json.loads(invoke("explore", "failover", path, "--set", "fault=partition", "--out", ".", "--json"))
     [search] = result["searches"]
     assert search["replicas"] == 2
+    assert search["hazards"]
     remaining = {file.resolve() for file in Path().rglob("*") if file.is_file()}
     assert remaining == {Path(file).resolve() for file in (path, "kubeproof-mine/failover.ndjson", *search["hazards"].values())}
 
