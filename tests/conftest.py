@@ -10,6 +10,7 @@ from collections import Counter
 
 import pytest
 from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
 
 from kubeproof.conformance.run import kept
 from kubeproof.conformance.run.limits import Limits, resident_mb
@@ -34,6 +35,9 @@ COSTLY_GROUPS = (
 # The machine may be busy, so the time of an example says nothing about it.
 settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("untimed")
+# Hypothesis would parse all imported sources for constants to try, which takes most of a minute. Any edit would then change the
+# examples of a seed, too. It has no setting for this.
+providers._get_local_constants = providers.Constants
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -47,6 +51,8 @@ def pytest_configure(config: pytest.Config) -> None:
             del os.environ[name]
     # A kept result would hide the search that a test is about, and one with a planted mistake would reach other tests.
     os.environ[kept.SWITCH] = "1"
+    # Real servers and kubectl are short-lived here, and would spend much of their time on collecting garbage.
+    os.environ.setdefault("GOGC", "400")
     # With all tests imported, a full garbage collection is slow.
     gc.set_threshold(50_000, 20, 20)
     if hasattr(config, "workerinput"):
