@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-long test-slice test-slow test-wheel test-fast test-lowest test-newest test-ray test-electors test-site check docs site benchmark mutants lock clean
+.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-long test-slice test-slow test-wheel test-fast test-lowest test-newest test-ray test-electors test-site check docs site benchmark mutants quick-selection lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -185,6 +185,10 @@ mutants: setup  ## plant mistakes in impl/, and count those that the shipped che
 ifndef MUTANTS
 	for table in benchmarks/mutants/*wakeups.tsv; do $(RUN) benchmarks.mutants --table $$table || exit 1; done
 endif
+
+quick-selection: setup  ## choose the checks of `make verify` anew, by the mutants that they notice in a second
+	$(RUN) benchmarks.mutants.coverage
+	$(RUN) benchmarks.mutants.selection
 
 LOCK := uv pip compile -q --universal --generate-hashes --no-annotate --no-header --python-version 3.11
 
