@@ -8,7 +8,15 @@ from kubeproof.conformance.catalogue import OF_KUBERNETES
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import explore
-from kubeproof.conformance.scenarios.scenario import BUGS, GROUPS, list_shipped, load, load_in_default_release, select_release
+from kubeproof.conformance.scenarios.scenario import (
+    BUGS,
+    FULL,
+    GROUPS,
+    list_shipped,
+    load,
+    load_in_default_release,
+    select_release,
+)
 from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, SUPPORTED
 
 TEXTS = {path.stem: path.read_text() for group in GROUPS for path in list_shipped(group)}
@@ -33,6 +41,13 @@ def test_each_scenario_has_a_count_for_the_default_release():
 
 def test_no_count_selects_the_mix_by_naming_no_release():
     assert [name for name in PINNED if re.search(r"states: \d+}", TEXTS[name])] == []
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", [path.stem for path in list_shipped(FULL) if path.stem in PINNED])
+def test_a_full_scenario_comes_out_as_expected_in_the_default_release(name):
+    result = explore(name, select_release(DEFAULT_RELEASE), Limits())
+    assert result.details["as_expected"], result.message
 
 
 def generate_other_releases():
