@@ -93,3 +93,21 @@ def test_an_elector_writes_nothing_else(record):
 
 def test_an_elector_does_not_repeat_a_write_after_its_grant_has_expired():
     assert attempt(grant("a"), loses_write=True) == (False, grant("a"))
+
+
+def test_a_lease_that_was_never_renewed_has_expired():
+    assert RELEASED.plan(lease("a", None), [candidate("a")], 0) == Plan(grant=grant("a"))
+
+
+def test_a_candidate_without_an_emulation_version_comes_last():
+    other = candidate("a", emulation_version=(), binary_version=(1, 33, 0), strategy="example.com/other")
+    assert RELEASED.plan(None, [other, candidate("b")], 0) == Plan(grant=grant("b"))
+
+
+def test_another_strategy_leaves_the_holder_to_its_own_controller():
+    other = {"strategy": "example.com/other"}
+    assert RELEASED.assign(lease("a", -99), grant("")._replace(**other), 0) == lease("a", -99)._replace(**other)
+
+
+def test_a_finer_clock_scales_every_duration():
+    assert RELEASED.scale(2) == Coordinator(grant_duration=10, election_duration=10, requeue_interval=10, candidate_duration=3600)

@@ -674,3 +674,14 @@ def test_time_only_goes_forward(ticks: int) -> None:
 @pytest.mark.parametrize("signal", [signal for signal in Signal if signal is not Signal.START])
 def test_nothing_but_a_start_happens_to_an_idle_elector(signal: Signal) -> None:
     assert not world("a").enabled("a", signal)
+
+
+@pytest.mark.parametrize("fencing", [False, True])
+def test_the_fencing_token_is_the_version_that_began_the_term(fencing: bool) -> None:
+    world = World({"a": Options(fencing=fencing)})
+    none = world["a"].fencing_token
+    world.start("a")
+    token = world["a"].fencing_token
+    world.run(6)
+    assert world["a"].fencing_token == token < world["a"].resource_version
+    assert (token != none) is fencing

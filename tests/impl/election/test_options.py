@@ -100,3 +100,18 @@ def test_every_bug_is_described() -> None:
     assert all(bug.reference and bug.sentence.endswith(".") for bug in KNOWN_BUGS.values())
     assert {bug.kind for bug in KNOWN_BUGS.values()} == {"safety", "liveness"}
     assert Bugs() == Bugs(**dict.fromkeys(KNOWN_BUGS, False))
+
+
+@pytest.mark.parametrize(
+    ("switches", "ticks"),
+    [
+        ("", 22),
+        ("recovery", 22),
+        ("write_gate", 22),
+        ("recovery write_gate", 12),
+        ("cancel_before_release", 12),
+        ("drain_before_release", 12),
+    ],
+)
+def test_a_release_prolongs_the_guarded_work_unless_it_is_stopped_first(switches: str, ticks: int) -> None:
+    assert Options(release_on_cancel=True, **dict.fromkeys(switches.split(), True)).guarded_ticks_max == ticks

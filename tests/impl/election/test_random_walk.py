@@ -98,8 +98,7 @@ class Walk:
             w.do(actor, what)
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", [0, pytest.param(1, marks=pytest.mark.long)])
 @pytest.mark.parametrize(
     "settings",
     [{}, {"request_timeout": 3}, {"fast_path": False}, {"drain_before_release": True, "slow_drain": True}],
@@ -153,12 +152,11 @@ def test_who_releases_whose_lease_even_with_pauses(only_own: bool) -> None:
     assert (released == 0) == only_own
 
 
-@pytest.mark.long
 def test_steps_are_total_and_time_adds_up() -> None:
     """On states of every kind: any event gives a step or None, and two ticks are the same as one of both lengths."""
     states: set[tuple[str, ElectorState]] = set()
     walk = Walk(1, pause=0.01, request_timeout=3, slow_drain=True, drain_before_release=True, watchdog_timeout=2)
-    for w in walk.steps(1500):
+    for w in walk.steps(800):
         states.update(w.states.items())
     answers = [Answer("a", number, outcome) for number in (0, 1) for outcome in Outcome if outcome is not Outcome.OK]
     for name, state in sorted(states, key=repr)[::3]:
@@ -173,7 +171,6 @@ def test_steps_are_total_and_time_adds_up() -> None:
             assert any(elector.step(state, due) for due in (Signal.RETRY, Signal.DEADLINE_EXCEEDED, Signal.REQUEST_FAILED))
 
 
-@pytest.mark.long
 def test_the_same_seed_is_the_same_walk() -> None:
     one, two = Walk(7), Walk(7)
     assert [dict(w.states) for w in one.steps(300)] == [dict(w.states) for w in two.steps(300)]

@@ -271,3 +271,30 @@ def _act(member: Member, action: str, now_ms: int) -> None:
             member.step(now_ms)
         case "commit":
             member.server.kv.backend.commit()
+
+
+@pytest.mark.parametrize(("in_parallel", "early"), [(False, [0, 0]), (True, [2, 0])])
+def test_only_a_leader_may_send_entries_before_it_has_synced_them(in_parallel, early):
+    cluster = Cluster(3, options(syncs_in_parallel=in_parallel))
+    cluster.members[1].ask(PutRequest(b"a", b"1"), 0)
+    for id_, count in zip((1, 2), early, strict=True):
+        member = cluster.members[id_]
+        before = member.disk().wal
+        while not member.is_about_to_sync:
+            assert member.step(0)
+        messages = member.take_messages()
+        assert (len(messages), member.disk().wal) == (count, before)
+        member.step(0)
+        assert member.disk().wal != before
+        member.settle(0)
+        first, *_ = messages + member.take_messages()
+        cluster.members[first.to].receive(first, 0)
+
+
+def test_a_heartbeat_needs_no_sync_and_an_unreachable_peer_is_probed():
+    member = Cluster(3).members[1]
+    member.tick(0)
+    while member.step(0):
+        assert not member.is_about_to_sync
+    member.report_unreachable(2)
+    assert member.node.raft.tracker.progress[2].state.name == "StateProbe"

@@ -6,7 +6,9 @@ import pytest
 
 from kubeproof.impl.etcd.errors import (
     ErrLeaderChanged,
+    ErrMemberNotFound,
     ErrNoLeader,
+    ErrProposalDropped,
     ErrStopped,
     ErrTimeout,
     ErrTimeoutDueToLeaderFail,
@@ -18,14 +20,16 @@ from kubeproof.impl.etcd.requests import (
     HashKVRequest,
     HashKVResponse,
     MemberListRequest,
+    MemberPromoteRequest,
     MembersResponse,
     MoveLeaderRequest,
     MoveLeaderResponse,
     StatusRequest,
     StatusResponse,
 )
+from kubeproof.impl.etcd.state import PeerRequest
 from kubeproof.impl.raft.types import Message, MessageType
-from kubeproof.impl.store.errors import ErrEmptyKey, ErrLeaseNotFound
+from kubeproof.impl.store.errors import ErrEmptyKey, ErrFutureRev, ErrLeaseNotFound
 from kubeproof.impl.store.requests import (
     CompactionRequest,
     CompactionResponse,
@@ -34,6 +38,7 @@ from kubeproof.impl.store.requests import (
     LeaseGrantResponse,
     LeaseKeepAliveRequest,
     LeaseKeepAliveResponse,
+    LeaseLeasesRequest,
     LeaseRevokeRequest,
     LeaseTimeToLiveRequest,
     LeaseTimeToLiveResponse,
@@ -308,3 +313,58 @@ def test_who_waits_at_a_member_that_stops_is_told() -> None:
     assert told == id_
     assert isinstance(answer, ErrStopped)
     assert isinstance(cluster.ask(1, PUT), ErrStopped)
+
+
+@pytest.mark.parametrize(
+    ("sent", "error"),
+    [
+        (RangeRequest(b"a", revision=9), ErrFutureRev),
+        (RangeRequest(b""), ErrEmptyKey),
+        (MemberPromoteRequest(9), ErrMemberNotFound),
+    ],
+)
+def test_the_client_of_a_follower_gets_the_error(sent, error):
+    assert isinstance(Cluster(3).ask(2, sent), error)
+
+
+def test_leases_are_listed_without_a_quorum():
+    cluster = Cluster(3)
+    cluster.ask(1, LeaseGrantRequest(10, 5))
+    cluster.cut(3)
+    assert len(cluster.ask(3, LeaseLeasesRequest()).leases) == 1
+
+
+def test_during_a_transfer_only_the_proposals_of_the_server_itself_are_kept():
+    cluster = Cluster(3)
+    cluster.cut(3)
+    cluster.begin(1, MoveLeaderRequest(3))
+    assert isinstance(cluster.ask(1, PUT), ErrProposalDropped)
+    cluster.members[1].server.publish("new", (), 0)
+    cluster.ticks(11)
+    assert cluster.members[2].server.cluster.member(1).name == "new"
+
+
+@pytest.mark.parametrize(("id_", "term", "revision"), [(1, 2, 2), (1, 1, 1), (2, 2, 1), (2, 0, 2)])
+def test_a_proposal_for_a_term_needs_the_leader_of_that_term(id_, term, revision):
+    cluster = Cluster(3)
+    cluster.members[id_].server.proposals.insist(99, PUT, term)
+    cluster.settle()
+    assert cluster.members[1].server.kv.store.revision == revision
+
+
+def test_a_forwarded_request_is_not_forwarded_again():
+    follower = Cluster(3).members[2]
+    follower.receive(PeerRequest(2, 3, 99, LeaseKeepAliveRequest(5)), 0)
+    [refusal] = follower.take_messages()
+    assert (refusal.to, refusal.id, refusal.answer.__name__, follower.server.waits.all()) == (3, 99, "ErrNotPrimary", [])
+
+
+@pytest.mark.parametrize(("elected_ms", "error"), [(0, ErrTimeout), (1999, ErrTimeoutDueToLeaderFail), (2000, ErrTimeout)])
+def test_a_timeout_is_blamed_on_an_election_within_two_election_timeouts(elected_ms, error):
+    server = Cluster(3).members[3].server
+    server.ask(PUT, 1000)
+    server.lead(2, 3, 1000 + elected_ms, leads=False)
+    server.tick(7999)
+    assert server.waits.take_answers() == []
+    server.tick(8000)
+    assert [type(each.answer) for each in server.waits.take_answers()] == [error]

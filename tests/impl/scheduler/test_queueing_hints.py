@@ -33,6 +33,14 @@ def named(name, namespace="default", **fields):
     return {"metadata": {"name": name, "namespace": namespace}, **fields}
 
 
+def csi_node(count):
+    return named("a", spec={"drivers": [{"name": "disks", "allocatable": {"count": count}}]})
+
+
+def volume_in(zone):
+    return {"metadata": {"name": "disk", "labels": {ZONE: zone}}}
+
+
 SSD, HDD = ({"labels": {"disk": disk}} for disk in ("ssd", "hdd"))
 HELPS = [
     ("NodeUnschedulable", {}, "nodes", node("a", unschedulable=True), node("a")),
@@ -53,8 +61,37 @@ HELPS = [
     ("InterPodAffinity", near("web"), "nodes", None, node("a")),
     ("InterPodAffinity", near("web", "podAntiAffinity"), "pods", pod("other", "a", app="web"), None),
     ("InterPodAffinity", {}, "pods", pod("other", "a", **near("web", "podAntiAffinity")), None),
+    ("NodePorts", PORT, "nodes", None, node("a")),
+    ("NodeVolumeLimits", DATA, "csinodes", None, csi_node(0)),
+    ("NodeVolumeLimits", DATA, "csinodes", csi_node(1), csi_node(2)),
+    ("NodeVolumeLimits", DATA, "persistentvolumeclaims", None, named("data")),
+    ("VolumeBinding", DATA, "nodes", None, node("a")),
+    ("VolumeBinding", DATA, "nodes", node("a", "1"), node("a", "2")),
+    ("VolumeBinding", DATA, "storageclasses", None, named("fast")),
+    ("VolumeBinding", DATA, "storageclasses", named("fast", allowedTopologies=[{}]), named("fast")),
+    ("VolumeBinding", DATA, "csistoragecapacities", None, named("pool")),
+    ("VolumeBinding", DATA, "csistoragecapacities", named("pool", capacity="1"), named("pool", capacity="2")),
+    ("VolumeRestrictions", DATA, "nodes", None, node("a")),
+    ("VolumeRestrictions", DATA, "persistentvolumeclaims", None, named("data")),
+    ("VolumeZone", DATA, "nodes", None, node("a")),
+    ("VolumeZone", DATA, "nodes", node("a", "1"), node("a", "2")),
+    ("VolumeZone", DATA, "storageclasses", None, named("fast", volumeBindingMode="WaitForFirstConsumer")),
+    ("VolumeZone", DATA, "persistentvolumes", None, volume_in("1")),
+    ("VolumeZone", DATA, "persistentvolumes", volume_in("1"), volume_in("2")),
 ]
 DOES_NOT_HELP = [
+    ("NodeVolumeLimits", DATA, "csinodes", csi_node(2), csi_node(2)),
+    ("NodeVolumeLimits", DATA, "persistentvolumeclaims", None, named("other")),
+    ("NodeVolumeLimits", DATA, "persistentvolumeclaims", None, named("data", "other")),
+    ("VolumeBinding", DATA, "nodes", node("a"), node("a", cpu="9")),
+    ("VolumeBinding", DATA, "storageclasses", named("fast"), named("fast", allowVolumeExpansion=True)),
+    ("VolumeBinding", DATA, "csistoragecapacities", named("pool", capacity="2"), named("pool", capacity="2")),
+    ("VolumeRestrictions", DATA, "persistentvolumeclaims", None, named("other")),
+    ("VolumeRestrictions", DATA, "persistentvolumeclaims", None, named("data", "other")),
+    ("VolumeZone", DATA, "nodes", node("a"), None),
+    ("VolumeZone", DATA, "nodes", node("a"), node("a", cpu="9")),
+    ("VolumeZone", DATA, "storageclasses", None, named("fast", volumeBindingMode="Immediate")),
+    ("VolumeZone", DATA, "persistentvolumes", volume_in("1"), volume_in("1")),
     ("NodeVolumeLimits", DATA, "nodes", None, node("a")),  # its CSINode comes later
     ("NodeUnschedulable", {}, "nodes", node("a"), node("a", unschedulable=True)),
     ("TaintToleration", {}, "nodes", node("a", **TAINTED), node("a", cpu="9", **TAINTED)),

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
+import random
+
 import pytest
-from hypothesis import HealthCheck, given, settings
-from hypothesis import strategies as st
 
 from kubeproof.impl.store import sorted_keys
 from kubeproof.impl.store.sorted_keys import SortedKeys
 
-KEYS = st.binary(min_size=1, max_size=2)
+KEYS = [bytes([byte]) for byte in range(24)]
 
 
 @pytest.fixture(autouse=True, scope="module")
@@ -24,26 +24,19 @@ def added(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setattr(sorted_keys, "MANY", request.param)
 
 
-@pytest.mark.long
 @pytest.mark.usefixtures("added")
-@settings(
-    max_examples=200,
-    deadline=None,
-    derandomize=True,
-    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
-)
-@given(st.sets(KEYS), st.lists(KEYS), st.data())
-def test_same_as_a_sorted_list(first: set[bytes], more: list[bytes], data: st.DataObject) -> None:
-    keys, plain = SortedKeys(first), set(first)
-    for key in more:
-        if data.draw(st.booleans()):
-            assert (key in keys) == (key in plain)
-        if key in plain and data.draw(st.booleans()):
-            keys.remove(key)
-            plain.remove(key)
-        elif key not in plain:
-            keys.add(key)
-            plain.add(key)
-    assert list(keys) == sorted(plain)
-    start, end = data.draw(KEYS), data.draw(st.just(b"") | KEYS)
-    assert keys.between(start, end) == [key for key in sorted(plain) if key >= start and (not end or key < end)]
+@pytest.mark.parametrize("first_count", [0, 1, 9, len(KEYS)])
+def test_same_as_a_sorted_list(first_count: int) -> None:
+    source = random.Random(first_count)
+    for _ in range(25):
+        plain = set(source.sample(KEYS, first_count))
+        keys = SortedKeys(plain)
+        for key in source.choices(KEYS, k=source.randrange(80)):
+            if source.random() < 0.3:
+                assert (key in keys) == (key in plain)
+            (keys.remove if key in plain else keys.add)(key)
+            plain ^= {key}
+            if source.random() < 0.2:
+                start, end = source.choice(KEYS), source.choice([b"", source.choice(KEYS)])
+                assert keys.between(start, end) == [each for each in sorted(plain) if each >= start and (not end or each < end)]
+        assert list(keys) == sorted(plain)

@@ -1,0 +1,8 @@
+"""Random requests and watches, with the responses of etcd."""
+
+from tests.impl.real import check_trace, for_each_trace
+
+
+@for_each_trace("etcd")
+def test_the_responses_are_those_of_etcd(path):
+    check_trace(path)
