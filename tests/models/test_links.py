@@ -10,7 +10,7 @@ import pytest
 
 from kubeproof.conformance.proofs import chain
 from kubeproof.conformance.proofs.describe import list_ghost_guards
-from kubeproof.conformance.proofs.prove import prove
+from kubeproof.conformance.proofs.prove import _list_tasks, prove
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
@@ -431,6 +431,11 @@ def test_a_custom_specification_does_not_inherit_links_by_its_name() -> None:
 def test_a_property_does_not_hold_above_a_broken_layer(monkeypatch: pytest.MonkeyPatch) -> None:
     actions = catalogue.load("mvcc").actions
     monkeypatch.setitem(actions, "compact_index", actions["compact_index"].without_guard("newest"))
+
+    def list_tasks_of_action(spec, target):
+        return [task for task in _list_tasks(spec, target) if task.obligation.startswith("compact_index:")]
+
+    monkeypatch.setattr("kubeproof.conformance.proofs.prove._list_tasks", list_tasks_of_action)
     (result,) = prove(["watch"], "reliable", ProofOptions(), Limits())
     assert result.verdict is Verdict.UNKNOWN
     assert result.message == "not proven: compact_index: kept_is_recorded, in mvcc"

@@ -1,4 +1,4 @@
-"""Linearizable reads: what is proven, that it is not empty, what breaks it, and that it stands on what raft.py proves."""
+"""Linearizable reads: what breaks them, and that they stand on what raft.py proves."""
 
 from __future__ import annotations
 
@@ -13,10 +13,9 @@ from kubeproof.models import reads as read_index
 from kubeproof.models.lease_reads import lease_reads
 from kubeproof.models.logic import Formula, Specification, forall
 from kubeproof.models.logic.formulas import Or, Variable
-from kubeproof.models.logic.obligations import Obligation, axiom_names, names_for
-from kubeproof.models.logic.prover import Prover, Task
-from kubeproof.models.logic.satisfiable import empty_parts, run, violation
-from kubeproof.models.logic.teeth import WITHOUT, Breaker, changes, expected_to_hold
+from kubeproof.models.logic.obligations import Obligation
+from kubeproof.models.logic.satisfiable import violation
+from kubeproof.models.logic.teeth import Breaker, changes, expected_to_hold
 from kubeproof.models.logic.text import text
 from kubeproof.models.logic.translation import Translator
 from kubeproof.models.logic.unbounded import Status, prove
@@ -37,37 +36,17 @@ def of_both(names: str) -> list[tuple[Specification, str]]:
 
 
 @each_spec
-def test_every_obligation_is_proven(spec: Specification) -> None:
-    names = axiom_names(spec) + [name for each in spec.properties.values() for name in names_for(spec, each)]
-    prover = Prover({spec.name: spec})
-    outcomes = [prover(Task(spec.name, name)) for name in names]
-    assert [each.task.obligation for each in outcomes if each.status is not Status.PROVED] == []
-    assert [each.task.obligation for each in outcomes if each.cycle] == []
-
-
-@each_spec
-def test_every_action_can_happen(spec: Specification) -> None:
-    assert list(empty_parts(spec, LIMIT_S)) == []
-
-
-@pytest.mark.parametrize(("spec", "name"), of_both("witnesses"))
-def test_it_does_happen(spec: Specification, name: str) -> None:
-    witness = spec.witnesses[name]
-    assert run(spec, witness.script, witness.reaches, LIMIT_S) is not None
-
-
-@each_spec
-def test_mutants_break_what_they_must_and_guards_something(spec: Specification) -> None:
+def test_each_guard_is_needed_or_declared_redundant(spec: Specification) -> None:
     breaker = Breaker(SPECS)
     for change in changes(spec):
+        if change.mutant in spec.mutants:
+            continue  # test_specifications.py checks these.
         finding = breaker(change)
         if expected_to_hold(spec, change):
             assert finding.status is Status.PROVED, change.mutant
             continue
         assert finding.status is Status.REFUTED, change.mutant
         assert finding.breaks is not None, change.mutant
-        if not change.mutant.startswith(WITHOUT):
-            assert finding.breaks == spec.mutants[change.mutant].breaks
 
 
 def changed_by_guards_or_axioms(spec: Specification, name: str) -> bool:

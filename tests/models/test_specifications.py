@@ -1,4 +1,4 @@
-"""The specifications that ship: none is empty, all have teeth, what is declared leaves EPR; and a fast part of their proofs."""
+"""The specifications that ship: their mutants fail, and their declarations are right. `verify --shipped` proves them."""
 
 from __future__ import annotations
 
@@ -11,40 +11,16 @@ from kubeproof.models.logic import hints
 from kubeproof.models.logic.alternation import cycle
 from kubeproof.models.logic.lassos import find_lasso
 from kubeproof.models.logic.obligations import FINITENESS, all_names, names_below, obligation
-from kubeproof.models.logic.prover import Prover, Task
 from kubeproof.models.logic.rewriting import symbols_of
-from kubeproof.models.logic.satisfiable import empty_parts, run, violation
+from kubeproof.models.logic.satisfiable import violation
 from kubeproof.models.logic.specification import Kind, Specification
 from kubeproof.models.logic.teeth import Breaker, Change
 from kubeproof.models.logic.unbounded import Status
-from kubeproof.models.logic.vacuity import list_impossible
 
 SPECS = {name: catalogue.load(name) for name in catalogue.NAMES}
 every = pytest.mark.parametrize("spec", SPECS.values(), ids=SPECS)
 DEEP = {("control_plane", "two_bindings_for_one_unit"), ("raft", "etcd_2089"), ("raft", "etcd_8243")}
 """Z3 takes long to find the runs of these mutants, so only the slow tier asks for them."""
-
-
-@pytest.mark.slow  # `kubeproof verify` runs all controls
-@every
-def test_every_action_can_happen(spec: Specification) -> None:
-    assert list(empty_parts(spec, 60)) == []
-
-
-@pytest.mark.parametrize(("spec", "name"), [(name, each) for name, spec in SPECS.items() for each in spec.witnesses])
-@pytest.mark.slow  # `kubeproof verify` runs all controls
-def test_witness(spec: str, name: str) -> None:
-    witness = SPECS[spec].witnesses[name]
-    if witness.theorem:
-        assert find_lasso(SPECS[spec], SPECS[spec].theorems[witness.theorem], witness.script, 60, misses=False) is not None
-    else:
-        assert run(SPECS[spec], witness.script, witness.reaches, 60) is not None
-
-
-@pytest.mark.slow  # `kubeproof verify` runs all controls
-@every
-def test_theorems_are_not_vacuous(spec: Specification) -> None:
-    assert list(list_impossible(spec, 60)) == []
 
 
 @every
@@ -89,17 +65,6 @@ def test_hints_are_up_to_date(spec: Specification) -> None:
     stale = [name for name, (print_, _) in known.proofs.items() if obligation(spec, name).fingerprint() != print_]
     assert known.proofs
     assert stale == []
-
-
-@pytest.mark.slow  # `kubeproof verify` proves all obligations
-@every
-def test_a_fast_part_of_the_proofs(spec: Specification) -> None:
-    """Initial states, what follows from invariants, axioms, and every seventh step. `kubeproof prove` does all of them."""
-    names = all_names(spec)
-    steps = [name for name in names if name.partition(": ")[0] in spec.actions]
-    prover = Prover(SPECS, {spec.name: hints.load(spec.name)})
-    done = [prover(Task(spec.name, name)) for name in [*(name for name in names if name not in steps), *steps[::7]]]
-    assert [each for each in done if each.status is not Status.PROVED] == []
 
 
 @pytest.mark.parametrize(

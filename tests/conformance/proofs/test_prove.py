@@ -86,7 +86,8 @@ def test_a_wrong_specification_is_violated_with_a_picture(lock: Specification) -
     assert lines[2].strip() == "initially:"
 
 
-def test_a_true_property_whose_proof_fails_is_unknown(lock: Specification) -> None:
+def test_a_true_property_whose_proof_fails_is_unknown(lock: Specification, monkeypatch) -> None:
+    monkeypatch.setattr("kubeproof.conformance.proofs.refutation.SEARCH_S", 0.1)  # There is no run to find.
     del lock.properties["free_if_not_held"]
     first, *_ = prove(["lock"], None, ProofOptions(), Limits())
     assert (first.verdict, first.property) == (Verdict.UNKNOWN, "one_holder")
@@ -99,6 +100,7 @@ def test_a_true_property_whose_proof_fails_is_unknown(lock: Specification) -> No
 @pytest.mark.long
 def test_a_wrong_guard_violates_only_the_properties_that_a_run_breaks(monkeypatch: pytest.MonkeyPatch) -> None:
     spec = catalogue.load("job")
+    monkeypatch.setattr("kubeproof.conformance.proofs.refutation.SEARCH_S", 0.1)  # A script has the run.
     monkeypatch.setattr("kubeproof.conformance.proofs.prove.list_links", lambda _: [])
     monkeypatch.setitem(spec.actions, "count", spec.actions["count"].without_guard("is_untracked"))
     verdicts = {each.subject: each.verdict for each in prove(["job"], None, ProofOptions(hints=load_hints(["job"])), Limits())}
@@ -201,7 +203,8 @@ def always(answer: bool | None) -> Opinion:
 
 
 @pytest.mark.usefixtures("lock")
-def test_a_second_solver_that_disagrees_is_heard() -> None:
+def test_a_second_solver_that_disagrees_is_heard(monkeypatch) -> None:
+    monkeypatch.setattr("kubeproof.conformance.proofs.refutation.SEARCH_S", 0.1)  # There is no run to find.
     for answer, said in ((True, "violated"), (None, "unknown")):
         [result] = prove(["lock"], "one_holder", ProofOptions(opinion=always(answer)), Limits())
         assert result.verdict is Verdict.UNKNOWN
@@ -219,11 +222,11 @@ def test_without_cvc5_one_line_says_how_to_get_it(monkeypatch: pytest.MonkeyPatc
 
 @pytest.mark.long
 def test_the_command() -> None:
-    done = run("prove", "lease", "nothing", "--json", "--jobs", 2)
+    done = run("prove", "conditional_binding", "nothing", "--json", "--jobs", 2)
     answers = [json.loads(line) for line in done.stdout.splitlines()]
     assert done.returncode == 3
     assert [each["verdict"] for each in answers if each["spec"] == "nothing"] == ["invalid"]
-    proofs = [each for each in answers if each["spec"] == "lease"]
+    proofs = [each for each in answers if each["spec"] == "conditional_binding"]
     assert {each["verdict"] for each in proofs} == {"holds"}
     assert all(
         each.keys() >= {"subject", "kind", "property", "message", "seconds", "obligations", "proved", "solver"} for each in proofs
