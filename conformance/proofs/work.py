@@ -167,7 +167,7 @@ def _split_into_batches(tasks: Sequence[T]) -> Iterator[list[T]]:
     """Most obligations take less time than a message, and neighbours share their formulas. Other tasks are long, and go alone."""
     for kind, neighbours in groupby(tasks, type):
         size = 1 + len(tasks) // BATCHES if kind is Task else 1
-        while batch := [*islice(neighbours, size)]:  # noqa: B031
+        while batch := [*islice(neighbours, size)]:
             yield batch
 
 
