@@ -223,8 +223,9 @@ class Exploration:
             self._progress(self)
 
     def _raise_broken(self) -> None:
-        if self._properties.broken is not None:
-            raise self._properties.broken
+        if (broken := self._properties.broken) is not None:
+            # The stored exception would get a traceback that leads back here, and that cycle would keep all tables in memory.
+            raise Broken(broken.property, broken.depth, broken.state)
 
     def _expand_level(self, executor: ThreadPoolExecutor) -> bool:
         """Expand all rows of the level. Returns whether new states were found."""
