@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from itertools import permutations
+from itertools import permutations, product
+from random import Random
 from typing import Any, NamedTuple
 
 from hypothesis import strategies as st
@@ -22,6 +23,9 @@ from kubeproof.conformance.explore.system import Costs, Event, JointEvent, Messa
 STATES = 4
 BODIES = 3
 PARTS = 2
+COSTS = None, None, "crashes", "others", ("crashes", "others"), ("others", "others")
+RANDOMS = st.randoms(use_true_random=True)
+"""With `False`, Hypothesis shrinks a failing model, but takes longer to draw one than the searches take."""
 
 
 class Read(NamedTuple):
@@ -127,40 +131,56 @@ def value_of(model: Model) -> Callable[[int], Hashable]:
     return model.system.value
 
 
-@st.composite
-def models(draw: st.DrawFn) -> Model:
-    """One to three components, any network, up to two joint events; messages may be synchronous, FIFO links break or be full."""
-    components = draw(st.integers(1, 3))
-    network = draw(st.sampled_from(Network))
-    who, states = st.integers(0, components - 1), st.integers(0, STATES - 1)
-    message = st.builds(Message, who, st.integers(0, BODIES - 1), st.sampled_from((False, False, False, True)))
-    sends = st.lists(message, max_size=2).map(tuple)
-    costs = st.sampled_from((None, None, "crashes", "others", ("crashes", "others"), ("others", "others")))
-    cuts = st.sets(who, max_size=2).map(tuple) if network is Network.FIFO else st.just(())
-    step = st.tuples(states, sends)
-    values = draw(st.sampled_from(sorted(VALUES)))
-    system = RandomSystem(
-        values,
-        tuple(draw(states) for _ in range(components)),
-        draw(
-            st.dictionaries(
-                st.tuples(who, states), st.lists(st.tuples(states, sends, costs, cuts), max_size=2).map(tuple), max_size=6
-            )
-        ),
-        draw(st.dictionaries(st.tuples(who, states, st.integers(0, PARTS - 1)), step, max_size=8)),
-        draw(st.dictionaries(st.tuples(who, states, st.integers(0, BODIES - 1)), step, max_size=10)),
+def models() -> st.SearchStrategy[Model]:
+    return RANDOMS.map(draw_model)
+
+
+def draw_table(random: Random, sizes: tuple[int, ...], rows_max: int, draw_value: Callable[[], Any]) -> dict[Any, Any]:
+    """Draw some rows of a table. A key has one number below each of the `sizes`."""
+    keys = list(product(*map(range, sizes)))
+    return {random.choice(keys): draw_value() for _ in range(rows_max)}
+
+
+def draw_up_to_two(random: Random, draw_value: Callable[[], Any]) -> tuple[Any, ...]:
+    return tuple(draw_value() for _ in range(random.randint(0, 2)))
+
+
+def draw_system(random: Random, components: int, network: Network) -> RandomSystem:
+    def draw_message() -> Message:
+        return Message(random.randrange(components), random.randrange(BODIES), random.randrange(4) == 3)
+
+    def draw_step() -> tuple[Any, ...]:
+        return random.randrange(STATES), draw_up_to_two(random, draw_message)
+
+    def draw_move() -> tuple[Any, ...]:
+        cuts = draw_up_to_two(random, lambda: random.randrange(components)) if network is Network.FIFO else ()
+        return *draw_step(), random.choice(COSTS), tuple(set(cuts))
+
+    return RandomSystem(
+        random.choice(sorted(VALUES)),
+        tuple(random.randrange(STATES) for _ in range(components)),
+        draw_table(random, (components, STATES), 6, lambda: draw_up_to_two(random, draw_move)),
+        draw_table(random, (components, STATES, PARTS), 8, draw_step),
+        draw_table(random, (components, STATES, BODIES), 10, draw_step),
     )
-    budgets: dict[str, int | None] = {"crashes": draw(st.integers(0, 2)), "others": draw(st.sampled_from((1, 3, None)))}
+
+
+def draw_model(random: Random) -> Model:
+    """One to three components, any network, up to two joint events; messages may be synchronous, FIFO links break or be full."""
+    components = random.randint(1, 3)
+    network = random.choice(list(Network))
+    system = draw_system(random, components, network)
+    budgets = {"crashes": random.randint(0, 2), "others": random.choice((1, 3, None))}
     if network is not Network.KEPT:
-        for name in sorted(draw(st.sets(st.sampled_from(("drops", "duplicates"))))):
-            budgets[name] = draw(st.sampled_from((0, 1, 2, None)))
-    part = st.one_of(st.none(), st.builds(Event, st.just("part"), st.sampled_from(VALUES[values]()[:PARTS]), st.none()))
-    joint = st.builds(JointEvent, st.just("joint"), st.tuples(*[part] * components).filter(any), costs)
+        for name in sorted(random.sample(("drops", "duplicates"), random.randint(0, 2))):
+            budgets[name] = random.choice((0, 1, 2, None))
+    parts = None, *(Event("part", system.value(place)) for place in range(PARTS))
+    joints = list(filter(any, product(parts, repeat=components)))
+    joint_events = draw_up_to_two(random, lambda: JointEvent("joint", random.choice(joints), random.choice(COSTS)))
     names = tuple(f"component {number}" for number in range(components))
-    joint_events = tuple(draw(st.lists(joint, max_size=2)))
-    link_max = draw(st.sampled_from((None, 0, 1, 2))) if network is Network.FIFO else None
-    chain_max = draw(st.sampled_from((3, 16, 40)))
-    return Model(system, names, network, draw(st.integers(0, 4)), link_max, budgets, joint_events, chain_max=chain_max)
+    link_max = random.choice((None, 0, 1, 2)) if network is Network.FIFO else None
+    chain_max = random.choice((3, 16, 40))
+    return Model(system, names, network, random.randint(0, 4), link_max, budgets, joint_events, chain_max=chain_max)
 
 
 def with_single_steps(model: Model) -> Model:
@@ -240,21 +260,27 @@ SYMMETRIES: tuple[tuple[int, Any], ...] = (
 """Sizes, and which components may be interchanged."""
 
 
-@st.composite
-def symmetric_models(draw: st.DrawFn) -> Model:
+def symmetric_models() -> st.SearchStrategy[Model]:
+    return RANDOMS.map(draw_symmetric_model)
+
+
+def draw_symmetric_model(random: Random) -> Model:
     """Two to four components. All are interchangeable, or only blocks of them."""
-    size, chosen = draw(st.sampled_from(SYMMETRIES))
-    said = st.sampled_from((None, None, 0, 1))
-    rule = st.tuples(st.integers(0, 2), st.booleans(), said, said)
+
+    def draw_rule() -> tuple[Any, ...]:
+        said = None, None, 0, 1
+        return random.randrange(3), random.choice((False, True)), random.choice(said), random.choice(said)
+
+    size, chosen = random.choice(SYMMETRIES)
     system = Friends(
         size,
-        draw(st.booleans()),
-        draw(st.dictionaries(st.tuples(st.integers(0, 2), st.booleans()), st.lists(rule, max_size=2).map(tuple), max_size=5)),
-        draw(st.dictionaries(st.tuples(st.integers(0, 2), st.integers(0, 1), st.booleans()), rule, max_size=8)),
+        random.choice((False, True)),
+        draw_table(random, (3, 2), 5, lambda: draw_up_to_two(random, draw_rule)),
+        draw_table(random, (3, 2, 2), 8, draw_rule),
     )
     names = tuple(f"component {number}" for number in range(size))
     symmetry = Symmetry(chosen, rename)
-    return Model(system, names, draw(st.sampled_from(Network)), draw(st.integers(1, 3)), symmetry=symmetry, chain_max=4)
+    return Model(system, names, random.choice(list(Network)), random.randint(1, 3), symmetry=symmetry, chain_max=4)
 
 
 class Naive(NamedTuple):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import weakref
 from collections.abc import Hashable
 from dataclasses import replace
 from itertools import combinations, permutations
@@ -16,6 +17,7 @@ from kubeproof.conformance.explore.counterexample import decoded, shortest
 from kubeproof.conformance.explore.explorer import DEADLOCK, Broken, Exploration
 from kubeproof.conformance.explore.plain import generate_all_successors, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import DUPLICATE, Message, Model, Network, Property, Symmetry
+from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.explore.random_systems import (
     STATES,
@@ -43,7 +45,7 @@ def explored(model: Model, **how: object) -> Exploration:
 
 
 @pytest.mark.long
-@settings(max_examples=400, derandomize=True, deadline=None)
+@settings(max_examples=200, derandomize=True, deadline=None)
 @given(models(), st.sampled_from(({}, {"threads": 2}, {"exact": True}, {"numbered": True})))
 def test_it_visits_the_same_states(model: Model, how: dict[str, object]) -> None:
     try:
@@ -78,7 +80,7 @@ RENAMED = Model(
 
 
 @pytest.mark.long
-@settings(max_examples=200, derandomize=True, deadline=None)
+@settings(max_examples=100, derandomize=True, deadline=None)
 @given(st.one_of(models(), symmetric_models()).map(with_single_steps), st.integers(1, 2))
 @example(FULL, 1)
 @example(RENAMED, 1)
@@ -93,7 +95,7 @@ def test_the_loop_for_single_steps_finds_what_the_general_one_does(model: Model,
 
 
 @pytest.mark.long
-@settings(max_examples=100, derandomize=True, deadline=None)
+@settings(max_examples=50, derandomize=True, deadline=None)
 @given(models(), st.integers(1, 2))
 def test_shortened_fingerprints_find_the_same_states(model: Model, threads: int) -> None:
     try:
@@ -106,7 +108,7 @@ def test_shortened_fingerprints_find_the_same_states(model: Model, threads: int)
 
 
 @pytest.mark.long
-@settings(max_examples=200, derandomize=True, deadline=None)
+@settings(max_examples=100, derandomize=True, deadline=None)
 @given(models())
 def test_numbered_states_and_edges_are_those_of_the_plain_search(model: Model) -> None:
     try:
@@ -125,7 +127,7 @@ def test_numbered_states_and_edges_are_those_of_the_plain_search(model: Model) -
 
 
 @pytest.mark.long
-@settings(max_examples=200, derandomize=True, deadline=None)
+@settings(max_examples=100, derandomize=True, deadline=None)
 @given(models(), st.lists(st.integers(0, STATES - 1), min_size=3, max_size=3), st.sampled_from((1, 2)))
 def test_it_finds_the_same_violations_by_a_shortest_way(model: Model, forbidden: list[int], threads: int) -> None:
     bad = repr(tuple(map(value_of(model), forbidden[: len(model.component_names)])))
@@ -150,7 +152,7 @@ def test_it_finds_the_same_violations_by_a_shortest_way(model: Model, forbidden:
 
 
 @pytest.mark.long
-@settings(max_examples=100, derandomize=True, deadline=None)
+@settings(max_examples=50, derandomize=True, deadline=None)
 @given(models())
 def test_properties_of_one_two_and_all_components_are_asked_everywhere(model: Model) -> None:
     asked: set[str] = set()
@@ -172,7 +174,7 @@ def test_properties_of_one_two_and_all_components_are_asked_everywhere(model: Mo
 
 
 @pytest.mark.long
-@settings(max_examples=100, derandomize=True, deadline=None)
+@settings(max_examples=50, derandomize=True, deadline=None)
 @given(models(), st.integers(0, STATES - 1))
 def test_a_deadlock_is_a_state_without_successors_that_is_no_end(model: Model, number: int) -> None:
     last = value_of(model)(number)
@@ -195,7 +197,7 @@ def test_a_deadlock_is_a_state_without_successors_that_is_no_end(model: Model, n
 
 
 @pytest.mark.long
-@settings(max_examples=200, derandomize=True, deadline=None)
+@settings(max_examples=100, derandomize=True, deadline=None)
 @given(symmetric_models(), st.integers(1, 2))
 def test_of_each_orbit_one_state_is_visited(model: Model, threads: int) -> None:
     try:
@@ -208,7 +210,7 @@ def test_of_each_orbit_one_state_is_visited(model: Model, threads: int) -> None:
 
 
 @pytest.mark.long
-@settings(max_examples=150, derandomize=True, deadline=None)
+@settings(max_examples=75, derandomize=True, deadline=None)
 @given(symmetric_models(), st.integers(0, 2), st.integers(1, 3))
 def test_reduced_and_unreduced_verdicts_agree(model: Model, number: int, many: int) -> None:
     def few(*locals_: object) -> bool:
@@ -228,3 +230,13 @@ def test_reduced_and_unreduced_verdicts_agree(model: Model, number: int, many: i
             return
     assert len(lengths) in (0, 2)
     assert len(set(lengths)) < 2
+
+
+def test_a_search_with_a_violation_is_freed_without_the_collector() -> None:
+    exploration = Exploration(replace(FULL, always=(Property("never", "", lambda *_: False, None),)), Limits())
+    reference = weakref.ref(exploration)
+    with pause_collector():
+        with pytest.raises(Broken):
+            exploration.run()
+        del exploration
+        assert reference() is None

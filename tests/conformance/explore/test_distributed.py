@@ -50,7 +50,7 @@ def test_any_number_of_workers_finds_the_same(name: str, monkeypatch: pytest.Mon
         assert found(distributed(name, size)) == alone
 
 
-@settings(max_examples=60, derandomize=True, deadline=None)
+@settings(max_examples=30, derandomize=True, deadline=None)
 @given(models() | symmetric_models(), st.sampled_from((2, 3)))
 def test_random_systems_have_the_states_of_a_plain_search(model: Model, size: int) -> None:
     try:

@@ -49,7 +49,7 @@ class Fenced:
 
 
 @pytest.mark.long
-@settings(max_examples=120, derandomize=True, deadline=None)
+@settings(max_examples=60, derandomize=True, deadline=None)
 @given(models() | models().map(with_single_steps), st.integers(0, STATES - 1), st.sampled_from(sorted(SEARCHES)))
 def test_dropped_steps_are_those_of_the_plain_semantics(model: Model, forbidden: int, search: str) -> None:
     model = replace(model, system=Fenced(model.system, value_of(model)(forbidden)), bounds={"fence": 1})

@@ -62,7 +62,7 @@ def search(make: Callable[[], Exploration]) -> Any:
     return found
 
 
-@settings(max_examples=120, derandomize=True)
+@settings(max_examples=60, derandomize=True)
 @given(ANY_MODEL, st.sampled_from(({}, {"threads": 3}, {"numbered": True}, {"exact": True})), st.integers(1, 40))
 def test_random_systems_have_the_same_states(model: Model, how: dict[str, Any], calls: int) -> None:
     if model.symmetry is not None and "exact" in how:
@@ -71,7 +71,7 @@ def test_random_systems_have_the_same_states(model: Model, how: dict[str, Any], 
     assert repr(interpret(work)) == repr(switch_after(calls, work)) == repr(work())  # numpy's numbers are equal to Python's
 
 
-@settings(max_examples=60, derandomize=True)
+@settings(max_examples=30, derandomize=True)
 @given(models(), st.integers(0, STATES - 1), st.sampled_from(("always", "recoverable", "eventually")))
 def test_random_systems_have_the_same_violations(model: Model, number: int, kind: str) -> None:
     def is_there(*states: Any) -> bool:

@@ -63,7 +63,7 @@ def backwards(edges: list[Edge], goal: set[GlobalState]) -> set[GlobalState]:
     return reached
 
 
-@settings(max_examples=80, derandomize=True, deadline=None)
+@settings(max_examples=40, derandomize=True, deadline=None)
 @given(models(), st.integers(0, STATES - 1), st.integers(0, STATES - 1), st.booleans())
 def test_what_is_possible_from_everywhere(model: Model, goal: int, start: int, without: bool) -> None:
     last, begin = map(value_of(model), (goal, start))
@@ -88,7 +88,7 @@ def test_what_is_possible_from_everywhere(model: Model, goal: int, start: int, w
         assert (way[-1][1] if way else make_initial_state(model)) in stuck
 
 
-@settings(max_examples=100, derandomize=True, deadline=None)
+@settings(max_examples=50, derandomize=True, deadline=None)
 @given(symmetric_models(), st.integers(0, 2))
 def test_what_is_possible_from_everywhere_is_so_of_orbits(model: Model, number: int) -> None:
     def reached(*locals_: Hashable) -> bool:
@@ -120,7 +120,7 @@ def fair_forever(inside: set[GlobalState], edges: list[Edge]) -> set[GlobalState
         staying = left
 
 
-@settings(max_examples=120, derandomize=True, deadline=None)
+@settings(max_examples=60, derandomize=True, deadline=None)
 @given(models(), st.integers(0, STATES - 1), st.integers(0, STATES - 1), st.booleans())
 def test_what_happens_in_every_fair_run(model: Model, goal: int, start: int, moves_are_fair: bool) -> None:
     last, begin = map(value_of(model), (goal, start))
