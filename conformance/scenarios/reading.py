@@ -12,6 +12,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from copy import deepcopy
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 import yaml
@@ -44,6 +46,13 @@ def locate_errors(name: str, lines: Mapping[str, int]) -> Iterator[None]:
 
 def parse(name: str, text: bytes) -> Document:
     """Parse YAML in UTF-8 or UTF-16. InvalidInput names the line."""
+    value, lines = _parse_once(name, text)
+    return Document(deepcopy(value), lines)
+
+
+@lru_cache(maxsize=1024)
+def _parse_once(name: str, text: bytes) -> Document:
+    """Parse a text, which takes far longer than to copy its value. Shipped scenarios are loaded to list them, and to run them."""
     lines: dict[str, int] = {}
     try:
         loader = _Loader(text)
