@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from fractions import Fraction
-from functools import partial
+from functools import lru_cache, partial
+from types import CodeType
 from typing import Any
 
 from kubeproof.conformance.validation.evaluation.normal_form import normalize
@@ -49,6 +50,7 @@ class Compiler:
         self.sampled: set[Variable] = set()
         """The real variables for which some query tries only a few numbers."""
         self._globals: dict[str, Any] = {"distinct": _list_distinct}
+        self._names_by_id: dict[int, str] = {}
         self._variables: dict[Variable, str] = {}
         self._functions: dict[tuple[Any, ...], Callable[..., Any]] = {}
 
@@ -80,12 +82,13 @@ class Compiler:
 
     def define(self, inputs: Sequence[Variable], source: str) -> Callable[..., Any]:
         """Return the function with this body."""
-        function: Callable[..., Any] = eval(f"lambda {', '.join(map(self.write, inputs))}: {source}", self._globals)
+        code = _compile_source(f"lambda {', '.join(map(self.write, inputs))}: {source}")
+        function: Callable[..., Any] = eval(code, self._globals)
         return function
 
     def refer_to(self, value: object) -> str:
         """Return a name by which the source can use an object."""
-        name = f"g{id(value)}"
+        name = self._names_by_id.setdefault(id(value), f"g{len(self._names_by_id)}")
         self._globals[name] = value
         return name
 
@@ -177,3 +180,9 @@ def _sample_reals(state: State, variable: Variable, formula: Formula, known: lis
             numbers[symbol] = {place: state.tables[symbol][place] for place in state.list_places(symbol)}
     structure = Structure.known(state.universes, {}, numbers)
     return [*map(simplify_number, list_test_points(variable, formula, structure, dict(zip(known, values, strict=True))))]
+
+
+@lru_cache(maxsize=4096)
+def _compile_source(source: str) -> CodeType:
+    """Compile an expression. The traces of one specification mostly need the same ones."""
+    return compile(source, "<string>", "eval")
