@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import chdir
 from multiprocessing import get_context
 from pathlib import Path
 from subprocess import CompletedProcess
@@ -16,6 +17,7 @@ from tempfile import TemporaryDirectory
 from tests.internal_errors import reject_internal_error
 from tests.timing import TIMEOUT_S
 
+ROOT = Path(__file__).parents[1]
 FORKS = get_context("forkserver")
 FORKS.set_forkserver_preload(["tests.loaded_commands"])
 
@@ -35,7 +37,8 @@ def run(
         Path(place, "0").write_text(stdin)
         given = ([*arguments], str(folder or Path.cwd()), {**(os.environ if variables is None else variables)}, place, patches)
         process = FORKS.Process(target=_run, args=given)
-        process.start()
+        with chdir(ROOT):  # The first start imports tests.loaded_commands, and ignores it if it is not found.
+            process.start()
         process.join(TIMEOUT_S)
         if process.exitcode is None:
             process.terminate()

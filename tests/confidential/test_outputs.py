@@ -3,7 +3,6 @@
 import os
 import re
 import shlex
-from multiprocessing import forkserver
 from pathlib import Path
 
 import pytest
@@ -64,7 +63,6 @@ def find_leaks(name, seed, *patches):
 @pytest.fixture(autouse=True)
 def _folder(tmp_path, monkeypatch):
     pytest.importorskip("jinja2")
-    forkserver.ensure_running()  # It finds the modules to preload only from the root.
     monkeypatch.chdir(tmp_path)
 
 
