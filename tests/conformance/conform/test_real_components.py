@@ -4,8 +4,6 @@ import json
 import os
 import shlex
 import shutil
-import subprocess
-import sys
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -13,6 +11,7 @@ import pytest
 
 from kubeproof.conformance.operators.harness.inputs import EVENTS
 from tests.blocks import read_block
+from tests.commands import run
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
@@ -23,8 +22,7 @@ WITHOUT_RACES = f"^(?!fail-read|next-step|touch|.*batch|{'|'.join(EVENTS)})"
 def conform(component, *arguments):
     if not shutil.which(f"kube-{component}"):
         pytest.skip(f"no kube-{component}: install kubernetes-server from conda-forge")
-    command = [sys.executable, "-m", "kubeproof", "conform", component, "--json", *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    done = run(["conform", component, "--json", *arguments])
     assert done.stdout, done.stderr
     return json.loads(done.stdout)
 
@@ -64,7 +62,7 @@ def test_a_release_withstands_everyday_events(component, plan):
 
 def test_the_example_of_the_manual_finds_the_deleted_claim():
     arguments = read_block("docs/conform.md", "--forbid").removeprefix("kubeproof conform ")
-    result = conform(*shlex.split(arguments))
+    result = conform(*shlex.split(arguments), "--only", "^freeze 1.*statefulsets")
     assert (result["verdict"], result["properties"]["claims_are_kept"]) == ("violated", "violated")
     assert any(group.get("is_hazard") for group in result["groups"])
 

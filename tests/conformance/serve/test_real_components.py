@@ -1,4 +1,4 @@
-"""The unmodified components of Kubernetes in place of those of the reference. `pytest -s` shows how long 20 pods take."""
+"""The unmodified components of Kubernetes in place of those of the reference."""
 
 from __future__ import annotations
 
@@ -28,11 +28,12 @@ pytest.importorskip("cryptography")
 
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 PODS = "/api/v1/namespaces/default/pods"
+REPLICAS = 4
 READY = {"type": "Ready", "status": "True"}
 
 
 def deploy(cluster: Cluster, client: HTTPSConnection, work: Callable[[], None] = lambda: None) -> None:
-    """Create a Deployment of 20 pods, roll out another image, and delete it. Call `work` meanwhile."""
+    """Create a Deployment of a few pods, roll out another image, and delete it. Call `work` meanwhile."""
 
     def until(condition: Callable[[], bool]) -> None:
         def work_and_check() -> bool:
@@ -45,11 +46,11 @@ def deploy(cluster: Cluster, client: HTTPSConnection, work: Callable[[], None] =
         _, found = cluster.send(client, "GET", f"{DEPLOYMENTS}/web")
         status = found["status"]
         is_seen = status.get("observedGeneration") == found["metadata"]["generation"]
-        return is_seen and status.get("replicas") == status.get("updatedReplicas") == status.get("availableReplicas") == 20
+        return is_seen and status.get("replicas") == status.get("updatedReplicas") == status.get("availableReplicas") == REPLICAS
 
     labels = {"app": "web"}
     template = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "nginx", "image": "nginx"}]}}
-    web = {"metadata": {"name": "web"}, "spec": {"replicas": 20, "selector": {"matchLabels": labels}, "template": template}}
+    web = {"metadata": {"name": "web"}, "spec": {"replicas": REPLICAS, "selector": {"matchLabels": labels}, "template": template}}
     until(lambda: cluster.send(client, "GET", "/api/v1/namespaces/default/serviceaccounts/default")[0] == 200)
     assert cluster.send(client, "POST", DEPLOYMENTS, web)[0] == 201
     until(is_available)

@@ -236,7 +236,7 @@ def test_a_slow_takeover_gets_its_errors_side_by_side():
 
 
 def test_a_starved_elector_is_unknown_and_never_violated():
-    result = run_planted("", "^partition|^follow$|errors", host=Starved)
+    result = run_planted("", "^partition|^follow$|renew-patch-errors", host=Starved)
     assert result.verdict is Verdict.UNKNOWN
     assert any("the machine was too busy" in gap.reason for gap in result.gaps)
 
