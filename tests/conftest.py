@@ -6,7 +6,8 @@ import gc
 import os
 import signal
 import warnings
-from collections import Counter
+from collections import defaultdict
+from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -16,21 +17,14 @@ from kubeproof.conformance.run import kept
 from kubeproof.conformance.run.limits import Limits, resident_mb
 from tests import internal_errors
 from tests.sampling import parse_shard
+from tools.tiers.measuring import FOLDER_VARIABLE, Meter, name_function
+from tools.tiers.table import read_table
 
 GROWTH_MB = 400
 COLLECTED_AT_MB = pytest.StashKey[float]()
-COSTLY_GROUPS = (
-    "processes",
-    "installations",
-    "long-reports",
-    "tests/conformance/conform/apiserver/test_apiserver_command.py",
-    "tests/conformance/explore/test_against_naive.py",
-    "tests/conformance/systems/etcd/simulation/test_simulate.py",
-    "tests/conformance/systems/kubernetes/simulation/test_bugs.py",
-    "tests/conformance/validation/test_agreement.py",
-    "tests/packaging/test_wheel.py",
-)
-"""These take a minute or so with few tests. If one started last, the other workers would have nothing to do meanwhile."""
+LONG_SECONDS = read_table(Path(__file__).parents[1])
+USUAL_CASE_S = 0.03
+USUAL_LONG_CASE_S = 1.0
 
 # The machine may be busy, so the time of an example says nothing about it.
 settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -55,24 +49,41 @@ def pytest_configure(config: pytest.Config) -> None:
     os.environ.setdefault("GOGC", "400")
     # With all tests imported, a full garbage collection is slow.
     gc.set_threshold(50_000, 20, 20)
+    if folder := os.environ.get(FOLDER_VARIABLE):
+        config.pluginmanager.register(Meter(Path(folder)))
     if hasattr(config, "workerinput"):
         # A worker of pytest-xdist has a thread for its connection, so since Python 3.12 each fork would warn.
         config.addinivalue_line("filterwarnings", "ignore:.*is multi-threaded, use of fork:DeprecationWarning")
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    """Send the tests of a file to one worker, since they share fixtures and cached searches."""
+    """Mark a costly test. Send the tests of a file to one worker, since they share fixtures and cached searches."""
+    if name_function(item) in LONG_SECONDS and not item.get_closest_marker("essential"):
+        item.add_marker(pytest.mark.long)
     if item.get_closest_marker("xdist_group") is None:
         item.add_marker(pytest.mark.xdist_group(item.nodeid.partition("::")[0]))
 
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Keep one shard of the tests that the markers have selected. Workers start with the costly groups, then the large ones."""
+    """Keep one shard of the tests that the markers have selected. Workers start with the groups that take longest."""
     items[:] = items[parse_shard(config.getoption("shard"))]
     if hasattr(config, "workerinput"):
-        sizes = Counter(map(get_group, items))
-        items.sort(key=lambda item: (get_group(item) not in COSTLY_GROUPS, -sizes[get_group(item)], get_group(item)))
+        seconds = estimate_groups(items)
+        # Real servers mostly wait, so their group takes far longer than its processor time.
+        items.sort(key=lambda item: (get_group(item) != "processes", -seconds[get_group(item)], get_group(item)))
+
+
+def estimate_groups(items: list[pytest.Item]) -> dict[str, float]:
+    """Return the processor seconds of each group."""
+    functions = defaultdict(list)
+    for item in items:
+        functions[name_function(item)].append(item)
+    seconds = defaultdict(float)
+    for function, cases in functions.items():
+        usual = sum(USUAL_LONG_CASE_S if case.get_closest_marker("long") else USUAL_CASE_S for case in cases)
+        seconds[get_group(cases[0])] += LONG_SECONDS.get(function) or usual
+    return seconds
 
 
 def get_group(item: pytest.Item) -> str:
