@@ -17,12 +17,11 @@ from functools import cache
 from hashlib import sha256
 from pathlib import Path
 
-import kubeproof
 from kubeproof.conformance.explore.dependencies import find_direct_imports
 from kubeproof.conformance.proofs.work import PROVER, SOLVER, Control, ControlOutcome, ProofOptions, get_task
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.kept import Entry
-from kubeproof.conformance.run.unfinished import PACKAGE
+from kubeproof.conformance.run.unfinished import PACKAGE, has_program_changed
 from kubeproof.conformance.run.verdict import Details, Result
 from kubeproof.models.catalogue import LINKS
 from kubeproof.models.logic.prover import Outcome, Task
@@ -44,7 +43,7 @@ def recall_or_prove(request: object, how: ProofOptions, prove: Callable[[], Iter
             details.kept = details.kept or kept.time
         return [replace(result, details=details, seconds=0.0) for result, details in kept.value]
     results = [*prove()]
-    if all(results) and not _has_source_changed():
+    if all(results):
         entry.keep([(replace(result, details=Details()), result.get_details(ProofDetails)) for result in results])
     return results
 
@@ -69,7 +68,7 @@ class KeptOutcomes:
 
     def keep(self, outcomes: Iterable[Outcome | ControlOutcome]) -> None:
         """Add those of the outcomes that have succeeded to the cache."""
-        if not self._entries or _has_source_changed():
+        if not self._entries or has_program_changed(("models",)):  # An entry watches only the prover.
             return
         added: dict[str, _Outcomes] = defaultdict(list)
         for outcome in filter(_has_succeeded, outcomes):
@@ -115,9 +114,3 @@ def list_sources(name: str) -> list[Path]:
 @cache
 def _list_imported_models(module: Path) -> list[Path]:
     return [path for path in find_direct_imports(module) if path.is_relative_to(MODELS) and MODELS / "logic" not in path.parents]
-
-
-def _has_source_changed() -> bool:
-    """Return whether a file was edited during this run. Its key may then stand for other code than that which was proven."""
-    files = (path for part in (*PROVER, "models") for path in (PACKAGE / part).rglob("[!.]*.py"))
-    return any(path.stat().st_mtime > kubeproof.IMPORTED_AT for path in files)

@@ -21,7 +21,7 @@ import msgspec
 
 from kubeproof.conformance.run.cache import locate_cache_folder
 from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.unfinished import hash_program
+from kubeproof.conformance.run.unfinished import has_program_changed, hash_program
 from kubeproof.conformance.run.verdict import InvalidInput
 
 SWITCH = "KUBEPROOF_NO_CACHE"
@@ -68,8 +68,8 @@ class Entry(Generic[T]):
         return kept
 
     def keep(self, value: T) -> None:
-        """Keep the result of a finished search. Does nothing if the folder is not writable, or too small for it."""
-        if not _is_on():
+        """Keep the result of a finished search, unless kubeproof was edited meanwhile, or the folder cannot take it."""
+        if not _is_on() or has_program_changed(self._parts):
             return
         path = self._locate()
         # A name from a user's file may have a lone surrogate, which JSON cannot hold.

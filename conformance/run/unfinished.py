@@ -18,6 +18,7 @@ from typing import Any, Generic, TypeVar
 
 import msgspec
 
+import kubeproof
 from kubeproof.conformance.run.cache import locate_cache_folder
 from kubeproof.conformance.run.details.kinds import read_details
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
@@ -42,6 +43,21 @@ def hash_program(folders: tuple[str, ...] = PARTS) -> str:
                 with suppress(FileNotFoundError), open(os.path.join(parent, name), "rb", buffering=0) as file:
                     digest.update(os.fsencode(name) + file.read())
     return digest.hexdigest()
+
+
+def has_program_changed(folders: tuple[str, ...] = PARTS) -> bool:
+    """Return whether a file was edited during this run. A digest may then stand for other code than that which has run."""
+    waiting = [str(PACKAGE / folder) for folder in folders]
+    while waiting:
+        with suppress(FileNotFoundError), os.scandir(waiting.pop()) as entries:
+            for entry in entries:
+                if entry.name.startswith((".", "__pycache__")):
+                    continue
+                if entry.is_dir():
+                    waiting.append(entry.path)
+                elif entry.stat().st_ctime > kubeproof.IMPORTED_AT:  # `mv` and archives set any time of modification.
+                    return True
+    return False
 
 
 class Unfinished(Generic[T]):
@@ -89,6 +105,7 @@ class UnfinishedResults:
 
     def __init__(self, command: str) -> None:
         self._kept: Unfinished[_StoredResult] = Unfinished((command, hash_program()), _StoredResult)
+        self._is_outdated = has_program_changed()
         self._has_unknown = False
 
     def list_remaining(self, names: Iterable[str]) -> list[str]:
@@ -103,7 +120,7 @@ class UnfinishedResults:
             result, fields = kept
             return replace(result, details=read_details(result.kind, fields))
         result = judge()
-        if result.verdict is Verdict.HOLDS:
+        if result.verdict is Verdict.HOLDS and not self._is_outdated:
             self._kept.add(name, (replace(result, details=Details()), dict(result.details)))
         self._has_unknown |= result.verdict is Verdict.UNKNOWN
         return result

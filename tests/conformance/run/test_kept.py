@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+from math import inf
 from pathlib import Path
 from random import Random
 
@@ -12,6 +13,7 @@ import pytest
 from kubeproof.conformance.failover.search import result as searches
 from kubeproof.conformance.run import kept, unfinished
 from kubeproof.conformance.run.kept import Entry
+from kubeproof.conformance.run.verdict import Result, Verdict
 from tests.commands import run
 
 EXAMPLES = unfinished.PACKAGE / "conformance/cli/examples"
@@ -50,6 +52,7 @@ EDITS = [
 @pytest.fixture(autouse=True)
 def cache(tmp_path, monkeypatch):
     monkeypatch.delenv(kept.SWITCH)
+    monkeypatch.setattr("kubeproof.IMPORTED_AT", inf)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.chdir(tmp_path)
     shutil.copy(EXAMPLES / "chart.yaml", tmp_path)
@@ -153,6 +156,25 @@ def test_a_change_of_any_source_file_is_a_miss(tmp_path, monkeypatch):
         assert entry.recall().value == 1
         path.write_bytes(path.read_bytes() + b"\n")
         assert entry.recall() is None
+
+
+@pytest.mark.parametrize(
+    ("file", "is_kept"),
+    [("impl/raft/log.py", False), ("conformance/a.yaml", False), ("impl/__pycache__/a.pyc", True), ("docs/a.md", True)],
+)
+def test_nothing_is_kept_or_resumed_after_an_edit_during_the_run(tmp_path, monkeypatch, file, is_kept):
+    edited = tmp_path / file
+    edited.parent.mkdir(parents=True)
+    edited.touch()
+    os.utime(edited, (0, 0))
+    monkeypatch.setattr("kubeproof.IMPORTED_AT", 1)
+    monkeypatch.setattr(unfinished, "PACKAGE", tmp_path)
+    monkeypatch.setattr(unfinished, "hash_program", str)
+    monkeypatch.setattr(kept, "hash_program", str)
+    Entry("search", int).keep(1)
+    assert bool(Entry("search", int).recall()) == is_kept
+    unfinished.UnfinishedResults("verify").recall_or_check("a", lambda: Result("a", "check", Verdict.HOLDS))
+    assert unfinished.UnfinishedResults("verify").list_remaining(["a"]) == ([] if is_kept else ["a"])
 
 
 def test_another_version_of_a_dependency_is_a_miss(tmp_path, monkeypatch):
