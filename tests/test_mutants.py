@@ -11,7 +11,7 @@ import pytest
 
 from benchmarks.mutants.coverage import IMPORTS, Covered
 from benchmarks.mutants.mutations import Mutation, apply, generated, listed
-from benchmarks.mutants.selection import TABLES, Credits, estimate_rates, select
+from benchmarks.mutants.selection import MISSED, UNSAFE, Credits, estimate_rates, select
 from benchmarks.mutants.statements import ROOT
 from benchmarks.mutants.trial import OTHER_OUTCOME, Effort, Fate, Outcome, covering, trial
 
@@ -107,7 +107,7 @@ def test_families_of_checks_share_the_time() -> None:
     ]
 
 
-@pytest.mark.parametrize("table", TABLES, ids=lambda path: path.stem)
+@pytest.mark.parametrize("table", [UNSAFE, MISSED], ids=lambda path: path.stem)
 def test_the_mutants_of_the_selection_still_fit_the_source(table: Path) -> None:
     assert len({*listed(table)}) == len(table.read_text().splitlines()) - 1
 

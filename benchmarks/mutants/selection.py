@@ -1,12 +1,12 @@
 """Chooses the checks of `kubeproof verify --quick` by the mistakes that they notice in a second, and writes quick.tsv.
 
-A sample of mutants is tried, together with those of two tables. That is too few for each statement to have one, so a check gets
+A sample of mutants is tried, together with those of unsafe.tsv. That is too few for each statement to have one, so a check gets
 two credits. One is for the tried mutants that it has noticed. The other is for the untried ones in the statements that it
 executes, at the rate that the trials have measured for its family. A family that has executed a statement n times has only
 1/(n + 1) of that rate left for it, since similar checks miss similar mistakes.
 
-The checks that the table of parts needs come first. Then the one with the most new credit for its time is added, until the time
-is used up: the greedy method for budgeted maximum coverage.
+The checks that the table of parts and missed.tsv need come first. Then the one with the most new credit for its time is added,
+until the time is used up: the greedy method for budgeted maximum coverage.
 """
 
 from __future__ import annotations
@@ -15,13 +15,14 @@ import argparse
 import heapq
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from math import inf
 from pathlib import Path
 
 import msgspec
 
 from benchmarks.mutants import coverage
 from benchmarks.mutants.coverage import IMPORTS, Covered
-from benchmarks.mutants.mutations import PACKAGES, count_mutations, get_package, listed, sample
+from benchmarks.mutants.mutations import PACKAGES, Mutation, count_mutations, get_package, listed, sample
 from benchmarks.mutants.statements import all_statements
 from benchmarks.mutants.trial import NOTICED, Effort, Outcome, get_family, trial
 from kubeproof.conformance.commands.verify import checks
@@ -34,8 +35,9 @@ from kubeproof.conformance.scenarios.scenario import list_shipped, load
 from kubeproof.models.catalogue import NAMES
 
 TRIALS = coverage.FILE.with_name("trials.json")
-TABLES = (Path(__file__).with_name("unsafe.tsv"), Path(__file__).with_name("missed.tsv"))
-"""Mistakes that break safety, and those that `--quick` has once missed."""
+UNSAFE = Path(__file__).with_name("unsafe.tsv")
+MISSED = Path(__file__).with_name("missed.tsv")
+"""Mistakes that `--quick` has once missed, and must notice from then on."""
 Statement = tuple[str, int]
 """The path of a file, and a line."""
 
@@ -108,16 +110,15 @@ def select(credit: Credits, seconds: Mapping[str, float], required: Iterable[str
 
 
 def list_required(seconds: Mapping[str, float]) -> list[str]:
-    """Return the failovers, and the cheapest checks that give each part a real trace and each specification a refinement."""
+    """Return the failovers, and for each specification a real trace and the cheapest scenario that refines it."""
     scenarios = {path.stem: load(path.stem) for path in list_shipped()}
     holding = {name: scenario.refines for name, scenario in scenarios.items() if scenario.expected is Verdict.HOLDS}
     choices = [
         [f"simulate/cluster/{checks.FAILOVERS}"],
         *[[*checks.list_explorations([part.scenario])] for part in PARTS],
-        *[[f"validate/{spec}" for spec in part.specifications] for part in PARTS],
         *[[*checks.list_explorations(name for name in holding if spec in holding[name])] for spec in NAMES],
     ]
-    required: list[str] = []
+    required = [*checks.list_validations(is_quick=True)]
     for names in choices:
         if not any(name in required for name in names):
             required.append(min(seconds.keys() & names, key=seconds.__getitem__))
@@ -133,10 +134,8 @@ def weigh_statements(paths: Iterable[str]) -> dict[Statement, float]:
     return {at: count / totals[get_package(at[0])] / len(totals) for at, count in counts.items()}
 
 
-def try_mutants(paths: Sequence[str], measured: Mapping[str, Covered], count: int, seed: int, seconds: float) -> list[Outcome]:
-    """Return the outcomes of the listed mutants, and of so many of each package."""
-    mutations = [mutation for table in TABLES for mutation in listed(table)]
-    mutations += [mutation for package in PACKAGES for mutation in sample(package, paths, count, seed)]
+def try_mutants(mutations: Iterable[Mutation], measured: Mapping[str, Covered], seconds: float) -> list[Outcome]:
+    """Return the outcomes of hasty trials."""
     loaded = coverage.load_checks()
     with force_machine_code():  # Each fork would load the search anew.
         checks.explore_smallest("two-phase-commit", Limits())
@@ -150,7 +149,7 @@ def try_mutants(paths: Sequence[str], measured: Mapping[str, Covered], count: in
 def main() -> None:
     """Try the mutants, and write the selection."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.mutants.selection", description=__doc__)
-    parser.add_argument("--count", type=int, default=15, help="mutants of each package")
+    parser.add_argument("--count", type=int, default=8, help="mutants of each package")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--seconds", type=float, default=4, help="processor time for each mutant")
     parser.add_argument("--budget", type=float, default=60, help="processor time of the selected checks")
@@ -159,11 +158,15 @@ def main() -> None:
     paths = [path for path in all_statements() if get_package(path) in PACKAGES]
     measured = coverage.read()
     if not options.reuse:
-        TRIALS.write_bytes(msgspec.json.encode(try_mutants(paths, measured, options.count, options.seed, options.seconds)))
+        drawn = [mutation for package in PACKAGES for mutation in sample(package, paths, options.count, options.seed)]
+        TRIALS.write_bytes(msgspec.json.encode(try_mutants([*listed(UNSAFE), *drawn], measured, options.seconds)))
+    missed = try_mutants(listed(MISSED), measured, inf)
+    if any(outcome.fate not in NOTICED for outcome in missed):
+        raise SystemExit(f"no check notices one of {MISSED.name}: write a scenario for it")
     outcomes = msgspec.json.decode(TRIALS.read_bytes(), type=list[Outcome])
     credit = Credits(measured, outcomes, weigh_statements(paths))
     seconds = {name: covered.seconds for name, covered in measured.items() if name != IMPORTS}
-    chosen = select(credit, seconds, list_required(seconds), options.budget)
+    chosen = select(credit, seconds, [*list_required(seconds), *[outcome.check for outcome in missed]], options.budget)
     rows = [f"{name}\t{seconds[name]:.2f}\t{credit.noticed[name]}\n" for name in sorted(chosen)]
     QUICK.write_text("".join(["check\tprocessor seconds\ttried mutants that it was the first to notice\n", *rows]))
     noticed = sum(credit.noticed[name] for name in chosen)
