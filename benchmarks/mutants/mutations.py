@@ -8,8 +8,10 @@ import gc
 import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from operator import attrgetter
 from pathlib import Path
 from random import Random
 from types import CodeType, FunctionType, ModuleType
@@ -27,6 +29,7 @@ COMPARISONS: dict[type[ast.cmpop], tuple[type[ast.cmpop], ...]] = {
     ast.In: (ast.NotIn,),
     ast.NotIn: (ast.In,),
 }
+COMPREHENSIONS = ("<listcomp>", "<setcomp>", "<dictcomp>", "<genexpr>")
 OPPOSITES = {"min": "max", "max": "min", "any": "all", "all": "any"}
 PACKAGES = tuple(sorted(path.parent.name for path in ROOT.glob("impl/*/__init__.py")))
 
@@ -174,10 +177,10 @@ def apply(mutation: Mutation) -> list[tuple[FunctionType, CodeType]]:
     module = import_module(mutation.module)
     file = str(module.__file__)
     codes: dict[tuple[str, int], list[CodeType]] = {}
-    for code in _nested(compile(mutation.source, file, "exec", dont_inherit=True)):
+    compiled = compile(mutation.source, file, "exec", dont_inherit=True)
+    for code in _nested(compiled):
         codes.setdefault((code.co_qualname, code.co_firstlineno), []).append(code)
-    gc.unfreeze()  # get_referrers omits frozen objects, so no function would be mutated
-    functions = [found for found in gc.get_referrers(vars(module)) if isinstance(found, FunctionType)]
+    functions = _find_functions(module, compiled, mutation.line)
     replaced = [(function, function.__code__) for function in functions if function.__code__.co_filename == file]
     for function, old in replaced:
         # Two lambdas of one line cannot be told apart, and a closure that exists cannot lose a variable.
@@ -187,6 +190,20 @@ def apply(mutation: Mutation) -> list[tuple[FunctionType, CodeType]]:
     if all(function.__code__ == old for function, old in replaced):
         raise ValueError(f"{mutation.path}:{mutation.line}: the mutation changes no function")
     return replaced
+
+
+def _find_functions(module: ModuleType, compiled: CodeType, line: int) -> list[FunctionType]:
+    """Return the function that has a line, or all functions of the module if its name does not lead to it, as for a closure."""
+    having = [code for code in _nested(compiled) if any(number == line for _, _, number in code.co_lines())]
+    match [code for code in having if code.co_name not in COMPREHENSIONS]:
+        case [code]:
+            with suppress(AttributeError):
+                function = attrgetter(code.co_qualname)(module)
+                if isinstance(function, FunctionType) and function.__code__.co_qualname == code.co_qualname:
+                    return [function]
+    # This visits all objects of the process, which takes longer than most searches for a mistake.
+    gc.unfreeze()  # get_referrers omits frozen objects, so no function would be mutated
+    return [found for found in gc.get_referrers(vars(module)) if isinstance(found, FunctionType)]
 
 
 def _nested(code: CodeType) -> Iterator[CodeType]:
