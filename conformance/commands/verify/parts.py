@@ -16,7 +16,8 @@ from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.details.proof import ProofDetails
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.properties import list_checked
+from kubeproof.conformance.run.verdict import Result, Verdict
 
 
 class Part(NamedTuple):
@@ -57,7 +58,7 @@ PARTS = (
         ("api", "admission", "end_to_end"),
         ("apiserver/*",),
         "cluster-stale-list",
-        "its watch of etcd repeats",
+        "it receives a change twice",
     ),
     Part(
         "scheduler",
@@ -142,9 +143,10 @@ def _count_states(part: Part, result: Result) -> int:
     details = result.details
     if not isinstance(details, ExplorationDetails):
         return 0
+    checked = list_checked(result)  # A search that has ended at an expected violation has decided no specification.
     for name, counts in (details.refines or {}).items():
         # If all steps change nothing that a specification mentions, the search says nothing about it.
-        if name in part.specifications and any(counts.actions.values()) and not counts.refused:
+        if name in part.specifications and checked.get(name) == Verdict.HOLDS and any(counts.actions.values()):
             return details.distinct or 0
     return 0
 
