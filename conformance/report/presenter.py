@@ -41,6 +41,8 @@ class Presenter(Generic[DetailsT_co]):
     result: Result
     label: str = field(default="", kw_only=True)
     """What people read in place of a terse subject. Files for other tools keep that, since it identifies the result."""
+    next_step: str = field(default="", kw_only=True)
+    """It replaces the advice on a violation, where the command knows more about the input than the result does."""
 
     template: ClassVar[str] = "section.html"
     """It draws the section of the page. That of a command extends this one, and is named from conformance/."""
@@ -159,7 +161,7 @@ class Presenter(Generic[DetailsT_co]):
         if self.result.verdict is Verdict.UNKNOWN:
             return self.advise_on_gaps()
         if self.result.verdict is Verdict.VIOLATED:
-            return self.advise_on_violation()
+            return self.next_step or self.advise_on_violation()
         return ""
 
     def advise_on_gaps(self) -> str:

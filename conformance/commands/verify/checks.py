@@ -24,7 +24,7 @@ from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import AS_EXPECTED
+from kubeproof.conformance.run.properties import AS_EXPECTED, list_unchecked
 from kubeproof.conformance.run.unfinished import PACKAGE
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
@@ -122,7 +122,7 @@ def _verify_scenario(name: str, limits: Limits) -> Result:
     details = result.get_details(ExplorationDetails)
     account = Account([AS_EXPECTED], gaps=[gap for gap in result.gaps if gap.kind in (GapKind.LIMIT, GapKind.FAILED_WORK)])
     if not (details.as_expected or account.gaps):
-        account.findings.append(Finding(AS_EXPECTED, f"expected otherwise: {result.message}"))
+        account.findings.append(Finding(AS_EXPECTED, _describe_surprise(name, result)))
     elif details.counterexample:
         shutil.rmtree(Path(details.counterexample).parent)  # the counterexample is expected, so it is not kept
     decision = decide(account)
@@ -136,7 +136,29 @@ def _verify_scenario(name: str, limits: Limits) -> Result:
         properties=details.properties,
         not_judged=details.not_judged,
     )
+    if account.findings:
+        summary |= ExplorationDetails(
+            counterexample=details.counterexample,
+            replay=details.replay,
+            evidence=details.evidence,
+            steps=details.steps,
+            loop=details.loop,
+        )
     return decision.make_summary(result.subject, "exploration", summary, message=message, seconds=result.seconds)
+
+
+def _describe_surprise(name: str, result: Result) -> str:
+    """Say in what an exploration differs from its scenario: the outcome, the number of states, or the specifications."""
+    scenario = load_in_default_release(name).shrink_to_smallest()
+    details = result.get_details(ExplorationDetails)
+    if not scenario.expects(result.verdict, result.property):
+        if result.property:
+            return f"unexpected violation of {result.property}: {result.message}"
+        return result.message
+    if scenario.get_pinned_count() not in (None, details.distinct):
+        return f"expected {scenario.get_pinned_count()} states at this size, got {details.distinct}"
+    reasons = list_unchecked(result)
+    return "; ".join(f"{spec} was not checked: {reasons[spec]}" for spec in scenario.refines if spec in reasons)
 
 
 def list_raft_simulations() -> Checks:

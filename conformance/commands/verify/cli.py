@@ -107,12 +107,15 @@ def verify(
 
 def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report) -> int:
     """Print a line for each group of what ships, the table of parts, and the failures. JSON and `-v` have each result."""
+    from kubeproof.conformance.commands.verify.advice import present_shipped
+
     presenters: list[AnyPresenter] = []
     if report.as_json or report.verbose:
-        presenters = [report.print(result) for _, group in groups for result in group]
+        presenters = [report.print(result, present_shipped) for _, group in groups for result in group]
+        report.print_lines(format_parts([presenter.result for presenter in presenters]))
     else:
         for name, group in groups:
-            pending = (present(report.required.apply(result)) for result in group)
+            pending = (present_shipped(report.required.apply(result)) for result in group)
             presenters += _print_group(name, pending, report, time.perf_counter(), has_caveats=False)
         report.print_lines(format_parts([presenter.result for presenter in presenters]))
         has_limit = report.time_limit is not None or report.memory_limit is not None  # Then the last lines name it.

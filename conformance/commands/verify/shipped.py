@@ -13,6 +13,7 @@ from functools import partial
 from itertools import groupby
 from pathlib import Path
 
+from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.verify import checks
 from kubeproof.conformance.commands.verify.checks import Checks
 from kubeproof.conformance.commands.verify.proofs import prove_specifications
@@ -25,7 +26,7 @@ from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import restore_account
-from kubeproof.conformance.run.unfinished import PACKAGE, UnfinishedResults, hash_program
+from kubeproof.conformance.run.unfinished import PACKAGE, PARTS, UnfinishedResults
 from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.actions import check_action_coverage
 from kubeproof.conformance.scenarios.ahead import Ahead
@@ -98,7 +99,7 @@ def describe_skipped(*, is_quick: bool = False) -> str | None:
 
 def recall_or_run(group: object, pending: Iterable[Result]) -> Iterator[Result]:
     """Yield the kept results of a group, or else the pending ones. These are kept if all hold, so a failure is always fresh."""
-    entry = Entry[_StoredGroup](("verify", group, hash_program(("traces",))), _StoredGroup)
+    entry = Entry[_StoredGroup](("verify", group), _StoredGroup, PARTS)
     if kept := entry.recall():
         for result, fields in kept.value:
             yield replace(result, seconds=0.0, details=read_details(result.kind, fields | {"kept": kept.time}))
@@ -129,14 +130,15 @@ class Groups:
 
     def replay(self, group: Checks) -> Iterator[Result]:
         """Replay recordings on the reference. A component has one result, unless some fail: then each of those has one."""
-        for component, replayed in groupby(self.run("check", group), lambda result: Path(result.subject).parent):
+        # A check that has crashed has its own name in place of the path. Both end with the component and the file.
+        for _, replayed in groupby(self.run("check", group), lambda result: Path(result.subject).parent.name):
             results = [*replayed]
             if not all(results):
                 yield from [result for result in results if not result]
                 continue
             message = f"the reference agrees with {format_count(len(results), 'trace')}"
             details = CheckDetails(recordings=len(results), recorded_files=[result.subject for result in results])
-            yield _sum_up(str(component), results, details, message)
+            yield _sum_up(str(Path(results[0].subject).parent), results, details, message)
 
     def explore_all(self) -> Iterator[Result]:
         """Explore every quick scenario that an interrupted run has not finished."""
@@ -162,7 +164,12 @@ class Groups:
         return _sum_up("raft, varied", results, SimulationDetails(seeds=len(results), events=events))
 
     def _start(self, kind: str, group: Checks, names: Sequence[str]) -> Ahead:
-        return Ahead(kind, lambda name, limits: group[name](limits), names, self.limits, self.executor)
+        """Each check is a job, so an exception in impl/ names the check that has met it, and hides no other."""
+
+        def run_check(name: str, limits: Limits) -> Result:
+            return Job(kind, name, lambda _, its_limits: group[name](its_limits)).run(limits)
+
+        return Ahead(kind, run_check, names, self.limits, self.executor)
 
 
 def _add_action_coverage(explorations: Iterable[Result]) -> Iterator[Result]:

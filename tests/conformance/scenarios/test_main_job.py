@@ -1,0 +1,257 @@
+"""`kubeproof verify --shipped --quick`: what it selects, what its table counts, and what it keeps."""
+
+import json
+import shutil
+from collections import defaultdict
+from dataclasses import replace
+from math import inf
+
+import pytest
+from msgspec import structs
+
+from benchmarks.mutants.mutations import Mutation, apply, listed
+from benchmarks.mutants.selection import MISSED
+from kubeproof.conformance.catalogue import load_simulation
+from kubeproof.conformance.cli.output import INTERNAL_ERROR, Report
+from kubeproof.conformance.commands.verify import checks
+from kubeproof.conformance.commands.verify.advice import FIND_MISTAKE, format_explore_command
+from kubeproof.conformance.commands.verify.cli import print_groups
+from kubeproof.conformance.commands.verify.parts import PARTS, find_part_of_recording, format_parts
+from kubeproof.conformance.commands.verify.shipped import Groups, read_selection, recall_or_run
+from kubeproof.conformance.run import kept, unfinished
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts
+from kubeproof.conformance.run.details.proof import NamedHypothesis, ProofDetails
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.scenarios.scenario import list_shipped, load, load_in_default_release
+from kubeproof.conformance.workers.processes import make_local_executor
+from kubeproof.impl.store import transactions
+from kubeproof.models.catalogue import NAMES
+from tests.internal_errors import PLANTED
+
+# ---- the selection
+
+
+def test_each_specification_and_each_recording_has_one_part():
+    assert sorted(spec for part in PARTS for spec in part.specifications) == sorted(NAMES)
+    for path in checks.REAL.glob("*/*.gz"):
+        assert find_part_of_recording(str(path.relative_to(unfinished.PACKAGE)))
+
+
+@pytest.mark.parametrize("part", PARTS, ids=lambda part: part.name)
+def test_each_part_has_its_failure_and_a_real_trace(part):
+    selection = read_selection()
+    assert checks.list_explorations([part.scenario]).keys() <= selection
+    assert {*load(part.scenario).refines} & {*part.specifications}
+    assert {f"validate/{spec}" for spec in part.specifications} & selection
+
+
+def test_the_reference_is_checked_against_each_specification():
+    scenarios = [load(name.rpartition("/")[2]) for name in read_selection() & checks.list_explorations().keys()]
+    assert {spec for scenario in scenarios for spec in scenario.refines} == {*NAMES}
+
+
+def test_no_group_is_empty():
+    for group in checks.list_interactions(), checks.list_replays(), checks.list_raft_simulations():
+        assert read_selection() & group.keys()
+
+
+def test_each_elected_component_fails_over(tmp_path):
+    assert f"simulate/cluster/{checks.FAILOVERS}" in read_selection()
+    subject, options = checks.SIMULATED[checks.FAILOVERS]
+    assert load_simulation(subject).simulate(subject, **options, out=str(tmp_path / "run"))
+    holders = defaultdict(set)
+    for line in (tmp_path / "run").read_text().splitlines():
+        lease = json.loads(line).get("args", {}).get("responseObject") or {}
+        if holder := lease.get("spec", {}).get("holderIdentity"):
+            holders[lease["metadata"]["name"]].add(holder.partition("_")[0])
+    moved = {name for name, nodes in holders.items() if len(nodes) > 1}
+    assert moved == {"kube-controller-manager", "kube-scheduler", "cloud-controller-manager"}
+
+
+def test_a_selected_check_that_does_not_exist_is_not_dropped(tmp_path):
+    (tmp_path / "quick.tsv").write_text("check\nsimulate/raft/1\t0.1\nexplore/raft/raft-renamed\t1\n")
+    with pytest.raises(InvalidInput, match=r"quick\.tsv.*3.*got explore/raft/raft-renamed"):
+        read_selection(tmp_path / "quick.tsv")
+
+
+@pytest.mark.parametrize(("mistake", "rule"), [("return", "capacity_is_kept"), ("pass", "pods_that_fit_are_bound")])
+def test_a_pod_that_was_bound_elsewhere_must_move_in_the_cache_of_the_scheduler(mistake, rule):
+    assert "explore/scripted/scripted-rival-bindings" in read_selection()
+    condition = Mutation.of("impl/scheduler/cache.py", "if self._places.get(pod.key, pod.node_name) !=", "")
+    replaced = apply(Mutation.of(condition.path, "self._remove(pod.key)", mistake, condition.line))
+    try:
+        assert checks.explore_smallest("scripted-rival-bindings", Limits()).property == rule
+    finally:
+        for function, code in replaced:
+            function.__code__ = code
+
+
+# ---- the table
+
+
+def prove(spec, verdict=Verdict.HOLDS, source="a paper", **fields):
+    return Result(spec, "proof", verdict, details=ProofDetails(spec=spec, source=source, **fields))
+
+
+def explore(name, states, verdict=Verdict.HOLDS, **steps):
+    refines = {spec: RefinementCounts(actions={"act": count}) for spec, count in steps.items()}
+    details = ExplorationDetails(distinct=states, refines=refines, properties=dict.fromkeys(steps, Verdict.HOLDS))
+    return Result(name, "exploration", verdict, details=details)
+
+
+def check(*files, **fields):
+    return Result("traces", "check", Verdict.HOLDS, details=CheckDetails(recorded_files=[*files], **fields))
+
+
+def get_cells(name, results):
+    [row] = [line for line in format_parts(results) if line.startswith(f"{name}  ")]
+    return [cell.strip() for cell in row.split("  ") if cell][2:]
+
+
+def test_a_row_counts_only_what_has_passed_and_is_about_its_part():
+    results = [
+        prove("raft"),
+        prove("mvcc", hypotheses=[NamedHypothesis("fencing", "", unmet=True)]),
+        prove("raft", Verdict.UNKNOWN),
+        prove("raft", source=""),
+        prove("api"),
+        explore("etcd-failover", 1000, raft=1, mvcc=1),
+        explore("another", 200, watch=1),
+        explore("only-stutters", 30, raft=0, api=1),
+        explore("fails", 4, Verdict.VIOLATED, raft=1),
+        check("traces/real/etcd/a", "traces/real/raft/b", "traces/real/controllers/route-c"),
+        check("traces/real/etcd/a", "traces/specifications/d", spec="mvcc"),
+    ]
+    assert get_cells("Raft and etcd", results) == ["2 of 3", "1", "1,200", "3", "3 members change their leader"]
+    assert get_cells("cloud", results)[:4] == ["0 of 0", "0", "0", "1"]
+    assert get_cells("controllers", results) == ["0 of 0", "0", "0", "0", "failover-scaling has not passed"]
+
+
+def test_a_search_that_has_ended_at_an_expected_violation_has_no_states():
+    result = explore("demonstration", 50, raft=1)
+    result.details.properties = {"election_safety": Verdict.VIOLATED}
+    assert get_cells("Raft and etcd", [result])[2] == "0"
+
+
+def test_verbose_output_has_the_table(capsys):
+    print_groups([("explorations", [explore("etcd-failover", 1000, raft=1)])], Report(as_json=False, verbose=True))
+    assert "3 members change their leader" in capsys.readouterr().out
+
+
+def test_a_row_says_when_its_proofs_were_kept():
+    results = [prove("raft", kept="2026-02-03T04:05:06Z"), prove("raft", kept="2026-01-02T03:04:05Z")]
+    assert get_cells("Raft and etcd", results)[-1] == "cached since 2026-01-02 03:04 UTC"
+    assert get_cells("Raft and etcd", [*results, prove("mvcc")])[-1] == "2 cached since 2026-01-02 03:04 UTC"
+
+
+# ---- failures
+
+SERIAL = Groups(Limits, make_local_executor(1))
+
+
+def print_failure(capsys, results, code=1):
+    assert print_groups([("group", results)], Report(as_json=False)) == code
+    return capsys.readouterr().out
+
+
+def test_an_unexpected_violation_has_its_property_and_its_commands(capsys):
+    replaced = apply(listed(MISSED)[0])
+    try:
+        text = print_failure(capsys, SERIAL.run("exploration", checks.list_explorations(["scripted-rival-bindings"])))
+    finally:
+        for function, code in replaced:
+            function.__code__ = code
+    assert "unexpected violation of capacity_is_kept" in text
+    assert "replay: kubeproof replay " in text
+    assert "`kubeproof explore scripted-rival-bindings`" in text
+
+
+def test_a_missing_violation_is_named(capsys, monkeypatch):
+    monkeypatch.setattr(checks, "load_in_default_release", lambda name: structs.replace(load(name), expected=Verdict.VIOLATED))
+    assert "found none" in print_failure(capsys, SERIAL.run("exploration", checks.list_explorations(["register"])))
+
+
+def test_the_command_of_a_failure_repeats_its_search():
+    for path in list_shipped()[::5]:
+        _, *settings = format_explore_command(path.stem).split(" --set ")
+        repeated = load(path.stem, settings)
+        explored = load_in_default_release(path.stem).shrink_to_smallest()
+        assert (repeated.size, repeated.find_release()) == (explored.size, explored.find_release())
+
+
+def test_a_shipped_recording_is_not_blamed(capsys, monkeypatch):
+    monkeypatch.setattr(transactions, "_holds", lambda *_: True)
+    groups = replace(SERIAL, selection=frozenset({"check/etcd/a04-txn.ndjson.gz"}))
+    text = print_failure(capsys, groups.replay(checks.list_replays()))
+    assert FIND_MISTAKE in text
+    assert "its makers" not in text
+
+
+def test_an_exception_names_its_check_and_hides_no_other(capsys):
+    def crash(_limits):
+        raise KeyError(PLANTED)
+
+    group = {"explore/broken": crash, "explore/right": lambda _: explore("right", 1)}
+    text = print_failure(capsys, SERIAL.run("exploration", group), INTERNAL_ERROR)
+    assert "UNKNOWN   explore/broken" in text
+    assert "KeyError" in text
+    assert "1 of 2 checks passed" in text
+
+
+# ---- the cache
+
+OLD = explore("old", 1)
+NEW = explore("new", 2)
+
+
+@pytest.fixture
+def package(tmp_path, monkeypatch):
+    """Turn on an empty cache, whose keys are made from the files of this folder."""
+    monkeypatch.delenv(kept.SWITCH)
+    monkeypatch.setattr("kubeproof.IMPORTED_AT", inf)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    monkeypatch.setattr(unfinished, "PACKAGE", tmp_path)
+    unfinished.hash_program.cache_clear()
+    yield tmp_path
+    unfinished.hash_program.cache_clear()
+
+
+@pytest.mark.usefixtures("package")
+def test_a_kept_result_of_each_kind_differs_only_in_its_times():
+    names = {min(checks.list_interactions()), min(checks.list_replays()), "explore/register/register", "simulate/raft/1"}
+    groups = Groups(Limits, make_local_executor(1), frozenset(names))
+    fresh = [
+        *groups.run("interaction", checks.list_interactions()),
+        *groups.replay(checks.list_replays()),
+        *groups.run("exploration", checks.list_explorations()),
+        next(groups.simulate()),
+    ]
+    assert [*recall_or_run("group", fresh)] == fresh
+    for first, again in zip(fresh, recall_or_run("group", []), strict=True):
+        assert dict(again.details) == dict(first.details) | {"kept": again.details.kept}
+        assert replace(again, seconds=first.seconds, details=first.details) == first
+    assert [*recall_or_run("another group", [NEW])] == [NEW]
+
+
+@pytest.mark.parametrize("folder", ["models", "impl", "conformance", "traces"])
+def test_a_group_runs_again_after_an_edit(package, folder):
+    (package / folder).mkdir()
+    assert [*recall_or_run("group", [OLD])] == [OLD]
+    shutil.copy(__file__, package / folder)
+    unfinished.hash_program.cache_clear()
+    assert [*recall_or_run("group", [NEW])] == [NEW]
+
+
+@pytest.mark.usefixtures("package")
+@pytest.mark.parametrize("verdict", [Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.INVALID])
+def test_a_group_that_fails_is_not_kept(verdict):
+    assert len([*recall_or_run("group", [OLD, explore("fails", 1, verdict)])]) == 2
+    assert [*recall_or_run("group", [NEW])] == [NEW]
+
+
+@pytest.mark.usefixtures("package")
+def test_an_interrupted_group_is_not_kept():
+    next(recall_or_run("group", [OLD, OLD]))
+    assert [*recall_or_run("group", [NEW])] == [NEW]
