@@ -183,7 +183,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
     goals = _list_goals(scenario, requested_specs, model)
     checkpoint = _open_checkpoint(scenario, how)
     is_custom = is_own(scenario.system)
-    exploration = _make_search(name, symmetry.tested(model) if is_custom else model, limits, how, checkpoint)
+    exploration = _make_search(name, scenario, symmetry.tested(model) if is_custom else model, limits, how, checkpoint)
     # Only the compiled search has tables of local steps, which a checkpoint or the disk cache can restore.
     tables = exploration if isinstance(exploration, Exploration) else None
     resumed = checkpoint is not None and tables is not None and checkpoint.resume(tables)
@@ -306,7 +306,7 @@ def _open_checkpoint(scenario: Scenario, how: How) -> Checkpoint | None:
     )
 
 
-def _make_search(name: str, model: Model, limits: Limits, how: How, checkpoint: Checkpoint | None) -> Search:
+def _make_search(name: str, scenario: Scenario, model: Model, limits: Limits, how: How, checkpoint: Checkpoint | None) -> Search:
     if model.symmetry is not None and (how.exact or model.eventually):
         reason = "--exact" if how.exact else "a liveness property"
         problem = f"{reason} must keep apart the states that this scenario merges as symmetric: add --set symmetry=false"
@@ -321,11 +321,20 @@ def _make_search(name: str, model: Model, limits: Limits, how: How, checkpoint: 
     if model.is_whole and checkpoint is None and how.cluster is None:
         return WholeExploration(model, limits, how.progress, skips_covered=how.skips_covered)
     if how.cluster is None:
-        return Exploration(model, limits, threads=how.threads, exact=how.exact, progress=finish_level)
+        numbered = _should_number_states(scenario, how)
+        return Exploration(model, limits, threads=how.threads, numbered=numbered, exact=how.exact, progress=finish_level)
     if model.recoverable or model.eventually:
         raise InvalidInput("--ray", None, f"expected no liveness, which needs all states on one machine, got {name}")
     cluster = how.cluster
     return DistributedExploration(model, limits, cluster.gather, cluster.size, processes=how.threads, progress=finish_level)
+
+
+def _should_number_states(scenario: Scenario, how: How) -> bool:
+    """Return whether a violation is known to come, so that recording the paths at once saves the second search for them."""
+    # A numbered search has one thread, and which shortest path it finds depends on the steps that it has restored.
+    if how.threads > 1 or how.keeps_steps or how.keeps_own_steps or how.checkpoint is not None:
+        return False
+    return scenario.expected is Verdict.VIOLATED and scenario.get_pinned_count() is not None
 
 
 def _explore(exploration: Search, limits: Limits) -> Counterexample | None:
