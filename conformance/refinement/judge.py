@@ -427,7 +427,8 @@ def _find_untrue_axiom(axioms: Mapping[str, Formula], state: Structure) -> str |
 def erase_ghosts(action: Action) -> Action:
     """Return the action as implementations must satisfy it, without history variables."""
     erased = Action(action.name, action.parameters, action.says)
-    erased.guards = {name: guard for name, guard in action.guards.items() if name not in find_ghost_guards(action)}
+    ghost_guards = find_ghost_guards(action)
+    erased.guards = {name: guard for name, guard in action.guards.items() if name not in ghost_guards}
     erased.updates = {symbol: update for symbol, update in action.updates.items() if not symbol.ghost}
     return erased
 
