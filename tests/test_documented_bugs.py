@@ -1,89 +1,149 @@
 """Every documented bug is found after its pinned number of states, and nothing is found without it."""
 
+import json
+from functools import cache
+from pathlib import Path
+
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios import track_record
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
-from kubeproof.conformance.scenarios.scenario import load_in_default_release
+from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load, load_in_default_release
 from tests.sampling import sample
 
-pytestmark = pytest.mark.long
+# PySyncObj's journal leaves a file open.
+pytestmark = [pytest.mark.long, pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")]
 
-BUGS = track_record.load_bugs()
+IDS = [path.stem for path in list_shipped(BUGS)]
 LARGE = """
-    api-last-finalizer backup-bump-too-small backup-events-skipped backup-not-marked backup-of-empty-store backup-restored-twice
-    backup-revisions-repeat backup-without-bump controller-blocked-rollback controller-early-recreation
-    controller-endpoints-stay-wrong controller-ignored-pods controller-late-events controller-only-pod-deleted
-    controller-past-readiness controller-released-pod controller-restored-store controller-two-daemons
-    election-expiry-by-renew-time election-no-fencing election-slow-drain election-stale-release
-    election-stale-release-two-leaders etcd-read-index-id-reused etcd-served-before-ready etcd-two-snapshots
-    lease-checkpoint-not-cleared lease-checkpointed-while-renewed lease-lock-no-fencing lease-renewed-after-revoke
-    lease-revocation-forwarded lease-stale-leader-renews lease-stale-leader-revokes node-eviction-rate node-forced-deletion
-    node-outage-eviction node-pods-stay-ready node-shared-range node-successor-deleted node-unknown-containers
-    node-unseen-renewal pysyncobj-committed-entry-overwritten pysyncobj-match-index-falls pysyncobj-older-term-committed
+    backup-not-marked backup-of-empty-store controller-ignored-pods
+    controller-only-pod-deleted controller-past-readiness controller-released-pod election-no-fencing election-stale-release
+    election-stale-release-two-leaders etcd-served-before-ready etcd-two-snapshots node-unknown-containers
     raft-append-response-without-term raft-auto-leave-only-by-proposer raft-auto-leave-repeated
-    raft-campaign-with-pending-snapshot raft-campaign-with-unapplied-conf-change raft-commit-beyond-matched-prefix
-    raft-commit-older-term-by-counting raft-compacted-prev-term-zero raft-conf-change-applied-when-proposed
-    raft-election-without-joint-quorum raft-entries-applied-over-snapshot raft-joint-conf-state-lost
-    raft-last-entries-lost-at-restart raft-learner-refuses-votes raft-lease-outlives-election raft-lower-term-pre-vote-ignored
-    raft-pre-vote-answered-with-own-term raft-read-index-before-own-commit raft-read-index-context-reused
+    raft-campaign-with-pending-snapshot raft-commit-beyond-matched-prefix raft-commit-older-term-by-counting
+    raft-compacted-prev-term-zero raft-conf-change-applied-when-proposed raft-election-without-joint-quorum
+    raft-entries-applied-over-snapshot raft-joint-conf-state-lost raft-last-entries-lost-at-restart raft-learner-refuses-votes
+    raft-lower-term-pre-vote-ignored raft-pre-vote-answered-with-own-term raft-read-index-before-own-commit
     raft-second-change-admitted raft-snapshot-labelled-with-last-index raft-stale-leader-unanswered
-    raft-truncate-without-conflict raft-vote-erased-on-reset raft-vote-for-shorter-log raft-vote-request-before-write
-    scheduler-assumed-twice scheduler-nomination-kept scheduler-place-given-away store-checkpoint-lost
-    store-compaction-forgotten store-lease-revoked-apart store-lone-tombstone store-ranges-dropped store-second-change-compacted
-    watch-starved
+    raft-truncate-without-conflict raft-vote-erased-on-reset raft-vote-for-shorter-log
+    scheduler-assumed-twice scheduler-nomination-kept scheduler-place-given-away store-checkpoint-lost store-lease-revoked-apart
+    store-lone-tombstone store-ranges-dropped store-second-change-compacted
 """
 """The controls of these are in the slow tier. A control visits all states, and a search with the bug ends at the violation."""
-DEEP = """
-    backup-events-skipped etcd-served-before-ready pysyncobj-committed-entry-overwritten pysyncobj-match-index-falls
-    pysyncobj-older-term-committed raft-append-response-without-term raft-auto-leave-repeated raft-commit-older-term-by-counting
-    raft-compacted-prev-term-zero raft-election-without-joint-quorum raft-joint-conf-state-lost raft-vote-request-before-write
-    store-lease-revoked-apart
-"""
-"""Even the search with the bug is long for these, so only the slow tier runs it."""
 FIXED = ["controller-stale-job"]
 """The default release does not have these."""
+ENDINGS = {
+    "backup-without-bump": "save write restore",
+    "backup-revisions-repeat": "save write restore write",
+    "backup-events-skipped": "write watch_from deliver restore write watch_from",
+    "backup-bump-too-small": "write write list_all restore watch_from",
+    "backup-not-marked": "save write list_all restore watch_from",
+    "backup-of-empty-store": "save write write write list_all restore watch_from",
+    "backup-restored-twice": "write save restore write restore",
+    "etcd-answered-before-sync": "write step step",
+    "etcd-defragment-crash": "defragment crash",
+    "etcd-two-snapshots": "receive step",
+    "etcd-served-before-ready": "read step step step step",
+    "store-compaction-forgotten": "compact_remove_batch compact_remove_batch crash",
+    "store-lone-tombstone": "compact_remove_batch crash compact_remove_batch",
+    "store-consistent-index-apart": "propose apply crash",
+    "store-lease-revoked-apart": "apply apply crash",
+    "store-second-change-compacted": "apply compact_remove_batch compact_remove_batch",
+}
+"""The last actions of a counterexample, as in the report of its bug."""
+OUTLINES = {
+    "lease-stale-leader-revokes": "campaign tick tick lessor_tick",
+    "lease-revocation-forwarded": "campaign apply lease_keep_alive read_index leader_confirmed leader_confirmed",
+    "lease-renewed-after-revoke": "campaign lease_revoke lease_keep_alive",
+    "lease-expired-renewed": "lessor_tick read_index leader_confirmed leader_confirmed",
+    "lease-lock-no-fencing": "lock work_write work_write",
+    "watch-progress-not-synchronised": "open_stream apply request_progress send",
+    "watch-told-twice": "open_stream apply restore_snapshot sync_unsynced send",
+    "watch-snapshot-missed": "open_stream restore_snapshot apply send",
+    "watch-event-duplicated": "apply open_stream sync_unsynced send",
+    "watch-starved": "open_stream sync_unsynced apply sync_unsynced send apply send",
+    "watch-future-revision": "open_stream restore_snapshot sync_unsynced apply send",
+    "watch-future-progress": "open_stream notify_progress send",
+}
+"""Likewise, but other actions may come between these."""
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _keep_counterexamples(tmp_path_factory):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("tempfile.tempdir", str(tmp_path_factory.mktemp("bugs")))
+        yield
+
+
+@pytest.fixture(scope="module")
+def controls():
+    """The results of the searches without a bug. Several bugs may have the same control."""
+    return {}
 
 
 def load_with_bug(id_):
     """Load a scenario in the default release, or in its own if the default one has fixed the bug."""
-    return BUGS[id_] if id_ in FIXED else load_in_default_release(id_)
-
-
-@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")  # PySyncObj's journal leaves a file open.
-@pytest.mark.parametrize("id_", sample(BUGS, BUGS.keys() - LARGE.split()))
-def test_a_bug_is_found_with_a_silent_control(id_, tmp_path, monkeypatch):
-    if reason := track_record.find_skip_reason(BUGS[id_]):
+    scenario = load(id_) if id_ in FIXED else load_in_default_release(id_)
+    if reason := track_record.find_skip_reason(scenario):
         pytest.skip(reason)
-    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    return scenario
+
+
+@cache
+def search_with_bug(id_):
     scenario = load_with_bug(id_)
-    result = track_record.check_bug_scenario(id_, scenario, Limits())
-    assert (result.verdict, result.message) == ("holds", "")
-    assert scenario.get_pinned_count() in (None, result.details["states"])
+    return explore_scenario(id_, scenario, Limits(), How(refines=tuple(scenario.bug.refused_by)))
+
+
+def list_actions(id_):
+    _, *events = Path(search_with_bug(id_).details["counterexample"]).read_text().splitlines()
+    return [json.loads(event)["action"] for event in events]
+
+
+@pytest.mark.parametrize("id_", IDS)
+def test_a_bug_is_found(id_):
+    scenario = load_with_bug(id_)
+    result = search_with_bug(id_)
+    assert result.verdict == "violated"
+    assert scenario.expects(result.verdict, result.property), result.message
+    assert scenario.get_pinned_count() in (None, result.details["distinct"])
+    for specification, reason in scenario.bug.refused_by.items():
+        assert reason in result.details["refines"][specification]["refused_by"]
+
+
+@pytest.mark.parametrize("id_", sample(IDS, set(IDS) - set(LARGE.split())))
+def test_nothing_is_found_without_the_bug(id_, controls):
+    scenario = load_with_bug(id_)
+    how = How(refines=tuple(scenario.bug.refused_by))
+    key = repr(scenario.control()), how.refines
+    if key not in controls:
+        controls[key] = explore_scenario(id_, scenario.control(), Limits(), how)
+    assert controls[key].verdict == "holds", controls[key].message
+
+
+@pytest.mark.parametrize("id_", ENDINGS)
+def test_a_counterexample_ends_as_reported(id_):
+    ending = ENDINGS[id_].split()
+    assert list_actions(id_)[-len(ending) :] == ending
+
+
+@pytest.mark.parametrize("id_", OUTLINES)
+def test_a_counterexample_has_the_reported_actions(id_):
+    actions = iter(list_actions(id_))
+    assert all(action in actions for action in OUTLINES[id_].split())
+    assert list(actions) == []
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("id_", [id_ for id_ in BUGS if BUGS[id_].find_release() and id_ not in FIXED])
-def test_a_bug_of_kubernetes_is_found_in_the_release_of_its_file(id_, tmp_path, monkeypatch):
-    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+@pytest.mark.parametrize("id_", [id_ for id_ in IDS if load(id_).find_release() and id_ not in FIXED])
+def test_a_bug_of_kubernetes_is_found_in_the_release_of_its_file(id_):
     result = track_record.check_bug(id_, Limits())
     assert (result.verdict, result.message) == ("holds", "")
-    assert BUGS[id_].get_pinned_count() in (None, result.details["states"])
+    assert load(id_).get_pinned_count() in (None, result.details["states"])
 
 
 @pytest.mark.parametrize("id_", FIXED)
 def test_a_fixed_bug_is_not_found_in_the_default_release(id_):
     result = explore_scenario(id_, load_in_default_release(id_), Limits())
     assert (result.verdict, result.details["as_expected"]) == ("holds", True)
-
-
-@pytest.mark.parametrize("id_", [id_ for id_ in LARGE.split() if id_ not in DEEP.split()])
-def test_a_bug_with_a_large_control_is_found(id_, tmp_path, monkeypatch):
-    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    scenario = load_with_bug(id_)
-    result = explore_scenario(id_, scenario, Limits(), How(refines=tuple(scenario.bug.refused_by)))
-    assert scenario.expects(result.verdict, result.property), result.message
-    assert scenario.get_pinned_count() in (None, result.details["distinct"])
-    for specification, reason in scenario.bug.refused_by.items():
-        assert reason in result.details["refines"][specification]["refused_by"]

@@ -1,4 +1,4 @@
-"""Scenarios of backups: bugs come about as they were reported, and it is known exactly how large a bump must be."""
+"""Scenarios of backups: it is known exactly how large a bump must be."""
 
 from __future__ import annotations
 
@@ -7,11 +7,10 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
+from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped
 from kubeproof.conformance.systems.backup import model as backup
 from kubeproof.conformance.systems.backup.model import labels
 
@@ -35,26 +34,6 @@ def test_a_bump_is_large_enough_if_it_is_larger_by_two_than_what_can_be_lost(wri
     assert broken_by(writes=writes, bump=lost + 2) is None
     assert broken_by(writes=writes, bump=lost + 1) == "watchers_are_told"
     assert broken_by(writes=writes, bump=lost - 1) == "revision_never_falls"
-
-
-@pytest.mark.long
-@pytest.mark.parametrize(
-    ("name", "last"),
-    [
-        ("backup-without-bump", ["save", "write", "restore"]),
-        ("backup-revisions-repeat", ["save", "write", "restore", "write"]),
-        ("backup-events-skipped", ["write", "watch_from", "deliver", "restore", "write", "watch_from"]),
-        ("backup-bump-too-small", ["write", "write", "list_all", "restore", "watch_from"]),
-        ("backup-not-marked", ["save", "write", "list_all", "restore", "watch_from"]),
-        ("backup-of-empty-store", ["save", "write", "write", "write", "list_all", "restore", "watch_from"]),
-        ("backup-restored-twice", ["write", "save", "restore", "write", "restore"]),
-    ],
-)
-def test_a_bug_comes_about_as_it_was_reported(name: str, last: list[str]) -> None:
-    scenario = load(name)
-    broken, way = shortest(scenario.model(), Limits())
-    assert broken.id == scenario.property
-    assert [action.name for action, _ in way][-len(last) :] == last
 
 
 def test_all_bugs_are_looked_at() -> None:

@@ -103,8 +103,6 @@ HARMLESS = {
 }
 """Bugs of which each step is allowed, with the reason."""
 
-ONLY_IF_RELEASED_FIRST = {"elector_lose"}
-"""What a leader does that has given up while its work goes on, as in `RELEASES_FIRST`."""
 
 UNTIMED = ELECTION._replace(
     specification=replace(BY_CANDIDATE, axioms={name: each for name, each in BY_CANDIDATE.axioms.items() if name != "timing"})
@@ -154,12 +152,6 @@ def test_what_the_map_does_not_speak_of_is_told(name: str, what: list[str]) -> N
 
 def test_all_other_scenarios_are_spoken_of() -> None:
     assert not any(ELECTION.leaves_out(load(name, ()).model()) for name in named("quick") if name not in LEFT_OUT)
-
-
-def test_every_action_is_used() -> None:
-    used: Counter[str] = sum((judged(name).actions for name in ("election-recovery", "pauses and releases")), Counter())
-    released_first = refine(UNTIMED, *taken(RELEASES_FIRST[0])).actions
-    assert set(spec.election.actions) - set(used) == ONLY_IF_RELEASED_FIRST == set(+released_first) - set(used)
 
 
 # ---- bugs

@@ -1,4 +1,4 @@
-"""Scenarios of etcd's members: bugs come about as they were reported; what is asked for where, and what makes no sense."""
+"""Scenarios of etcd's members: what is asked for where, and what makes no sense."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.run.limits import Limits
@@ -22,23 +21,6 @@ NAMES = {group: [path.stem for path in list_shipped(group) if path.stem.startswi
 def test_scenarios_name_bugs_that_there_are() -> None:
     assert {bug for name in NAMES[BUGS] for bug in load(name).bugs} <= {*KNOWN_BUGS, *RAFT_BUGS}
     assert len(NAMES[BUGS]) >= 5
-
-
-@pytest.mark.long
-@pytest.mark.parametrize(
-    ("name", "last"),
-    [
-        ("etcd-answered-before-sync", ["write", "step", "step"]),
-        ("etcd-defragment-crash", ["defragment", "crash"]),
-        ("etcd-two-snapshots", ["receive", "step"]),
-        ("etcd-served-before-ready", ["read", "step", "step", "step", "step"]),
-    ],
-)
-def test_a_bug_comes_about_as_it_was_reported(name: str, last: list[str]) -> None:
-    scenario = load(name)
-    broken, way = shortest(scenario.model(), Limits())
-    assert broken.id == scenario.property
-    assert [action.name for action, _ in way][-len(last) :] == last
 
 
 @pytest.mark.parametrize("name", NAMES[FULL])

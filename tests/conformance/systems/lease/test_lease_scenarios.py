@@ -1,4 +1,4 @@
-"""Scenarios of leases: bugs come about as they were reported; what is asked for where, and what makes no sense."""
+"""Scenarios of leases: what is asked for where, and what makes no sense."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -24,32 +23,6 @@ WITH_BUGS = [path.stem for path in list_shipped(BUGS) if path.stem.startswith("l
 def test_scenarios_name_bugs_that_there_are() -> None:
     assert {bug for name in WITH_BUGS for bug in load(name).bugs} <= set(KNOWN_BUGS)
     assert len(WITH_BUGS) >= 10
-
-
-@pytest.mark.parametrize("name", WITH_BUGS)
-@pytest.mark.long
-def test_a_bug_breaks_its_property(name: str) -> None:
-    scenario = load(name)
-    broken, way = shortest(scenario.model(), Limits())
-    assert broken.id == scenario.property
-    assert way
-
-
-@pytest.mark.parametrize(
-    ("name", "last"),
-    [
-        ("lease-stale-leader-revokes", ["campaign", "tick", "tick", "lessor_tick"]),
-        ("lease-revocation-forwarded", ["campaign", "apply", "lease_keep_alive", "read_index", "leader_confirmed"]),
-        ("lease-renewed-after-revoke", ["campaign", "lease_revoke", "lease_keep_alive"]),
-        ("lease-expired-renewed", ["lessor_tick", "read_index", "leader_confirmed", "leader_confirmed"]),
-        ("lease-lock-no-fencing", ["lock", "work_write", "work_write"]),
-    ],
-)
-@pytest.mark.long
-def test_a_bug_comes_about_as_it_was_reported(name: str, last: list[str]) -> None:
-    """The last of these events, in this order; others may come between."""
-    way = iter([action.name for action, _ in shortest(load(name).model(), Limits())[1]])
-    assert all(each in way for each in last)
 
 
 @pytest.mark.long

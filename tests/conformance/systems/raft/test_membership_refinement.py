@@ -153,13 +153,6 @@ def test_every_bug_is_refused_or_listed() -> None:
     assert sorted([*BUGS, *HARMLESS]) == judgeable
 
 
-@pytest.mark.parametrize("name", ["raft-sent-before-written", "raft-vote-request-before-write"])
-def test_what_is_taken_up_behind_unwritten_promises_is_followed(name: str) -> None:
-    """A member votes in a newer term, or hears of another leader of the term, before its own campaign is written."""
-    model = scenario_of(name).control().model()
-    assert refine(MEMBERSHIP, model, explored(model)).refused == []
-
-
 @pytest.mark.parametrize(
     ("scenario", "expected"),
     [

@@ -5,26 +5,26 @@ from __future__ import annotations
 import pytest
 
 from kubeproof.conformance.explore.system import Model
-from kubeproof.conformance.scenarios import track_record as bugs
-from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
 from kubeproof.conformance.systems.raft.model.setup import EXPLORED_APPLICATION_BUGS
 from kubeproof.impl.raft.bugs import KNOWN_BUGS
-from kubeproof.models.catalogue import load
+from kubeproof.models import catalogue
 
 pytestmark = pytest.mark.long
 
-RAFT = {id_: scenario for id_, scenario in bugs.load_bugs().items() if scenario.system == "raft"}
+RAFT = [path.stem for path in list_shipped(BUGS) if "system: raft\n" in path.read_text()]
 
 
-@pytest.mark.parametrize(("id_", "scenario"), RAFT.items(), ids=list(RAFT))
-def test_a_scenario_is_named_after_its_bug_and_builds(id_: str, scenario: Scenario) -> None:
+@pytest.mark.parametrize("id_", RAFT)
+def test_a_scenario_is_named_after_its_bug_and_builds(id_: str) -> None:
+    scenario = load(id_)
     for bug in scenario.bugs:
         assert id_ == f"raft-{bug.replace('_', '-')}"
         assert bug in KNOWN_BUGS or bug in EXPLORED_APPLICATION_BUGS
     assert scenario.get_pinned_count()
     model = scenario.model()
     assert scenario.property in properties(model) | {
-        f"{spec}.{name}" for spec in scenario.refines for name in load(spec).theorems
+        f"{spec}.{name}" for spec in scenario.refines for name in catalogue.load(spec).theorems
     }
     assert properties(scenario.control().model()) == properties(model)
 

@@ -28,7 +28,6 @@ from kubeproof.models.logic.formulas import Relation, Symbol, ite
 from tests.conformance.refinement.locality import Locality
 from tests.conformance.refinement.steps import explored
 from tests.conformance.refinement.weight import require_weight
-from tests.sampling import sample
 
 LEFT_OUT = {
     "raft-membership": "changes",
@@ -42,6 +41,7 @@ SIZES = {
     "raft-transfer": ("raft-transfer", ("proposals=0",)),
     "transfers with PreVote": ("raft-transfer", ("proposals=0", "pre_vote=true")),
     "late pre-votes": ("raft-pre-vote", ("proposals=0", "messages=4")),
+    "no proposals": ("raft-crash", ("proposals=0",)),
     "slow apply threads": ("raft-crash", ("candidates=1", "slow_applies=2")),
     "raft-read-index-context-reused": ("raft-read-index-context-reused", ("drops=0",)),
     "raft-lower-term-pre-vote-ignored": ("raft-lower-term-pre-vote-ignored", ("terms=2",)),
@@ -62,15 +62,7 @@ REFINING = [*(name for name in named("quick") if name not in LEFT_OUT), *(name f
 STEPS_MIN = {"raft-read-alone": 10, "raft-live": 100}
 """The least numbers of local steps in scenarios that have only a few hundred states, or fewer."""
 
-BUGS: dict[str, tuple[str | None, str | Symbol]] = {
-    "raft-vote-granted-twice": ("grant_vote", "voted_for_no_other"),
-    "raft-vote-for-shorter-log": ("grant_vote", "up_to_date"),
-    "raft-pre-vote-answered-with-own-term": ("grant_pre_vote", "requested"),
-    "raft-commit-beyond-matched-prefix": ("send_heartbeat", "within_match"),
-    "raft-commit-older-term-by-counting": ("advance_commit", "entry_of_own_term"),
-    "raft-learner-counted-as-voter": ("advance_commit", "quorum_of_acks"),
-    "raft-compacted-prev-term-zero": ("send_append", "previous"),
-    "raft-snapshot-labelled-with-last-index": ("restart", "not_above"),
+BUGS: dict[str, tuple[str, Symbol]] = {
     "raft-truncate-without-conflict": ("receive_known_append", spec.log),
     "raft-vote-erased-on-reset": ("receive_new_append", spec.voted),
     "raft-vote-not-stored": ("restart", spec.voted),
@@ -78,12 +70,10 @@ BUGS: dict[str, tuple[str | None, str | Symbol]] = {
     "raft-empty-disk-at-restart": ("restart", spec.current),
     "raft-last-entries-lost-at-restart": ("restart", spec.log),
 }
-"""What each bug makes impossible: an action by its guard, or the action that comes closest and what it does not change so."""
+"""The closest action to the step of a bug that fails no guard, and what it changes otherwise. Scenarios name failed guards."""
 
 NOT_LIVE = "nobody waits for an answer: safety allows that none comes"
 OF_READS = "reads are left out"
-LARGE = {"raft-commit-older-term-by-counting", "raft-compacted-prev-term-zero"}
-"""Their explorations take seconds."""
 
 HARMLESS = {
     "raft-stale-leader-unanswered": NOT_LIVE,
@@ -153,7 +143,7 @@ def test_late_grants_of_a_pre_vote_count() -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", sample(BUGS, BUGS.keys() - LARGE))
+@pytest.mark.parametrize("name", BUGS)
 def test_a_bug_is_a_step_that_no_action_allows(name: str) -> None:
     refused = [each.why for each in judged(name).refused]
     assert BUGS[name] in {(why.action, why.guard or why.symbol) for why in refused}
@@ -168,7 +158,7 @@ def test_a_bug_that_breaks_nothing_here_is_allowed(name: str) -> None:
 @pytest.mark.long
 def test_every_bug_is_refused_or_listed() -> None:
     judgeable = [name for name in named("bugs") if not RAFT.leaves_out(model_of(name))]
-    assert sorted([*BUGS, *HARMLESS]) == judgeable
+    assert {name for name in judgeable if "raft" not in load(name).bug.refused_by} == set(HARMLESS)
 
 
 def test_only_the_existence_of_history_is_left_to_invariants() -> None:
@@ -236,7 +226,7 @@ def test_an_action_that_is_not_local_is_found(wrong: Callable[..., None], breach
 @cache
 def state_of(role: StateType) -> Running:
     """A member of this role in term 2 that has voted, and has two entries, of which one is committed."""
-    found = (state for each in taken("raft-crash")[1] for state in (each[3].state,) if isinstance(state, Running))
+    found = (state for each in taken("no proposals")[1] for state in (each[3].state,) if isinstance(state, Running))
     return next(
         state
         for state in found
@@ -317,7 +307,7 @@ def test_a_planted_change_is_shown_by_its_relations_only(
     role: StateType, change: Callable[[Running], Running], shows: Set[Symbol]
 ) -> None:
     member = state_of(role)
-    require_weight(RAFT, taken("raft-crash")[0], (member.id - 1, member, Event("reconnect"), Step(change(member))), shows)
+    require_weight(RAFT, taken("no proposals")[0], (member.id - 1, member, Event("reconnect"), Step(change(member))), shows)
 
 
 @pytest.mark.parametrize(("kind", "shows"), MESSAGES.items(), ids=[kind.name for kind in MESSAGES])
@@ -327,7 +317,7 @@ def test_a_planted_message_is_shown_by_its_relation_only(kind: MessageType, show
     told = RaftMessage(kind, member.id % 3 + 1, member.id, member.term)
     require_weight(
         RAFT,
-        taken("raft-crash")[0],
+        taken("no proposals")[0],
         (member.id - 1, member, Event("reconnect"), Step(member, (Message(told.to - 1, told),))),
         shows,
     )
@@ -372,7 +362,7 @@ def test_what_the_map_does_not_speak_of_is_invalid(scenario: str, name: str, exp
 @pytest.mark.long
 def test_nothing_to_judge_is_no_pass() -> None:
     with pytest.raises(InvalidInput, match="expected steps that the specification raft covers, found none"):
-        refine(RAFT, taken("raft-crash")[0], [])
+        refine(RAFT, taken("no proposals")[0], [])
 
 
 @pytest.mark.long

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator, Set
 from fractions import Fraction
 from functools import cache
@@ -56,14 +55,6 @@ REFINING: dict[str, tuple[str, ...]] = {
 }
 """Variants of raft-read-index."""
 
-REFUSED: dict[str, tuple[tuple[str, ...], str]] = {
-    "raft-read-index-before-own-commit": ((), "receive_read.committed_in_own_term"),
-    "raft-read-index-context-reused": (("terms=1", "reads=1", "drops=0"), "send_heartbeat.given_number"),
-    "raft-read-served-before-applied": ((), "serve_read.applied_enough"),
-    "raft-read-served-locally": ((), "serve_read.answered"),
-    "raft-lease-outlives-election": ((), "read_by_lease.lease_holds"),
-}
-"""What each bug makes impossible, and where that is seen."""
 
 HARMLESS = {
     "read_index_dropped_before_own_commit": "a read that gets no answer sees nothing wrong",
@@ -92,20 +83,10 @@ def test_every_local_step_is_one_of_the_specification(variant: str) -> None:
     assert found.actions["serve_read"] > 0
 
 
-def test_every_action_is_used() -> None:
-    used: Counter[str] = sum((judged(variant).actions for variant in ("a learner", "a single voter", "a lease")), Counter())
-    assert {name for name in spec.reads.actions if not used[name]} == set()
-
-
-@pytest.mark.parametrize(("name", "settings", "expected"), [(name, *each) for name, each in REFUSED.items()], ids=list(REFUSED))
-def test_a_bug_is_a_step_that_no_action_allows(name: str, settings: tuple[str, ...], expected: str) -> None:
-    refused = refine(READS, *taken(name, settings)).refused
-    assert expected in {each.why.reason for each in refused}
-
-
 def test_every_bug_of_reads_is_pinned() -> None:
-    of_raft = [path.stem for path in list_shipped(BUGS) if load(path.stem).system == "raft"]
-    assert {name for name in of_raft if load(name).size.get("reads")} == set(REFUSED)
+    """tests/test_documented_bugs.py requires the rejection that a scenario names."""
+    scenarios = [load(path.stem) for path in list_shipped(BUGS) if path.stem.startswith("raft-")]
+    assert {tuple(scenario.bug.refused_by) for scenario in scenarios if scenario.size.get("reads")} == {("reads",)}
 
 
 @pytest.mark.parametrize("bug", HARMLESS)
@@ -345,5 +326,5 @@ def test_a_client_does_not_forget_that_it_has_asked() -> None:
 def test_every_relation_that_changes_carries_weight() -> None:
     shown = {symbol for _, _, shows in CHANGES.values() for symbol in shows}
     shown |= {symbol for _, shows in MESSAGES.values() for symbol in shows}
-    served = {spec.served}  # whoever tells the client must do so by an action: see REFUSED
+    served = {spec.served}  # whoever tells the client must do so by an action: see raft-read-served-locally
     assert shown | set(ASKED_FOR_BY_GUARDS) | served == STATE

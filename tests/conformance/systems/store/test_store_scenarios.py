@@ -1,4 +1,4 @@
-"""Scenarios of the store: bugs come about as they were reported; what is asked for where, and what makes no sense."""
+"""Scenarios of the store: what is asked for where, and what makes no sense."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -23,31 +22,6 @@ WITH_BUGS = [path.stem for path in list_shipped(BUGS) if path.stem.startswith("s
 def test_scenarios_name_bugs_that_there_are() -> None:
     assert {bug for name in WITH_BUGS for bug in load(name).bugs} <= set(KNOWN_BUGS)
     assert len(WITH_BUGS) >= 11
-
-
-@pytest.mark.parametrize("name", WITH_BUGS)
-@pytest.mark.long
-def test_a_bug_breaks_its_property(name: str) -> None:
-    scenario = load(name)
-    broken, way = shortest(scenario.model(), Limits())
-    assert broken.id == scenario.property
-    assert way
-
-
-@pytest.mark.long
-@pytest.mark.parametrize(
-    ("name", "last"),
-    [
-        ("store-compaction-forgotten", ["compact_remove_batch", "compact_remove_batch", "crash"]),
-        ("store-lone-tombstone", ["compact_remove_batch", "crash", "compact_remove_batch"]),
-        ("store-consistent-index-apart", ["propose", "apply", "crash"]),
-        ("store-lease-revoked-apart", ["apply", "apply", "crash"]),
-        ("store-second-change-compacted", ["apply", "compact_remove_batch", "compact_remove_batch"]),
-    ],
-)
-def test_a_bug_comes_about_as_it_was_reported(name: str, last: list[str]) -> None:
-    way = shortest(load(name).model(), Limits())[1]
-    assert [action.name for action, _ in way][-len(last) :] == last
 
 
 @pytest.mark.long

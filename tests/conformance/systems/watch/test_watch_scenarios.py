@@ -1,10 +1,8 @@
-"""Scenarios of watches: bugs come about as they were reported; what is asked for where, and what makes no sense."""
+"""Scenarios of watches: what is asked for where, and what makes no sense."""
 
 from __future__ import annotations
 
-import json
 from collections import Counter
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -12,7 +10,6 @@ import pytest
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
 from kubeproof.conformance.systems.store.model import labels as store_labels
 from kubeproof.conformance.systems.watch import model as watch
@@ -27,34 +24,6 @@ def test_every_bug_of_watches_has_a_scenario() -> None:
     of_watches = set(bugs[bugs.index("progress_not_synchronised") :])
     assert {bug for name in WITH_BUGS for bug in load(name).bugs} == of_watches
     assert len(of_watches) == 7
-
-
-@pytest.mark.parametrize(
-    ("name", "story"),
-    [
-        ("watch-progress-not-synchronised", ["open_stream", "apply", "request_progress", "send"]),
-        ("watch-told-twice", ["open_stream", "apply", "restore_snapshot", "sync_unsynced", "send"]),
-        ("watch-snapshot-missed", ["open_stream", "restore_snapshot", "apply", "send"]),
-        ("watch-event-duplicated", ["apply", "open_stream", "sync_unsynced", "send"]),
-        ("watch-starved", ["open_stream", "sync_unsynced", "apply", "sync_unsynced", "send", "apply", "send"]),
-        ("watch-future-revision", ["open_stream", "restore_snapshot", "sync_unsynced", "apply", "send"]),
-        ("watch-future-progress", ["open_stream", "notify_progress", "send"]),
-    ],
-)
-@pytest.mark.long
-def test_a_bug_comes_about_as_it_was_reported(name: str, story: list[str]) -> None:
-    result = explore(name, (), Limits())
-    assert result.details["as_expected"], result.message
-    _, *events = Path(result.details["counterexample"]).read_text().splitlines()
-    actions = iter([json.loads(event)["action"] for event in events])
-    assert all(action in actions for action in story)
-    assert list(actions) == []
-
-
-@pytest.mark.long
-def test_a_canceled_watch_silences_progress() -> None:
-    result = explore("watch-progress-silenced", (), Limits())
-    assert (result.property, result.details["as_expected"]) == ("progress_is_told", True)
 
 
 @pytest.mark.long
