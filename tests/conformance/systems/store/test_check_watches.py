@@ -278,11 +278,12 @@ def test_given_recordings(name: str) -> None:
 @pytest.mark.parametrize("name", SMALL)
 @pytest.mark.parametrize("nth", range(8))
 def test_a_changed_event_is_found_at_its_line(tmp_path: Path, name: str, nth: int) -> None:
-    lines = copy.deepcopy(recording(name))
+    lines = list(recording(name))
     with_events = [
         (at, place) for at, line in enumerate(lines) for place, each in enumerate(line.get("got", [])) if "events" in each
     ]
     at, place = with_events[nth * (len(with_events) - 1) // 7]
+    lines[at] = copy.deepcopy(lines[at])
     events = lines[at]["got"][place]["events"]
     match nth % 4:
         case 0:

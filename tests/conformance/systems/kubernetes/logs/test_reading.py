@@ -327,15 +327,16 @@ QUOTES = klog(at(3), 'Failed to update lock: {"kind":"Status","code":500}') + "\
 WITH_PIDS = "".join(
     re.sub(r" +\d+ (?=\S+\.go)", f" {pid} ", text(own)) for pid, own in zip((11, 22), handover().values(), strict=True)
 )
+LONG_TEXT = f"{'other text ' * 30}\n" * 1000
 MIXED = {
     "after": AUDIT + WITH_PIDS,
     "before": WITH_PIDS + AUDIT,
-    "long before": WITH_PIDS + "other text\n" * 30_000 + AUDIT,
+    "long before": WITH_PIDS + LONG_TEXT + AUDIT,
     "with an object": AUDIT + QUOTES + WITH_PIDS,
     "prefixed": "".join(f"{iso(at(0))} stdout F {line}" for line in AUDIT.splitlines(keepends=True)) + WITH_PIDS,
     "JSON": paste({"audit.log": AUDIT} | {pod: text(own, klog_json) for pod, own in handover().items()}, has_headings=True),
     "around": paste(
-        {"cp-a": "other text\n" * 30_000 + text(handover()["cp-a"]), "audit.log": AUDIT, "cp-b": text(handover()["cp-b"])},
+        {"cp-a": LONG_TEXT + text(handover()["cp-a"]), "audit.log": AUDIT, "cp-b": text(handover()["cp-b"])},
         has_headings=True,
     ),
 }

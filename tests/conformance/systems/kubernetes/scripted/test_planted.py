@@ -57,12 +57,12 @@ def row_of(rule: str) -> list[str]:
     return next(row for row in ROWS if row[0] == rule)
 
 
-def with_rule_alone(rule: str, script: str, monkeypatch: pytest.MonkeyPatch) -> Result:
+def explore_with_rules(ids: Sequence[str], script: str, monkeypatch: pytest.MonkeyPatch) -> Result:
     whole, scenario = SCRIPTS[script](), load(f"scripted-{script}")
-    if whole.fixed and any(hazard.id == rule for hazard in whole.hazards):
+    if whole.fixed and any(hazard.id in ids for hazard in whole.hazards):
         whole = whole.fixed
-    listed = [found for found in whole.rules if found.id == rule]  # A script may leave its caches less lag.
-    monkeypatch.setitem(SCRIPTS, script, lambda: whole._replace(rules=listed or [load_all_rules()[rule]], hazards=()))
+    rules = {**load_all_rules(), **{rule.id: rule for rule in whole.rules}}  # A script may leave its caches less lag.
+    monkeypatch.setitem(SCRIPTS, script, lambda: whole._replace(rules=[rules[id_] for id_ in ids], hazards=()))
     scenario.refines, scenario.distinct = [], []
     return explore_scenario(script, scenario, Limits())
 
@@ -71,7 +71,7 @@ def with_rule_alone(rule: str, script: str, monkeypatch: pytest.MonkeyPatch) -> 
 def test_the_rule_finds_its_mistake(rule: str, plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
     _, script, *mistake = row_of(rule)
     plant(*mistake)
-    result = with_rule_alone(rule, script, monkeypatch)
+    result = explore_with_rules([rule], script, monkeypatch)
     assert (result.verdict, result.property) == (Verdict.VIOLATED, rule)
 
 
@@ -104,10 +104,12 @@ def test_each_rule_has_a_reason() -> None:
 
 def test_a_rule_that_no_script_lists_holds_in_the_script_of_its_mistake(monkeypatch: pytest.MonkeyPatch) -> None:
     listed = {rule.id for script in SCRIPTS.values() for rule in (*script().rules, *script().hazards)}
-    unlisted = [(rule, row_of(rule)[1]) for rule in ON_REFERENCE - listed]
-    for rule, script in [("only_own_pods_are_bound", "scheduled-replicas"), *unlisted]:
-        with monkeypatch.context() as context:
-            assert with_rule_alone(rule, script, context).verdict is Verdict.HOLDS, rule
+    unlisted = {"scheduled-replicas": ["only_own_pods_are_bound"]}
+    for rule in sorted(ON_REFERENCE - listed):
+        unlisted.setdefault(row_of(rule)[1], []).append(rule)
+    for script, ids in unlisted.items():
+        result = explore_with_rules(ids, script, monkeypatch)
+        assert result.verdict is Verdict.HOLDS, result.message
 
 
 @pytest.mark.parametrize(
