@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
+from copy import copy
+from functools import cache
 from random import Random
 from typing import Any
 
@@ -11,8 +14,12 @@ from kubeproof.impl.apiserver.access import OPEN, Access
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.watch import Watch
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
+from kubeproof.impl.store import Server
 
+Send = Callable[..., tuple[int, Any]]
 MERGE = {"Content-Type": "application/merge-patch+json"}
 NOW = "2026-01-01T01:00:00Z"
 MAPS = "/api/v1/namespaces/default/configmaps"
@@ -23,14 +30,25 @@ def in_default(resource: str) -> str:
     return f"/api/v1/namespaces/default/{resource}"
 
 
+def start_server(now: Callable[[], str], release: Release = DEFAULT_RELEASE, **options: Any) -> Alone:
+    """Return a server on a copy of a bootstrapped store. Bootstrapping it again would cost more than most tests."""
+    first, random = _bootstrap(now(), release, **options)
+    store = Server.restore(first.options, first.export(0), 0)
+    return Alone(now, copy(random), store, bootstraps=False, settings=Settings(release=release), **options)
+
+
+@cache
+def _bootstrap(time: str, release: Release, **options: Any) -> tuple[Server, Random]:
+    random = Random(1)
+    return Alone(lambda: time, random, settings=Settings(release=release), **options).store, random
+
+
 class Client:
     """Sends requests. A minute passes when `wait` is called. `warnings` are those of the last answer."""
 
     def __init__(self, bugs: Bugs = AS_RELEASED, access: Access = OPEN) -> None:
         self.minute, self.warnings = 0, list[str]()
-        self.server = Alone(
-            lambda: f"2026-01-01T00:{self.minute:02}:00Z", Random(1), bugs=bugs, libraries=LIBRARIES, access=access
-        )
+        self.server = start_server(lambda: f"2026-01-01T00:{self.minute:02}:00Z", bugs=bugs, libraries=LIBRARIES, access=access)
 
     def wait(self) -> None:
         self.minute += 1

@@ -4,16 +4,15 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from random import Random
 from typing import Any
 
-from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.cloud import Bugs, Cloud, Options, cloud_controllers
 from kubeproof.impl.cloud.resources import Instance, Resources
 from kubeproof.impl.release import Release
+from tests.impl.apiserver.client import start_server
 
 NODES, SERVICES = "/api/v1/nodes", "/api/v1/namespaces/default/services"
 OPTIONS = Options(cluster_cidr="10.244.0.0/16", node_status_update_frequency=60)
@@ -34,7 +33,7 @@ class World:
         self.release = release
         self.writes: list[tuple[str, str]] = []
         self.cloud = Cloud(Resources(tuple(instance(number) for number in range(1, nodes + 1))))
-        self.server = Alone(lambda: timestamp(self.now), Random(1))
+        self.server = start_server(lambda: timestamp(self.now))
         for number in range(1, nodes + 1):
             self.add_node(number)
         self.manager: ControllerManager | None = None

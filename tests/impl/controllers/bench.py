@@ -4,17 +4,15 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Collection, Iterable
-from random import Random
 from typing import Any
 
-from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
+from tests.impl.apiserver.client import start_server
 
 PATHS = {
     "Pod": "/api/v1/namespaces/default/pods",
@@ -47,7 +45,7 @@ class Bench:
         """The collections whose events the controllers do not get."""
         self.fails: Callable[[Request], bool] = lambda _request: False
         """Whether a request of the controllers gets status 500."""
-        self._server = Alone(lambda: timestamp(self.now), Random(1), settings=Settings(release=release))
+        self._server = start_server(lambda: timestamp(self.now), release)
         self.send("POST", "/api/v1/namespaces/default/serviceaccounts", {"metadata": {"name": "default"}})
         self._manager = ControllerManager(controllers, self._handle, lambda: None, release=release)
 

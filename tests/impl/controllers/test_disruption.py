@@ -13,6 +13,16 @@ from kubeproof.impl.controllers.disruption import DISRUPTION
 from kubeproof.impl.controllers.replica_set import replica_set
 from tests.impl.controllers.bench import PATHS, Bench, conditions, workload
 from tests.impl.controllers.world import World
+from tests.impl.syncs import (
+    KEY,
+    edit,
+    holds,
+    list_keys,
+    make,
+    make_pod,
+    owned_by,
+    sync,
+)
 
 SELECTOR = {"matchLabels": {"app": "web"}}
 POD = {"containers": [{"name": "main", "image": "app:1"}]}
@@ -105,3 +115,51 @@ def test_an_error_other_than_a_conflict_forbids_evictions(code: int, fails_safe:
     world.pass_time(1)
     assert any(b"SyncFailed" in each.body for each in world.requests) == fails_safe
     assert conditions(world.get(f"{PATHS['PodDisruptionBudget']}/web")) == {"DisruptionAllowed": "False InsufficientPods"}
+
+
+BUDGET = make("PodDisruptionBudget", spec={"selector": SELECTOR, "maxUnavailable": 1})
+ABOVE = make("Deployment", "above", spec={"replicas": 5})
+SETS = [make("ReplicaSet", name, metadata=owned_by(ABOVE), spec={"replicas": 3}) for name in "ab"]
+LEGACY = make("ReplicationController", spec={"replicas": 4})
+DISCOVERY = [
+    {"name": "other", "kind": "Other"},
+    {"name": "other/scale", "kind": "Scale"},
+    {"name": "replicationcontrollers", "kind": "ReplicationController"},
+    {"name": "replicationcontrollers/scale", "kind": "Scale"},
+]
+
+
+@pytest.mark.parametrize(
+    ("owners", "cached", "expected"),
+    [
+        (SETS, [*SETS, ABOVE], 5),
+        (SETS, SETS, 6),
+        (SETS, SETS[:1], None),
+        (SETS[:1], [edit(SETS[0], metadata={"uid": "successor"}), ABOVE], None),
+        ([LEGACY], [LEGACY], 4),
+    ],
+)
+def test_the_expected_pods_are_the_scale_of_the_topmost_owners(owners, cached, expected):
+    pods = [make_pod(owner["metadata"]["name"], owner=owner) for owner in owners]
+    done = sync(DISRUPTION, BUDGET, *pods, *cached, fails={"GET /api/v1": Response(200, {"resources": DISCOVERY})})
+    assert done.status.get("expectedPods") == expected
+    assert done.conditions == {"DisruptionAllowed": "InsufficientPods" if expected else "SyncFailed"}
+
+
+@pytest.mark.parametrize(
+    ("state", "marked", "is_cleared", "after_s"),
+    [
+        ("ready", {"since_s": 100}, False, 20),
+        ("ready", {"since_s": 120}, True, None),
+        ("ready", {"status": "False"}, False, None),
+        ("ready", {"reason": "TerminationByKubelet"}, False, None),
+        ("deleted", {}, False, None),
+        ("failed", {}, False, None),
+    ],
+)
+def test_a_pod_that_is_not_deleted_within_two_minutes_is_no_target_any_more(state, marked, is_cleared, after_s):
+    pod = make_pod(state=state, status=holds("DisruptionTarget", **marked))
+    done = sync(DISRUPTION, pod, key=("pod", KEY))
+    cleared = pod["status"] | holds("DisruptionTarget", "False", 0, observedGeneration=1)
+    assert (done.status, done.after_s) == (cleared if is_cleared else None, after_s)
+    assert list_keys(DISRUPTION, None, pod) == ([("pod", KEY)] if is_cleared or after_s else [])

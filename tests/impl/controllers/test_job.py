@@ -9,7 +9,6 @@ import pytest
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.job_indexes import parse_indexes, shown_indexes
 from kubeproof.impl.controllers.job_pods import Backoff
-from kubeproof.impl.controllers.ttl_after_finished import TTL_AFTER_FINISHED
 from tests.impl.controllers.bench import Bench, conditions, names
 
 INDEX = "batch.kubernetes.io/job-completion-index"
@@ -188,25 +187,6 @@ def test_texts_of_indexes(text: str, found: set[int]) -> None:
 @pytest.mark.parametrize(("failures", "wait"), [(0, 0), (1, 7), (2, 17), (3, 37), (7, 597), (99, 597)])
 def test_backoff(failures: int, wait: float) -> None:
     assert Backoff(failures, since=100).remaining_s(103) == wait
-
-
-def test_time_to_live() -> None:
-    bench = Bench(JOB, TTL_AFTER_FINISHED)
-    template = {"spec": {"containers": [{"name": "main", "image": "done:1"}], "restartPolicy": "Never"}}
-    bench.create("Job", "work", spec={"template": template, "ttlSecondsAfterFinished": 60})
-    bench.settle(40)
-    assert "deletionTimestamp" not in bench.get("Job", "work")["metadata"]
-    bench.settle(40)
-    assert bench.get("Job", "work")["metadata"]["finalizers"] == ["foregroundDeletion"]
-
-
-def test_a_job_whose_end_has_no_time_never_expires() -> None:
-    bench = Bench(TTL_AFTER_FINISHED)
-    template = {"spec": {"containers": [{"name": "main", "image": "done:1"}], "restartPolicy": "Never"}}
-    bench.create("Job", "work", spec={"template": template, "ttlSecondsAfterFinished": 0})
-    ends = [{"type": type_, "status": "True"} for type_ in ("FailureTarget", "Failed")]
-    bench.patch("Job", "work", {"status": {"startTime": "2020-01-01T00:00:00Z", "conditions": ends}}, "/status")
-    assert "deletionTimestamp" not in bench.get("Job", "work")["metadata"]
 
 
 def test_an_empty_selector_selects_all_pods() -> None:

@@ -8,12 +8,23 @@ from typing import Any
 import pytest
 
 from kubeproof.impl.client.times import timestamp
-from kubeproof.impl.controllers.bugs import NO_BUGS
-from kubeproof.impl.controllers.deletion_order import by_loss
+from kubeproof.impl.controllers.bugs import AS_RELEASED, NO_BUGS
+from kubeproof.impl.controllers.deletion_order import COST, by_loss
 from kubeproof.impl.controllers.replica_set import replica_set, replication_controller
 from tests.impl.controllers.bench import Bench, conditions, names, template, workload
-
-NOW = 1_800_000_000
+from tests.impl.syncs import (
+    DELETED,
+    NOW,
+    SELECTOR,
+    TEMPLATE,
+    TERMINATING_NAMESPACE,
+    ago,
+    edit,
+    holds,
+    make,
+    make_pod,
+    sync,
+)
 
 
 def test_follows_its_size() -> None:
@@ -115,3 +126,44 @@ def test_replication_controller() -> None:
     bench.patch("Pod", "orphan", {"metadata": {"labels": {"app": "released"}}})
     bench.patch("ReplicationController", "web", {"spec": {"replicas": 0}}, "/scale")
     assert names(bench.all("Pod")) == ["orphan", "other"]
+
+
+WEB = make("ReplicaSet", spec={"replicas": 7, "selector": SELECTOR, "template": TEMPLATE})
+
+
+@pytest.mark.parametrize(
+    ("value", "fails", "requests", "reason"),
+    [
+        (WEB, {"POST": [201, 400]}, 3, "FailedCreate"),
+        (WEB, {"POST": TERMINATING_NAMESPACE}, 6, None),
+        (edit(WEB, metadata=DELETED), {}, 0, None),
+        (edit(WEB, spec={"replicas": 0}), {"DELETE": 404}, 1, None),
+        (edit(WEB, spec={"replicas": 0}), {"DELETE": 400}, 1, "FailedDelete"),
+    ],
+)
+def test_a_failed_request_ends_the_batches_and_becomes_a_condition(value, fails, requests, reason):
+    done = sync(replica_set(AS_RELEASED), value, make_pod(owner=WEB), fails=fails)
+    assert (len(done.writes) - 1, done.conditions.get("ReplicaFailure"), done.has_failed) == (requests, reason, bool(reason))
+
+
+def restart_init(policy):
+    status = {"initContainerStatuses": [{"name": "first", "restartCount": 1}]}
+    return {"spec": {"initContainers": [{"name": "first", "restartPolicy": policy}]}, "status": status}
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [
+        ({"metadata": {"annotations": {COST: str(2**31)}}}, {"metadata": {"annotations": {COST: "1"}}}),
+        ({"metadata": {"annotations": {COST: "+2"}}}, {"metadata": {"annotations": {COST: "1"}}}),
+        ({"status": holds("Ready", lastTransitionTime="")}, {}),
+        ({"status": holds("Ready", since_s=0)}, {}),
+        ({"status": holds("Ready", since_s=61), "metadata": {"uid": "a"}}, {}),
+        (restart_init("Always"), restart_init("")),
+        ({"status": {"containerStatuses": [{"restartCount": 0}, {"restartCount": 1}]}}, restart_init("Always")),
+        ({"metadata": {"creationTimestamp": ago(100)}}, {}),
+    ],
+)
+def test_the_finer_criteria_of_a_deletion(first, second):
+    pods = [make_pod("z", **first), make_pod("y", **second)]
+    assert by_loss(pods, Counter(), NOW) == by_loss(pods[::-1], Counter(), NOW) == pods

@@ -10,6 +10,14 @@ from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.controllers.resource_quota import resource_quota
 from tests.impl.apiserver.client import MERGE, in_default
 from tests.impl.controllers.world import World
+from tests.impl.syncs import (
+    KEY,
+    edit,
+    list_keys,
+    make,
+    make_pod,
+    sync,
+)
 
 QUOTAS, PODS = in_default("resourcequotas"), in_default("pods")
 
@@ -51,3 +59,29 @@ def test_wrong_usage_is_corrected_in_each_period() -> None:
     assert used(cluster) == {"pods": "4"}
     cluster.pass_time(300)
     assert used(cluster) == {"pods": "2"}
+
+
+QUOTA = make("ResourceQuota", spec={"hard": {"pods": "5", "services.nodeports": "1", "count/widgets.example.com": "1"}})
+SERVICE = make("Service", spec={"type": "NodePort"})
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "keys"),
+    [
+        (None, make_pod(), []),
+        (make_pod(), make_pod(state="unready"), []),
+        (make_pod(state="failed"), make_pod(state="failed deleted"), []),
+        (SERVICE, SERVICE, []),
+        (SERVICE, edit(SERVICE, spec={"type": "ClusterIP"}), [KEY]),
+        (make("Secret"), None, []),
+        (make("Secret"), make("Secret"), []),
+    ],
+)
+def test_only_a_change_that_frees_a_limited_resource_starts_a_count(old, new, keys):
+    assert list_keys(resource_quota(DEFAULT), old, new, QUOTA) == keys
+
+
+def test_the_usage_of_an_unknown_kind_is_left_as_it_is():
+    quota = edit(QUOTA, status={"used": {"count/widgets.example.com": "1", "secrets": "1"}})
+    expected = {"pods": "0", "services.nodeports": "0", "count/widgets.example.com": "1"}
+    assert sync(resource_quota(DEFAULT), quota).status["used"] == expected

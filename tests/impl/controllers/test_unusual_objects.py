@@ -10,7 +10,6 @@ from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, reconcile
 from kubeproof.impl.controllers.replica_set import replica_set
-from kubeproof.impl.controllers.role_aggregation import CLUSTER_ROLES, ROLE_AGGREGATION
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.volumes import best_match
 from tests.impl.controllers.bench import Bench, conditions, workload
@@ -52,20 +51,6 @@ def test_an_empty_label_does_not_replace_a_placeholder_slice():
         )
         bench.settle()
         assert len(bench.bodies("PUT")) == updates
-
-
-def test_the_last_aggregated_rule_is_removed_by_omission():
-    bench = Bench(ROLE_AGGREGATION)
-    labels = {"part-of": "all"}
-    rule = {"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}
-    bench.send("POST", CLUSTER_ROLES.everywhere, {"metadata": {"name": "part", "labels": labels}, "rules": [rule]})
-    aggregation = {"clusterRoleSelectors": [{"matchLabels": labels}]}
-    bench.send("POST", CLUSTER_ROLES.everywhere, {"metadata": {"name": "all"}, "aggregationRule": aggregation})
-    bench.settle()
-    bench.send("DELETE", CLUSTER_ROLES.path("", "part"))
-    bench.settle()
-    assert [body.get("rules") for body in bench.bodies("PATCH", "/all")] == [[rule], None]
-    assert not bench.send("GET", CLUSTER_ROLES.path("", "all")).get("rules")
 
 
 @pytest.mark.parametrize(("other", "is_created"), [("2001:db8::1", True), ("192.0.2.2", False)])

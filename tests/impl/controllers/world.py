@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from random import Random
 from typing import Any
 
-from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.bugs import NO_BUGS, Bugs
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import Object, Resource
 from kubeproof.impl.client.times import seconds, timestamp
-from tests.impl.apiserver.client import Client
+from tests.impl.apiserver.client import Client, start_server
 
 START = seconds("2026-01-01T00:00:00Z")
 
@@ -24,7 +22,7 @@ class World(Client):
     def __init__(self, *controllers: Controller, bugs: Bugs = NO_BUGS) -> None:
         super().__init__()
         self.now = START
-        self.server = Alone(lambda: timestamp(self.now), Random(1))
+        self.server = start_server(lambda: timestamp(self.now))
         self.writes: list[tuple[str, str, str]] = []
         self.requests: list[Request] = []
         """All requests of the controllers, except watches."""

@@ -1,0 +1,85 @@
+"""Adoption and release, as by client-go's ControllerRefManager."""
+
+import pytest
+
+from kubeproof.impl.client.controller import Controller, Next
+from kubeproof.impl.client.requests import JOBS, PODS
+from kubeproof.impl.controllers.adoption import claim
+from kubeproof.impl.controllers.job import JOB
+from kubeproof.impl.controllers.job_pods import FINALIZER
+from tests.impl.syncs import (
+    DELETED,
+    KEY,
+    SELECTOR,
+    edit,
+    list_keys,
+    make,
+    make_pod,
+    sync,
+)
+
+OWNER = make("Job", spec={"selector": SELECTOR})
+OTHER = {"labels": {"app": "other"}}
+ORPHAN, OWN = make_pod("a"), make_pod("a", owner=OWNER)
+STRAY = edit(OWN, metadata=OTHER)
+ADOPTION = ["GET jobs/web", "PATCH pods/a"]
+
+
+def claim_pods(view, _memory, key, _now):
+    return Next((yield from claim(view.release, view.get(JOBS, key), JOBS, PODS, view.all(PODS), finalizer=FINALIZER)))
+
+
+CLAIMER = Controller("claimer", (), claim_pods)
+
+
+@pytest.mark.parametrize(
+    ("cached", "requests", "claimed"),
+    [
+        ([OWNER, OWN], [], 1),
+        ([OWNER, ORPHAN, make_pod("b")], [*ADOPTION, "PATCH pods/b"], 2),
+        ([OWNER, STRAY], ["PATCH pods/a"], 0),
+        ([OWNER, edit(STRAY, metadata=DELETED)], ["PATCH pods/a"], 0),
+        ([OWNER, edit(ORPHAN, metadata=OTHER)], [], 0),
+        ([OWNER, edit(ORPHAN, metadata=DELETED)], [], 0),
+        ([edit(OWNER, metadata=DELETED), ORPHAN], [], 0),
+    ],
+)
+def test_an_owner_has_the_pods_that_it_selects(cached, requests, claimed):
+    done = sync(CLAIMER, *cached)
+    assert (done.requests, len(done.memory)) == (requests, claimed)
+
+
+@pytest.mark.parametrize("metadata", [DELETED, {"uid": "successor"}])
+def test_an_owner_that_only_the_cache_still_has_adopts_nothing(metadata):
+    done = sync(CLAIMER, OWNER, ORPHAN, stored=[edit(OWNER, metadata=metadata)])
+    assert (done.writes, done.has_failed) == ([], True)
+
+
+@pytest.mark.parametrize(
+    ("pod", "code", "claimed"), [(ORPHAN, 404, []), (ORPHAN, 422, None), (STRAY, 422, []), (STRAY, 400, None)]
+)
+def test_only_the_deletion_of_a_pod_excuses_a_failed_patch(pod, code, claimed):
+    assert sync(CLAIMER, OWNER, pod, fails={"PATCH": code}).memory == claimed
+
+
+@pytest.mark.parametrize("finalizers", [[], [FINALIZER]])
+def test_the_finalizer_comes_and_goes_with_the_owner(finalizers):
+    [adopted] = sync(CLAIMER, OWNER, edit(ORPHAN, metadata={"finalizers": finalizers})).memory
+    [release] = sync(CLAIMER, OWNER, STRAY).bodies
+    assert adopted["metadata"]["finalizers"] == release["metadata"]["$deleteFromPrimitiveList/finalizers"] == [FINALIZER]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "keys"),
+    [
+        (None, ORPHAN, [KEY]),
+        (ORPHAN, ORPHAN, []),
+        (ORPHAN, None, []),
+        (edit(ORPHAN, metadata=OTHER), ORPHAN, [KEY]),
+        (make_pod("a", owner=make("DaemonSet")), ORPHAN, [KEY]),
+        (None, make_pod("a", owner=make("DaemonSet")), []),
+        (OWN, None, [KEY]),
+    ],
+)
+def test_an_orphan_queues_the_owners_that_may_adopt_it_now(old, new, keys):
+    assert list_keys(JOB, old, new, OWNER) == keys

@@ -1,0 +1,174 @@
+"""Single syncs of a DaemonSet (pkg/controller/daemon)."""
+
+import pytest
+
+from kubeproof.impl.apiserver.messages import Response
+from kubeproof.impl.controllers.daemon_pods import new_pod, target_of
+from kubeproof.impl.controllers.daemon_set import DAEMON_SET, Backoff, Memory, Stage, daemon_set
+from kubeproof.impl.controllers.revisions import REVISION_LABEL, data_of
+from kubeproof.impl.release import DEFAULT_RELEASE, MIXED
+from tests.impl.syncs import (
+    DELETED,
+    KEY,
+    NOW,
+    SELECTOR,
+    TEMPLATE,
+    edit,
+    list_keys,
+    make,
+    make_node,
+    make_pod,
+    owned_by,
+    sync,
+)
+
+SPEC = {"selector": SELECTOR, "template": TEMPLATE, "revisionHistoryLimit": 0}
+STRATEGY = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 1}}
+WEB = make("DaemonSet", spec=SPEC | {"updateStrategy": STRATEGY}, status={"numberMisscheduled": 0})
+SURGING = edit(WEB, spec={"updateStrategy": {"rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}}})
+NODES = [
+    make_node("a"),
+    make_node("b"),
+    make_node("closed", spec={"taints": [{"key": "x", "effect": "NoSchedule"}]}),
+    make_node("evicting", spec={"taints": [{"key": "x", "effect": "NoExecute"}]}),
+]
+
+
+def make_revision(name, number, **fields):
+    metadata = owned_by(WEB) | {"labels": {"app": "web", REVISION_LABEL: name}}
+    return edit(make("ControllerRevision", name, metadata=metadata, revision=number, data=data_of(WEB)), **fields)
+
+
+NEW, OLD = make_revision("new", 2), make_revision("old", 1, data={"spec": None})
+
+
+def make_daemons(text):
+    """Return pods such as `a-old unready, b-new`, whose names start with their node and their revision."""
+    pods = []
+    for name, _, state in (part.partition(" ") for part in text.split(", ")):
+        node, revision = name.split("-")[:2]
+        spec = new_pod(WEB, revision, node)["spec"] | {"nodeName": None if "unbound" in state else node}
+        pods.append(make_pod(name, state, WEB, metadata={"labels": {REVISION_LABEL: revision}}, spec=spec))
+    return pods
+
+
+def sync_daemons(text, *cached, controller=DAEMON_SET, **options):
+    return sync(controller, WEB, NEW, *NODES, *make_daemons(text), *cached, **options)
+
+
+@pytest.mark.parametrize(
+    ("value", "pods", "created", "deleted"),
+    [
+        (WEB, "a-new, closed-new, evicting-new", ["b"], ["evicting-new"]),
+        (WEB, "a-new, b-new, lost-new, lost-new-2 unbound", [], ["lost-new-2"]),
+        (WEB, "a-new unbound, a-new-2, b-new succeeded", [], ["a-new", "b-new"]),
+        (WEB, "a-new deleted, b-new deleted failed", ["b"], []),
+        (WEB, "a-new failed, a-new-2 failed, b-new", [], ["a-new"]),
+        (WEB, "a-old, b-new", [], ["a-old"]),
+        (WEB, "a-old, b-new unready", [], []),
+        (WEB, "a-old, b-old deleted", [], []),
+        (WEB, "a-old unready, b-old", [], ["a-old"]),
+        (WEB, "a-old", ["b"], []),
+        (edit(WEB, spec={"updateStrategy": {"type": "OnDelete"}}), "a-old, b-new", [], []),
+        (edit(WEB, spec={"template": {"spec": {"nodeName": "b"}}}), "a-new", ["b"], ["a-new"]),
+        (edit(WEB, metadata=DELETED), "a-old", [], []),
+        (SURGING, "a-old, b-new", ["a"], []),
+        (SURGING, "a-old, a-new unready, b-old", [], []),
+        (SURGING, "a-old, a-new unready, b-old unready", ["b"], []),
+        (SURGING, "a-old, a-new, b-old", [], ["a-old"]),
+        (SURGING, "a-old unready, a-new unready, b-new", [], ["a-old"]),
+        (SURGING, "a-new deleted, b-new", ["a"], []),
+        (SURGING, "a-new, b-new, closed-old", [], ["closed-old"]),
+        (SURGING, "a-new, b-new unready, closed-old", [], []),
+        (SURGING, "a-new, b-new unready, closed-old unready", [], ["closed-old"]),
+        (SURGING, "a-new, b-new, lost-old, lost-new", [], ["lost-old"]),
+    ],
+)
+def test_the_next_pods(value, pods, created, deleted):
+    done = sync_daemons(pods, value)
+    assert ([*map(target_of, done.select("POST pods"))], done.list_names("DELETE pods/")) == (created, deleted)
+
+
+@pytest.mark.parametrize(
+    ("generation", "since_s", "delay_s", "deleted", "after_s"),
+    [(1, 3, 4, 0, 1), (1, 4, 4, 1, 8), (1, 600, 600, 1, 900), (1, 1800, 600, 1, 1), (0, 3, 4, 1, 1)],
+)
+def test_the_deletion_of_failed_pods_backs_off(generation, since_s, delay_s, deleted, after_s):
+    done = sync_daemons("a-new failed, b-new", memory=Memory(generation, (Backoff("a", NOW - since_s, delay_s),)))
+    assert (len(done.select("DELETE")), done.after_s) == (deleted, after_s)
+
+
+def test_a_pod_is_available_later_than_it_is_ready():
+    done = sync_daemons("a-new, b-new unready, closed-new", edit(WEB, spec={"minReadySeconds": 70}))
+    assert [done.status[name] for name in ("numberReady", "numberUnavailable", "numberMisscheduled")] == [1, 2, 1]
+    assert done.after_s == 10
+
+
+@pytest.mark.parametrize(
+    ("fails", "deletions", "has_failed"),
+    [({"DELETE pods": 404}, 2, False), ({"DELETE pods": 400}, 1, True), ({"DELETE controllerrevisions": 500}, 2, True)],
+)
+def test_the_status_is_written_despite_a_failure(fails, deletions, has_failed):
+    done = sync_daemons("evicting-new", OLD, fails=fails)
+    assert (len(done.select("DELETE")), done.has_failed, done.status["desiredNumberScheduled"]) == (deletions, has_failed, 2)
+
+
+@pytest.mark.parametrize(
+    ("stage", "methods", "generation"),
+    [
+        (Stage.MANAGE, "POST DELETE PUT", 1),
+        (Stage.UPDATE, "DELETE DELETE PUT", 1),
+        (Stage.CLEAN_UP, "DELETE PUT", 1),
+        (Stage.STATUS, "PUT", 0),
+    ],
+)
+def test_a_later_stage_omits_the_earlier_ones(stage, methods, generation):
+    done = sync_daemons("a-other unready", OLD, controller=daemon_set(stage=stage))
+    assert ([text.split()[0] for text in done.writes], done.status["observedGeneration"]) == (methods.split(), generation)
+
+
+@pytest.mark.parametrize(("release", "collisions"), [(DEFAULT_RELEASE, 3), (MIXED, None)])
+def test_after_a_conflict_only_the_counts_are_written(release, collisions):
+    done = sync_daemons("a-new, b-new", stored=[edit(WEB, status={"collisionCount": 3})], fails={"PUT": [409]}, release=release)
+    assert done.status.get("collisionCount") == collisions
+    assert sync_daemons("a-new, b-new", edit(WEB, status=done.status), release=release).writes == []
+
+
+def test_the_order_of_nodes_and_of_failed_pods_is_a_choice():
+    controller = daemon_set(lambda items, count: items[::-1][:count])
+    done = sync_daemons("closed-new failed, closed-new-2 failed", controller=controller)
+    assert ([*map(target_of, done.select("POST"))], done.list_names("DELETE pods/")) == (["b", "a"], ["closed-new-2"])
+
+
+def test_a_duplicate_revision_is_labelled_and_then_deleted_after_its_pods_are_relabelled():
+    done = sync_daemons("a-twin, b-new", make_revision("twin", 1, metadata={"labels": {REVISION_LABEL: None}}))
+    assert done.writes[:3] == ["PUT controllerrevisions/twin", "PATCH pods/a-twin", "DELETE controllerrevisions/twin"]
+    assert [body["metadata"]["labels"][REVISION_LABEL] for body in done.bodies[:2]] == ["twin", "new"]
+
+
+@pytest.mark.parametrize(
+    ("code", "taken", "counted", "collisions", "has_failed"),
+    [(409, NEW, 0, None, False), (409, OLD, 0, 1, True), (409, OLD, 1, None, True), (400, OLD, 0, None, True)],
+)
+def test_a_collision_is_counted_once(code, taken, counted, collisions, has_failed):
+    fails = {"POST": code, "GET controllerrevisions": Response(200, taken)}
+    done = sync(DAEMON_SET, WEB, stored=[edit(WEB, status={"collisionCount": counted})], fails=fails)
+    assert ((done.status or {}).get("collisionCount"), done.has_failed) == (collisions, has_failed)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "pods", "keys"),
+    [
+        (None, NODES[0], "b-new", [KEY]),
+        (None, NODES[0], "a-new", []),
+        (NODES[0], NODES[0], "b-new", []),
+        (NODES[0], None, "a-new", []),
+        (NODES[0], make_node("a", metadata={"labels": {"x": "y"}}), "b-new", [KEY]),
+        (make_node("closed"), NODES[2], "closed-new", []),
+        (make_node("evicting"), NODES[3], "evicting-new", [KEY]),
+        (None, NEW, "a-new", []),
+        (NEW, None, "a-new", [KEY]),
+    ],
+)
+def test_the_changes_that_start_a_sync(old, new, pods, keys):
+    assert list_keys(DAEMON_SET, old, new, WEB, *make_daemons(pods)) == keys

@@ -1,0 +1,145 @@
+"""Nodes that become unreachable, and the taints that they get."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubeproof.impl.controllers import DEFAULT
+from kubeproof.impl.controllers.bugs import NO_BUGS
+from kubeproof.impl.controllers.node_lifecycle import Memory, Sign, node_lifecycle
+from kubeproof.impl.controllers.zones import EXCLUDED, FULL, NORMAL, Zone, rate_of, state_of
+from tests.impl.controllers.nodes import MERGE, NODES, PODS, READY, Nodes
+from tests.impl.syncs import (
+    NOW,
+    ago,
+    list_keys,
+    make,
+    make_node,
+    make_pod,
+    sync,
+)
+
+
+def test_a_silent_node() -> None:
+    nodes = Nodes()
+    nodes.run(200)
+    assert nodes.ready(f"{NODES}/n0") == "True"
+    nodes.silent = {"n0"}
+    nodes.run(70)
+    assert nodes.ready(f"{NODES}/n0") == "Unknown"
+    assert nodes.taints("n0") == {("unreachable", "NoSchedule"), ("unreachable", "NoExecute")}
+    assert [nodes.ready(f"{PODS}/{name}") for name in ("n0", "n1")] == ["False", "True"]
+    nodes.do("PATCH", f"{NODES}/n0/status", {"status": {"conditions": READY}}, **MERGE)
+    nodes.silent = set()
+    nodes.run(10)
+    assert not nodes.taints("n0")
+
+
+def test_nobody_is_evicted_when_all_nodes_are_silent() -> None:
+    nodes = Nodes()
+    nodes.silent = {*nodes.names}
+    nodes.run(200)
+    assert {nodes.ready(f"{NODES}/{name}") for name in nodes.names} == {"Unknown"}
+    assert {taint for name in nodes.names for taint in nodes.taints(name)} == {("unreachable", "NoSchedule")}
+
+
+CONTROLLER = node_lifecycle(DEFAULT, NO_BUGS)
+HEALTHY = Zone(NORMAL, 0.1)
+FRESH = Sign("", "", NOW)
+
+
+def monitor(*cached, sign=FRESH, zone=HEALTHY, due_s=0, **options):
+    """Run a step for the node `node`, which is known by a sign of life, in a zone with the healthy node `other`."""
+    signs = {"node": sign, "other": FRESH} if sign else {}
+    return sync(CONTROLLER, make_node("other"), *cached, memory=Memory(NOW + due_s, (*signs.items(),), (("/", zone),)), **options)
+
+
+def taint(name):
+    return {"taints": [{"key": f"node.kubernetes.io/{name}", "effect": "NoExecute"}]}
+
+
+def renew(age_s):
+    return make("Lease", "node", metadata={"namespace": "kube-node-lease"}, spec={"renewTime": ago(age_s)})
+
+
+def register(age_s):
+    return make("Node", "node", metadata={"creationTimestamp": ago(age_s)})
+
+
+@pytest.mark.parametrize(
+    ("cached", "sign", "reason"),
+    [
+        ([make_node()], Sign("", "", NOW - 50), None),
+        ([make_node()], Sign("", "", NOW - 51), "NodeStatusUnknown"),
+        ([make_node()], Sign("earlier", "", NOW - 51), None),
+        ([make_node(), renew(99)], Sign("", ago(100), NOW - 51), None),
+        ([make_node(), renew(101)], Sign("", ago(100), NOW - 51), "NodeStatusUnknown"),
+        ([make_node()], None, None),
+        ([register(60)], None, None),
+        ([register(61)], None, "NodeStatusNeverUpdated"),
+        ([register(61), renew(99)], None, None),
+    ],
+)
+def test_a_node_is_unknown_after_its_grace_period_without_a_new_sign_of_life(cached, sign, reason):
+    assert monitor(*cached, sign=sign).conditions.get("Ready") == reason
+
+
+@pytest.mark.parametrize(
+    ("node", "sign", "patches", "waiting"),
+    [
+        (make_node(ready="False"), FRESH, 0, ("node",)),
+        (make_node(ready="False", spec=taint("not-ready")), FRESH, 0, ()),
+        (make_node(ready="False", spec=taint("not-ready")), None, 1, ()),
+        (make_node(ready="False", spec=taint("unreachable")), FRESH, 2, ()),
+        (make_node(spec=taint("unreachable")), FRESH, 1, ()),
+    ],
+)
+def test_only_the_first_taint_of_a_node_waits_for_its_turn(node, sign, patches, waiting):
+    done = monitor(node, sign=sign)
+    assert (len(done.writes), done.memory.zones[0][1].waiting, done.after_s) == (patches, waiting, 0.1 if waiting else 5)
+
+
+def test_a_zone_taints_one_unhealthy_node_every_ten_seconds():
+    zone = Zone(NORMAL, 0.1, NOW, ("deleted", "other", "node", "next"))
+    done = monitor(make_node(ready="False"), make_node("next", "False"), zone=zone, due_s=30)
+    assert (done.writes, done.memory.zones[0][1].waiting, done.after_s) == (["PATCH nodes/node"], ("next",), 10)
+    assert monitor(make_node(), zone=HEALTHY.add("node")).memory.zones[0][1] == HEALTHY
+
+
+@pytest.mark.parametrize(
+    ("ready", "down", "rate"), [(1, 2, 0.1), (3, 3, 0.1), (2, 3, 0), (9, 11, 0), (20, 30, 0), (20, 31, 0.01), (0, 3, 0.1)]
+)
+def test_a_partly_disrupted_zone_slows_down_or_stops(ready, down, rate):
+    assert rate_of(state_of([True] * ready + [False] * down, DEFAULT), ready + down, DEFAULT) == rate
+
+
+def test_a_zone_changes_its_rate_with_its_state():
+    assert monitor(*[make_node(name, "False") for name in "abc"]).memory.zones[0][1].rate == 0
+
+
+@pytest.mark.parametrize(("state", "writes"), [(NORMAL, ["PATCH nodes/node"]), (FULL, [])])
+def test_an_outage_of_all_counted_nodes_removes_their_taints_once(state, writes):
+    excluded = make_node("other", metadata={"labels": {EXCLUDED: ""}})
+    assert monitor(make_node(ready="False", spec=taint("not-ready")), excluded, zone=Zone(state, 0)).writes == writes
+
+
+def test_after_an_outage_each_node_gets_a_new_grace_period():
+    memory = monitor(make_node(), sign=Sign("", "", NOW - 40), zone=Zone(FULL, 0)).memory
+    assert (dict(memory.signs)["node"], dict(memory.zones)) == (FRESH, {"/": HEALTHY})
+
+
+@pytest.mark.parametrize(
+    ("ready", "code", "marked", "known"),
+    [
+        ("True", 200, [], None),
+        ("False", 200, ["b/status"], ("a", "b")),
+        ("False", 404, ["b/status"], ("a", "b")),
+        ("False", 400, ["b/status"], ("a",)),
+    ],
+)
+def test_a_pod_that_appears_on_an_unready_node_is_marked(ready, code, marked, known):
+    node, new = make_node(ready=ready), make_pod("b")
+    done = monitor(node, make_pod("a"), new, sign=FRESH._replace(pods=("a",)), fails={"PUT": code})
+    assert (done.list_names("PUT pods/"), dict(done.memory.signs)["node"].pods) == (marked, known)
+    assert bool(list_keys(CONTROLLER, None, new, node)) == bool(marked)
+    assert list_keys(CONTROLLER, new, new, node) == list_keys(CONTROLLER, None, make_pod(state="unready"), node) == []
