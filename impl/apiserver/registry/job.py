@@ -43,7 +43,7 @@ class JobStrategy(Strategy):
         fill(spec, suspend=False, manualSelector=False, podReplacementPolicy="Failed" if has_policy else "TerminatingOrFailed")
         for rule in (spec.get("podFailurePolicy") or {}).get("rules") or ():
             for pattern in rule.get("onPodConditions") or ():
-                fill(pattern, status="True")
+                pattern["status"] = pattern.get("status") or "True"
 
     def prepare_for_create(self, value: Object) -> None:
         value["status"] = {}

@@ -95,7 +95,7 @@ def _status(status: Object) -> Iterator[Cause]:
                 yield invalid_value(f"status.{name}[{resource}]", amount, "must be a valid resource quantity")
     for resource, state in (status.get("allocatedResourceStatuses") or {}).items():
         if state not in RESIZE_STATES:
-            yield not_supported("status.allocatedResourceStatus", resource, RESIZE_STATES)
+            yield not_supported("status.allocatedResourceStatuses", resource, RESIZE_STATES)
 
 
 def _align_sources(spec: Object, old: Object) -> None:

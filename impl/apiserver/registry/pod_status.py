@@ -18,9 +18,9 @@ STATUSES = {"containerStatuses": "containers", "initContainerStatuses": "initCon
 def problems(status: Object, old: Object, spec: Object) -> Iterator[Cause]:
     """Problems with a new status: containers that have ended for good do not come back."""
     for number, condition in enumerate(status.get("conditions") or ()):
-        yield from at_least(f"metadata.conditions[{number}].observedGeneration", condition.get("observedGeneration"))
+        yield from at_least(f"status.conditions[{number}].observedGeneration", condition.get("observedGeneration"))
         if condition.get("type") not in OF_SYSTEM:
-            yield from qualified(f"metadata.conditions[{number}].Type", condition.get("type"))
+            yield from qualified(f"status.conditions[{number}].Type", condition.get("type"))
     nominated = status.get("nominatedNodeName")
     if nominated and nominated != old.get("nominatedNodeName"):
         yield from formed("status.nominatedNodeName", nominated, SUBDOMAIN)
