@@ -4,18 +4,14 @@ from __future__ import annotations
 
 import subprocess
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack
-from functools import partial
 from random import Random
 from typing import Any
 
 import pytest
 
 from kubeproof.impl.apiserver.alone import Alone
-from tests.impl.apiserver.client import NOW, Client
+from tests.impl.apiserver.client import NOW, Client, Send
 
-Send = Callable[..., tuple[int, Any]]
 DEFINITIONS, WIDGETS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", "/apis/example.com/v1/widgets"
 RULES, SPEC = "x-kubernetes-validations", "spec.validation.openAPIV3Schema.properties[spec]"
 NUMBER, TEXT = {"type": "integer"}, {"type": "string", "maxLength": 50}
@@ -39,22 +35,6 @@ def definition(spec: Any) -> dict[str, Any]:
     names = {"kind": "Widget", "plural": "widgets"}
     spec = {"group": "example.com", "scope": "Cluster", "names": names, "versions": [version]}
     return {"metadata": {"name": "widgets.example.com"}, "spec": spec}
-
-
-@pytest.fixture(scope="module", params=["reference", pytest.param("real", marks=pytest.mark.slow)])
-def send(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Send]:
-    if request.param == "reference":
-        yield Client().send
-        return
-    from tests.conformance.serve import real_components, server, test_etcd, test_real_components
-
-    real_components.find(real_components.API_SERVER)
-    with ExitStack() as stack:
-        url, _ = stack.enter_context(test_etcd.served())
-        cluster = server.Cluster(stack.enter_context(real_components.api_server(tmp_path_factory.mktemp("real"), url)))
-        client = stack.enter_context(cluster.client())
-        test_real_components.until_ready(cluster, client)
-        yield partial(cluster.send, client)
 
 
 def causes(response: tuple[int, Any]) -> list[dict[str, str]]:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
 
 import pytest
 
 from kubeproof.impl.apiserver.messages import Response
-from kubeproof.impl.client.candidate import DEFAULT, WRITES_S, Call, Candidate
-from kubeproof.impl.election import Options
+from kubeproof.impl.client.candidate import DEFAULT, WRITES_S, Call, Candidate, decode_record, encode_record, set_timing
+from kubeproof.impl.election import LeaderElectionRecord, Options
 from tests.impl.apiserver.client import Client
 
 pytestmark = pytest.mark.fast
@@ -78,3 +79,66 @@ def test_a_leader_that_ends_releases_its_lease_if_it_is_told_to() -> None:
         election = Election("a", options=replace(DEFAULT, release_on_cancel=releases))
         election._send("a", election.candidates["a"].stop(1.0, 1.0))
         assert (election.holder, election.leaders) == (holder, [])
+
+
+@pytest.mark.parametrize(("seconds", "ticks"), [((15, 10, 2), (60, 40, 8, 20)), ((0.1, 0.1, 0.1), (3, 2, 1, 4))])
+def test_flags_are_rounded_to_ticks_in_a_valid_order(seconds, ticks):
+    options = set_timing(DEFAULT, *seconds)
+    assert (options.lease_duration, options.renew_deadline, options.retry_period, options.request_timeout) == ticks
+
+
+def test_a_record_is_the_spec_of_a_lease():
+    record = LeaderElectionRecord("a", 60, None, 5, 2, "b")
+    spec = {"holderIdentity": "a", "leaseDurationSeconds": 15, "leaseTransitions": 2, "preferredHolder": "b"}
+    spec["renewTime"] = "1970-01-01T00:00:01.250000Z"
+    assert (encode_record(record), decode_record(spec)) == (spec, record)
+
+
+def start_leader():
+    """Return a candidate that has created its Lease at time 100, the Lease, and its first renewal at time 102."""
+    candidate = Candidate("work", "a", 100, max)
+    [read] = candidate.start(100, 100)
+    [creation] = candidate.receive(read.number, Response(404, {"reason": "NotFound"}), 100, 100)
+    assert (candidate.is_holder, candidate.may_write(100)) == (False, False)
+    lease = {"metadata": {"resourceVersion": "7"}, "spec": json.loads(creation.request.body)["spec"]}
+    for call in candidate.receive(creation.number, Response(201, lease), 100, 100) + candidate.advance(100, 100):
+        candidate.receive(call.number, Response(200, lease), 100, 100)
+    assert (candidate.is_holder, candidate.next_time()) == (True, 102)
+    [renewal] = candidate.advance(102, 102)
+    assert json.loads(renewal.request.body)["metadata"]["resourceVersion"] == "7"
+    return candidate, lease, renewal
+
+
+def test_a_renewal_counts_from_its_request():
+    candidate, lease, renewal = start_leader()
+    candidate.receive(renewal.number, Response(200, lease), 105, 105)
+    assert (candidate.may_write(108.9), candidate.may_write(109)) == (True, False)
+
+
+@pytest.mark.parametrize(
+    "response", [None, Response(500), Response(429), Response(400, {}), Response(409, {"reason": "Conflict"})]
+)
+def test_a_failed_renewal_is_followed_by_a_read_which_renews_nothing(response):
+    candidate, lease, renewal = start_leader()
+    [read] = candidate.receive(renewal.number, response, 103, 103)
+    [update] = candidate.receive(read.number, Response(200, lease), 103, 103)
+    assert (read.request.method, update.request.method, candidate.may_write(107)) == ("GET", "PUT", False)
+
+
+def test_the_failure_of_a_request_that_has_timed_out_does_not_fail_the_next():
+    candidate, lease, renewal = start_leader()
+    assert (candidate.advance(106, 106), candidate.next_time()) == ([], 107)
+    [read] = candidate.advance(107, 107)
+    assert candidate.receive(renewal.number, None, 108, 108) == []
+    [update] = candidate.receive(read.number, Response(200, lease), 108, 108)
+    candidate.advance(112, 112)
+    assert candidate.has_ended
+    assert candidate.receive(update.number, None, 113, 113) == candidate.stop(113, 113) == []
+
+
+def test_a_standby_waits_for_the_time_that_it_has_drawn():
+    candidate = Candidate("work", "b", 100, lambda low, _high: low + 4)
+    [read] = candidate.start(100, 100)
+    candidate.receive(read.number, None, 101, 101)
+    assert (candidate.advance(103.5, 103.5), candidate.next_time()) == ([], 104)
+    assert len(candidate.advance(104, 104)) == 1

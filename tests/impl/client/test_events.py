@@ -29,3 +29,14 @@ def test_repeated_events_are_one_series() -> None:
     (last,) = recorder.finish(3 + SERIES_END_S)
     assert json.loads(last.body)["series"] == {"count": 3, "lastObservedTime": "1970-01-01T00:00:02.000000Z"}
     assert recorder.record(notice, "why", 1000) != first
+
+
+def test_events_of_the_same_moment_have_different_names_and_need_no_last_write():
+    recorder = EventRecorder("tester", "tester-1")
+    node = reference("v1", "Node", {"metadata": {"name": "a"}})
+    notices = [Notice(node, reason, "Testing", related=node) for reason in ("One", "Other")]
+    first, second = (json.loads(recorder.record(notice, "x" * 1024, 0).body) for notice in notices)
+    assert first["metadata"]["name"] != second["metadata"]["name"]
+    assert (first["metadata"]["namespace"], first["note"], first["related"]) == ("default", "x" * 1024, dict(node))
+    recorder.record(notices[0], "again", 1)
+    assert recorder.finish(1000) == []

@@ -6,7 +6,8 @@ import pytest
 
 from kubeproof.impl.apiserver import watch
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.informer import Informer, News
+from kubeproof.impl.client.informer import ATTEMPTS, Informer, News, Unavailable
+from kubeproof.impl.control_plane.connection import RemoteWatch
 from tests.impl.apiserver.client import MAPS, Client
 
 pytestmark = pytest.mark.fast
@@ -62,3 +63,36 @@ def test_a_watch_begins_again_when_changes_are_forgotten(monkeypatch: pytest.Mon
     seen.client.server.restart()  # its cache remembers no changes
     assert seen.take() == ([("ADDED", "b"), ("ADDED", "c")], True)
     assert seen.watches == [True, False, True]
+
+
+def make_event(type_, version, **metadata):
+    return watch.Event(type_, {"metadata": {"resourceVersion": str(version), **metadata}})
+
+
+def test_a_list_is_delivered_only_when_it_is_complete():
+    streams = []
+
+    def send(request):
+        assert (request.query["labelSelector"], request.query["sendInitialEvents"]) == ("a", "true")
+        streams.append(RemoteWatch())
+        return Response(200, streams[-1])
+
+    informer = Informer(f"{MAPS}?labelSelector=a", send, pytest.fail)
+    streams[0].pending = [make_event("ADDED", 3), make_event("BOOKMARK", 4)]
+    assert informer.take() == News([])
+    streams[0].is_over = True
+    assert informer.take() == News([])
+    streams[1].pending = [make_event("ADDED", 5), make_event("BOOKMARK", 7, annotations=watch.INITIAL_EVENTS_END)]
+    assert informer.take() == News([make_event("ADDED", 5)], True, 7)
+    informer.close()
+    assert streams[1].notify is not pytest.fail
+
+
+@pytest.mark.parametrize(("code", "requests"), [(403, 1), (200, ATTEMPTS + 1)])
+def test_a_watch_that_is_rejected_or_keeps_ending_is_unavailable(code, requests):
+    ended = RemoteWatch()
+    ended.is_over = True
+    responses = [Response(code, ended)] * requests
+    with pytest.raises(Unavailable):
+        Informer(MAPS, lambda _: responses.pop(), list).take()
+    assert responses == []

@@ -9,10 +9,11 @@ import pytest
 from kubeproof.impl.apiserver import watch
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Controller, Next, Step, Watched, Work, no_keys, sent
-from kubeproof.impl.client.manager import RESYNC_S, ControllerManager
-from kubeproof.impl.client.requests import Resource, create, replace
+from kubeproof.impl.client.manager import DISCOVERY_S, RESYNC_S, ControllerManager
+from kubeproof.impl.client.requests import DEFINITIONS, Resource, create, replace
 from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.client.workers import Workers
+from kubeproof.impl.control_plane.connection import RemoteWatch
 from tests.impl.apiserver.client import MAPS, Client, in_default
 
 pytestmark = pytest.mark.fast
@@ -158,3 +159,63 @@ def test_state() -> None:
     assert time is not None
     assert copy.next_time() == pytest.approx(time + 100)
     assert copy.view.all(CONFIG_MAPS) == manager.view.all(CONFIG_MAPS)
+
+
+def test_nothing_is_due_before_all_informers_have_synced():
+    client, watched, notified = Client(), [], []
+
+    def handle(request):
+        watched.append((request.path, request.headers["user-agent"]))
+        return Response(200, RemoteWatch()) if "secrets" in request.path else client.server.handle(request)
+
+    manager = ControllerManager([COPY, COPY], handle, lambda: notified.append(True), "tester")
+    client.create("a")
+    assert (manager.update(0), notified) == (False, [True])
+    assert watched == [(CONFIG_MAPS.everywhere, "tester"), (SECRETS.everywhere, "tester")]
+
+
+def test_only_selected_objects_are_cached_and_delayed_events_are_not_lost():
+    client = Client()
+    client.create("a")
+    client.create("b")
+    selective = COPY._replace(watches=(Watched(CONFIG_MAPS, selector="fieldSelector=metadata.name=b"),))
+    manager = ControllerManager([selective], client.server.handle, list)
+    assert not manager.update(0, late=[CONFIG_MAPS])
+    assert manager.update(0)
+    assert [value["metadata"]["name"] for value in manager.view.all(CONFIG_MAPS)] == ["b"]
+
+
+def test_a_custom_resource_is_watched_while_it_is_defined():
+    client, codes, notified = Client(), [404], []
+
+    def handle(request):
+        """Let Secrets stand for definitions, and ConfigMaps for a custom resource that is not served at first."""
+        if request.path == DEFINITIONS.everywhere:
+            return client.server.handle(request._replace(path=COPIES))
+        return Response(codes.pop()) if codes else client.server.handle(request)
+
+    def count_cached(now, late=()):
+        manager.update(now, late)
+        return len(manager.view.all(CONFIG_MAPS))
+
+    def list_defined(view):
+        return [Watched(CONFIG_MAPS) for _ in view.all(DEFINITIONS)]
+
+    controller = Controller("generic", (Watched(DEFINITIONS),), copy, custom=list_defined)
+    manager = ControllerManager([controller], handle, lambda: notified.append(True))
+    client.create("a")
+    assert count_cached(0) == 0
+    client.create("first", COPIES)
+    assert [count_cached(now) for now in (10, 9 + DISCOVERY_S, 10 + DISCOVERY_S)] == [0, 0, 1]
+    client.create("b")
+    assert [count_cached(50, [CONFIG_MAPS]), count_cached(50)] == [1, 2]
+    client.create("c")
+    client.create("second", COPIES)
+    assert count_cached(50) == 3
+    client.send("DELETE", COPIES)
+    assert count_cached(50) == 0
+    notified.clear()
+    client.create("d")
+    assert notified == []
+    client.create("third", COPIES)
+    assert count_cached(50) == 4

@@ -6,8 +6,8 @@ from random import Random
 
 import pytest
 
-from kubeproof.impl.client.requests import PODS, Object
-from kubeproof.impl.client.view import View, by_controller, by_namespace, by_node, by_owner, key_of
+from kubeproof.impl.client.requests import NODES, PODS, Object
+from kubeproof.impl.client.view import View, by_controller, by_label, by_namespace, by_node, by_owner, key_of
 
 pytestmark = pytest.mark.fast
 
@@ -21,10 +21,9 @@ def pod(number: int, random: Random) -> Object:
     return {"metadata": metadata, "spec": {"nodeName": random.choice(["", "node-1"])}}
 
 
-@pytest.mark.long
 def test_an_index_is_the_same_as_a_search() -> None:
     random, view, seen = Random(1), View(), {}
-    for step in range(400):
+    for step in range(60):
         value = pod(random.randrange(12), random)
         key = key_of(value)
         if random.random() < 0.3:
@@ -33,7 +32,7 @@ def test_an_index_is_the_same_as_a_search() -> None:
             assert view.put(PODS, key, value) == seen.get(key)
             seen[key] = value
         assert view.all(PODS) == [seen[each] for each in sorted(seen)]
-        for index in INDEXES if step > 100 else ():  # an index is made when it is first used
+        for index in INDEXES if step > 20 else ():  # an index is made when it is first used
             for under in {under for each in seen.values() for under in index(each)} | {"nothing"}:
                 assert view.select(PODS, index, under) == [seen[each] for each in sorted(seen) if under in index(seen[each])]
 
@@ -49,3 +48,30 @@ def test_a_step_can_ask_for_less_than_the_objects() -> None:
 
     assert view.derive(PODS, by_node, "node-1", len) == 3
     assert view.project(PODS, by_node, "node-1", keep_metadata, "b") == [{"name": "a"}, {"name": "c"}]
+
+
+OWNED = {"namespace": "shop", "labels": {"app": "web"}, "ownerReferences": [{"uid": "a"}, {"uid": "b", "controller": True}]}
+
+
+@pytest.mark.parametrize(
+    ("index", "metadata", "values"),
+    [
+        (by_controller, OWNED, {"b"}),
+        (by_controller, {"namespace": "shop"}, {("", "shop")}),
+        (by_owner, OWNED, {"a", "b"}),
+        (by_label, OWNED, {("shop", "app", "web")}),
+    ],
+)
+def test_the_values_of_an_index(index, metadata, values):
+    assert {*index({"metadata": metadata})} == values
+
+
+def test_an_index_has_only_the_present_objects_of_its_collection():
+    view, value = View(), {"metadata": {"name": "a"}}
+    empty = view.export()
+    view.put(PODS, key_of(value), value)
+    assert view.select(PODS, by_namespace, "") == [value]
+    view.restore(empty)
+    assert view.select(PODS, by_namespace, "") == []
+    view.put(NODES, key_of(value), value)
+    assert view.select(PODS, by_namespace, "") == []

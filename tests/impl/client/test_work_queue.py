@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.impl.client.work_queue import DELAY_MAX_S, WorkQueue
+from kubeproof.impl.client.work_queue import DELAY_MAX_S, Retries, WorkQueue
 
 pytestmark = pytest.mark.fast
 
@@ -43,3 +43,23 @@ def test_failures_wait_longer_each_time() -> None:
     queue.forget_failures("a")
     queue.add_failed("a", 0)
     assert queue.next_time() == 0.005
+
+
+def test_a_key_is_dropped_after_its_last_attempt_and_then_starts_anew():
+    queue, times = WorkQueue(), []
+    for _ in range(5):
+        queue.add_failed("a", 10, Retries(first_s=1, longest_s=3, attempts=3))
+        times.append(queue.next_time())
+        queue.remove("a")
+    assert times == [11, 12, 13, None, 11]
+
+
+def test_a_key_is_listed_once_and_removed_from_both_parts():
+    queue = WorkQueue()
+    queue.add("a")
+    queue.add_at("a", 5)
+    queue.add_at("b", 7)
+    copy = WorkQueue.restore(queue.export(now=1), now=11)
+    assert [*copy.times()] == [("a", None), ("b", 17)]
+    queue.remove("a")
+    assert [*queue.times()] == [("b", 7)]

@@ -8,9 +8,11 @@ from typing import Any
 
 import pytest
 
-from kubeproof.impl.node.containers import KILLED, TERMINATED
-from kubeproof.impl.node.pod_status import reported
+from kubeproof.impl.node.containers import KILLED, TERMINATED, Container, Run, changed, started
+from kubeproof.impl.node.images import INDEX, Behaviour, by_name
+from kubeproof.impl.node.pod_status import problems, reported
 from kubeproof.impl.node.pods import NodePod, cared_for, new_pod, next_time, stop
+from kubeproof.impl.node.probes import fails_at
 
 END = 2000.0
 SIDECAR = {"image": "app", "restartPolicy": "Always"}
@@ -125,3 +127,136 @@ def test_values_can_be_compared() -> None:
     value = pod("app", inits=[{"image": "done"}])
     known = new_pod(value, "", 0, 0)
     assert hash(cared_for(value, known, 0)) == hash(cared_for(value, known, 0)) != hash(known)
+
+
+def report_at(value, end):
+    """Return a pod as it is reported so long after it has come to a node whose clock is an hour ahead, at time 100."""
+    known, now = new_pod(value, "10.244.1.2", 100, 3600), 100
+    while now <= 100 + end:
+        known = cared_for(value, known, now)
+        value = reported(value, known, "10.0.0.1", now, "2026-01-01T00:00:00Z")
+        now = next_time(value, known, now)
+    return value
+
+
+def describe(status):
+    [(state, details)] = status["state"].items()
+    return " ".join([details.get("reason", state), *[flag for flag in ("started", "ready") if status[flag]]])
+
+
+READY = "running started ready"
+DONE, FAILS = {"image": "done"}, {"image": "fails"}
+SLOW_SIDECAR = SIDECAR | {"startupProbe": {"initialDelaySeconds": 5}}
+
+
+@pytest.mark.parametrize(
+    ("value", "end", "states"),
+    [
+        (pod("pending"), 0, ["ContainerCreating"]),
+        (pod("app", inits=[{"image": "pending"}]), 0, ["ContainerCreating", "PodInitializing"]),
+        (pod("app", inits=[DONE]), 9, ["Completed ready", READY]),
+        (pod("app", inits=[FAILS]), 9, ["CrashLoopBackOff", "PodInitializing"]),
+        (pod("app", inits=[FAILS], policy="Never"), 9, ["Error", "PodInitializing"]),
+        (pod("app", "app", inits=[SLOW_SIDECAR]), 4, ["running", "PodInitializing", "PodInitializing"]),
+        (pod("app", inits=[SLOW_SIDECAR]), 5, [READY, READY]),
+        (pod("app", inits=[SLOW_SIDECAR | DONE]), 9, ["CrashLoopBackOff", "PodInitializing"]),
+        (pod("done", "fails", "unready", policy="OnFailure"), 9, ["Completed", "CrashLoopBackOff", "running started"]),
+        (pod("done"), 9, ["CrashLoopBackOff"]),
+        (pod("app", activeDeadlineSeconds=5), 5, [READY]),
+        (pod("app", activeDeadlineSeconds=5), 6, ["Error"]),
+    ],
+)
+def test_the_states_of_containers(value, end, states):
+    status = report_at(value, end)["status"]
+    assert [*map(describe, status.get("initContainerStatuses", []) + status["containerStatuses"])] == states
+
+
+UNREADY = {"Ready": "ContainersNotReady", "ContainersReady": "ContainersNotReady"}
+NO_SANDBOX = {"PodReadyToStartContainers": None}
+GATES = [{"conditionType": "a"}, {"conditionType": "b"}]
+
+
+def open_gates(value, gates):
+    value["status"]["conditions"] = [{"type": gate, "status": "True"} for gate in gates]
+    return value
+
+
+@pytest.mark.parametrize(
+    ("value", "reasons"),
+    [
+        (pod("app", inits=[DONE, SIDECAR]), {}),
+        (pod("pending"), UNREADY | NO_SANDBOX),
+        (pod("pending", "app"), UNREADY),
+        (pod("app", inits=[FAILS]), UNREADY | {"Initialized": "ContainersNotInitialized"}),
+        (pod("app", inits=[SIDECAR | FAILS]), UNREADY),
+        (pod("done", policy="Never"), NO_SANDBOX | dict.fromkeys(UNREADY, "PodCompleted")),
+        (pod("fails", policy="Never"), NO_SANDBOX | dict.fromkeys(UNREADY, "PodFailed")),
+        (pod("unready", readinessGates=GATES), UNREADY),
+        (open_gates(pod("app", readinessGates=GATES), "a"), {"Ready": "ReadinessGatesNotReady"}),
+        (open_gates(pod("app", readinessGates=GATES), "ab"), {}),
+    ],
+)
+def test_the_conditions_that_are_false(value, reasons):
+    conditions = report_at(value, 9)["status"]["conditions"]
+    assert {condition["type"]: condition.get("reason") for condition in conditions if condition["status"] != "True"} == reasons
+
+
+@pytest.mark.parametrize(
+    ("value", "phase", "reason"),
+    [
+        (pod("app", "pending"), "Pending", None),
+        (pod("done", policy="Never", activeDeadlineSeconds=1), "Succeeded", None),
+        (pod("done", activeDeadlineSeconds=5), "Failed", "DeadlineExceeded"),
+        (pod("pending", activeDeadlineSeconds=5), "Failed", "DeadlineExceeded"),
+        (pod("fails", "app", policy="Never"), "Running", None),
+    ],
+)
+def test_the_last_phase_and_its_reason(value, phase, reason):
+    status = report_at(value, 60)["status"]
+    initialized = next(condition for condition in status["conditions"] if condition["type"] == "Initialized")
+    assert (status["phase"], status.get("reason")) == (phase, reason)
+    assert (initialized.get("reason") == "PodCompleted") == (phase == "Succeeded")
+
+
+def test_a_restarted_container_has_a_new_id_and_times_of_the_clock_of_its_node():
+    first, second = (report_at(pod("fails"), end)["status"]["containerStatuses"][0] for end in (0, 1))
+    assert first["containerID"] != second["containerID"]
+    assert second["imageID"].startswith("fails@sha256:")
+    assert second["state"]["running"]["startedAt"] == second["lastState"]["terminated"]["finishedAt"] == "1970-01-01T01:01:41Z"
+
+
+def test_a_problem_is_reported_once():
+    crashing = report_at(pod("fails", "pending"), 9)
+    assert [report.message for report in problems(pod(), crashing)] == ["Back-off restarting failed container c0"]
+    assert [*problems(crashing, crashing)] == []
+
+
+@pytest.mark.parametrize(("ran_s", "delay_s"), [(600, 80), (601, 10)])
+def test_the_backoff_is_reset_after_ten_minutes_without_a_crash(ran_s, delay_s):
+    container = Container("main", "app", Behaviour(), Run(100, 100 + ran_s), delay_s=40)
+    assert started(container, 1000).delay_s == delay_s
+
+
+@pytest.mark.parametrize(
+    ("ends", "now", "run"), [(inf, 110, (100, 120, 3)), (inf, 130, (100, 130, 3)), (105, 110, (100, 105, 0))]
+)
+def test_new_settings_do_not_change_the_past(ends, now, run):
+    assert changed(Container("main", "app", Behaviour(), Run(100, ends)), Behaviour(20, 3), now).run == run
+
+
+@pytest.mark.parametrize(
+    ("spec", "is_alive", "time"),
+    [
+        ({}, False, inf),
+        ({"livenessProbe": {"initialDelaySeconds": 5}}, True, inf),
+        ({"livenessProbe": {"initialDelaySeconds": 5}}, False, 135),
+        ({"livenessProbe": {"initialDelaySeconds": 5}, "startupProbe": {"failureThreshold": 30}}, False, 400),
+    ],
+)
+def test_a_startup_probe_fails_instead_of_the_liveness_probe(spec, is_alive, time):
+    assert fails_at(spec, Behaviour(is_alive=is_alive), Run(100)) == time
+
+
+@pytest.mark.parametrize(("index", "exit_code"), [("1", 0), ("2", 1)])
+def test_an_image_may_fail_for_one_completion_index(index, exit_code):
+    assert by_name({"metadata": {"annotations": {INDEX: index}}}, {"image": "fails-2:1"}) == Behaviour(1, exit_code)

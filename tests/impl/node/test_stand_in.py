@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from kubeproof.impl.node.images import Behaviour
 from kubeproof.impl.node.scripts import outcome, sum_sleeps
 from kubeproof.impl.node.stand_in import Rule, StandIn
 from tests.impl.node.world import PODS, World
@@ -176,3 +177,65 @@ def test_other_scripts_last_as_long_as_they_surely_sleep(script: str, seconds: f
 def test_sleep_takes_its_time() -> None:
     assert outcome(["sh", "-c", "sleep 1.5; sleep 2m"]) == (121.5, 0, "")
     assert outcome(["sleep", "infinity"]) == (inf, 0, "")
+
+
+def make_pod(metadata, **container):
+    """Return a pod that is never restarted, and its container."""
+    container = {"name": "main", "image": "web"} | container
+    return {"metadata": metadata, "spec": NEVER | INIT | {"containers": [container]}}, container
+
+
+@pytest.mark.parametrize(
+    ("metadata", "container", "expected"),
+    [
+        ({"name": "recycler-for-a"}, {}, Behaviour(1)),
+        ({"ownerReferences": [{"kind": "Node"}, {"kind": "Job"}]}, {}, Behaviour(1)),
+        ({"ownerReferences": [{"kind": "Node"}]}, {}, Behaviour()),
+        (JOB, {"image": "pause"}, Behaviour()),
+        (JOB, {"image": "unready"}, Behaviour(is_ready=False)),
+        (JOB, {"command": ["sh", "-c", "work; sleep 9"]}, Behaviour(9)),
+        ({}, {"securityContext": {"runAsUser": 0}}, Behaviour()),
+        ({}, {"securityContext": {"runAsNonRoot": True, "runAsUser": 1}}, Behaviour()),
+        (annotated(behavior="succeeds"), {"command": ["sleep", "9"]}, Behaviour(9)),
+        (annotated(behavior="fails"), {}, Behaviour(1, 1, is_ready=False)),
+        (annotated(behavior="slow") | JOB, {}, Behaviour(30, ready_s=30)),
+        (annotated(behavior="stays"), {}, Behaviour(stops=False)),
+        (annotated(behavior="runs") | JOB, {}, Behaviour()),
+        (annotated(exit_code="0"), {}, Behaviour(1)),
+        (annotated(exit_code="3"), {}, Behaviour(1, 3, is_ready=False)),
+        (annotated(exit_code="3", run_seconds="9"), {}, Behaviour(9, 3)),
+        (annotated(behavior="unready", exit_code="0", run_seconds="0"), {}, Behaviour(1, is_ready=False)),
+        (annotated(run_seconds="9", ready_seconds="2", logs="text"), {}, Behaviour(9, ready_s=2)),
+    ],
+)
+def test_settings_are_combined(metadata, container, expected):
+    assert StandIn().behaviour(*make_pod(metadata, **container)) == expected
+
+
+@pytest.mark.parametrize(
+    ("metadata", "logs"),
+    [({}, "hello\n"), (annotated(logs="a"), "a\n"), (annotated(logs="a\n"), "a\n"), (annotated(logs=""), "")],
+)
+def test_logs(metadata, logs):
+    assert StandIn().logs(*make_pod(metadata, command=["echo"], args=["hello"])) == logs
+
+
+@pytest.mark.parametrize(
+    ("metadata", "command", "stdout", "exit_code"),
+    [
+        ({}, "false", "", 1),
+        ({}, "psql", "", 0),
+        (annotated(exec_output="a"), "false", "a\n", 0),
+        (annotated(exec_exit_code="3"), "echo", "", 3),
+        (annotated(exec_exit_code="invalid"), "echo", "\n", 0),
+    ],
+)
+def test_exec(metadata, command, stdout, exit_code):
+    executed = StandIn().execute(*make_pod(metadata), [command])
+    assert (executed.stdout, executed.exit_code, bool(executed.stderr)) == (stdout, exit_code, command == "psql")
+
+
+@pytest.mark.parametrize("command", [["sh", "-c"], ["python", "-c", "true"], ["sh", "-e", "true"], ["sh", "-n", "-c", "true"]])
+def test_only_the_script_of_a_plain_shell_is_read(command):
+    assert outcome(command) is None
+    assert sum_sleeps([*command[:-1], "sleep 9"]) == 0

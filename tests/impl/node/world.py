@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from random import Random
 from typing import Any
 
-from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.node import Bugs, Kubelet, Machine
+from tests.impl.apiserver.client import start_server
 
 PODS, NODES = "/api/v1/namespaces/default/pods", "/api/v1/nodes"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
@@ -23,7 +22,7 @@ class World:
         self.now, self._bugs = 1_800_000_000.0, bugs
         self.before: Callable[[Request], None] = lambda _request: None
         """Called before each request of a kubelet is answered."""
-        self.server = Alone(lambda: timestamp(self.now), Random(1))
+        self.server = start_server(lambda: timestamp(self.now))
         self.send("POST", "/api/v1/namespaces/default/serviceaccounts", {"metadata": {"name": "default"}})
         self.machines = [Machine(f"node-{number}", number) for number in range(1, nodes + 1)]
         self._kubelets: dict[str, Kubelet] = {}

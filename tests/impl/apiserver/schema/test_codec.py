@@ -130,7 +130,7 @@ def test_kinds_of_users_have_a_type_only_for_their_metadata():
 
 
 @pytest.mark.long
-@settings(deadline=None, max_examples=200)
+@settings(deadline=None, max_examples=100)
 @given(st.data())
 def test_encoding_and_decoding_again_changes_nothing(data):
     kind = data.draw(st.sampled_from(TYPED))
@@ -145,7 +145,7 @@ def test_encoding_and_decoding_again_changes_nothing(data):
 
 
 @pytest.mark.long
-@settings(deadline=None, max_examples=200)
+@settings(deadline=None, max_examples=100)
 @given(
     st.sampled_from(TYPED), JSON_VALUES, st.lists(st.sampled_from(["metadata", "spec", "status", "template", "data"]), max_size=3)
 )

@@ -1,4 +1,4 @@
-"""Every scenario of ours, and the files of etcd-io/raft when they are beside the project: byte for byte."""
+"""The runner on whole scenarios. That they hold is tested in tests/impl/raft/test_scenarios.py."""
 
 from __future__ import annotations
 
@@ -12,27 +12,8 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.raft.interaction import rewrite_file, run_file
 from kubeproof.conformance.systems.raft.interaction.commands import COMMANDS
 from kubeproof.conformance.systems.raft.interaction.datadriven import Directive, parse
-from tests.recorded import EXTERNAL, skip_without
-
-ROOT = Path(__file__).parents[5]
-SCENARIOS = sorted((ROOT / "conformance/systems/raft/interaction/testdata").glob("*.txt"))
-GIVEN = EXTERNAL / "etcd-raft"
-GIVEN_FILES = sorted(path for suite in ("interaction", "confchange", "quorum") for path in (GIVEN / suite).glob("*.txt"))
-FILES = [*SCENARIOS, *GIVEN_FILES]
-if not GIVEN_FILES:
-    FILES.append(pytest.param(GIVEN / "interaction", marks=skip_without("etcd-raft/interaction")))
-
-
-def name(path: Path) -> str:
-    return f"{path.parent.name}/{path.stem}"
-
-
-@pytest.mark.parametrize("path", FILES, ids=name)
-def test_file_holds(path: Path) -> None:
-    result = run_file(str(path), Limits())
-    assert result.verdict is Verdict.HOLDS, f"{result.message}\n{result.details['diff']}"
-    assert result.kind == "interaction"
-    assert result.details["directives"] == len(parse(path.read_text()))
+from tests.conformance.systems.raft.interaction.files import FILES, GIVEN_FILES, SCENARIOS, name
+from tests.recorded import skip_without
 
 
 @skip_without("etcd-raft/interaction")

@@ -1,0 +1,8 @@
+"""Requests that kube-apiserver has received, with its responses and watch events."""
+
+from tests.impl.real import check_trace, for_each_trace
+
+
+@for_each_trace("apiserver")
+def test_the_responses_are_those_of_kube_apiserver(path):
+    check_trace(path)
