@@ -132,12 +132,6 @@ def _match_inputs(pattern: str, folder: Path) -> Iterator[Path]:
     named = folder.joinpath(*takewhile(lambda part: not _has_wildcard(part), Path(pattern).parts))
     for path in folder.glob(pattern):
         is_written = any(map(is_by_product, list_below(named, path))) or has_only_by_products(path)
-        if not is_written or _is_regression(path, is_folder_named=path.parent == named != folder):
+        is_regression = pattern.endswith(".ndjson") and path.parent == named != folder  # The user has named its folder.
+        if is_regression or not is_written:
             yield path
-
-
-def _is_regression(path: Path, *, is_folder_named: bool) -> bool:
-    """Return whether the user has made an input of a counterexample, by naming its folder or by committing it."""
-    from kubeproof.conformance.systems.kubernetes.inputs.checkouts import is_tracked
-
-    return path.suffix == ".ndjson" and (is_folder_named or is_tracked(path))

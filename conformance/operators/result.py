@@ -48,6 +48,7 @@ from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.outputs import MARK
 from kubeproof.conformance.run.terminal import escape
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -144,6 +145,7 @@ def _report_group(campaign: Campaign, members: Sequence[Entry]) -> FailureGroup:
         group.file = str(Path(campaign.options.out, f"{group.id}.txt"))
         events = (f"step {event.step}  {event.kind:<8}  {event.text}" for event in merge_timeline(first.failure.record))
         with write_atomically(group.file) as file:
+            file.write(MARK.encode())
             file.write(escape("\n".join([describe_failure(group), group.replay, "", *events, ""])).encode(errors="replace"))
     group.id = narrow_id(group.id, (member.case.faults for member in members))
     return group

@@ -3,6 +3,8 @@
 In CI, evidence, reports and caches often lie in the working tree, where this run or the next searches for inputs. The folder of
 `--out` cannot be skipped as a whole, since it may have inputs, too. So a scratch folder is recognised by its name, a cache by its
 place, and a file by its start. Only a search skips them: a path that the user names is always read.
+
+An input can have such a name or start, too. So nothing is skipped that git tracks, and that may thus be deployed.
 """
 
 from __future__ import annotations
@@ -14,6 +16,10 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from kubeproof.conformance.run.tracked import may_be_tracked
+
+MARK = "# Written by kubeproof.\n"
+"""The first line of plans, timelines and logs, which nothing else identifies."""
 SCRATCH_PREFIX = ".kubeproof-scratch-"
 CACHES = ("kubeproof", "pip")
 """A job that moves XDG_CACHE_HOME also moves the cache of pip, which installs kubeproof."""
@@ -24,9 +30,14 @@ _REPORT_STARTS = (
     rb'\{\s*"\$schema": "[^"]*sarif[^{]*\{\s*"tool": \{\s*"driver": \{\s*"name": "kubeproof"',
     rb"<!doctype html>(\s*<[^>]*>)*?\s*<title>kubeproof: ",
     rb"### kubeproof: ",
+    rb"# (.* violates `.*`|Leader election: .*)\n\n## What happen",
+    re.escape(MARK.encode()),
 )
-_EVIDENCE = r"(kubeproof-[0-9a-f]{32}/)?kubeproof-\w{8}/[^/]+|[^/]+-[0-9a-f]{8}\.ndjson"
-"""The paths of Runs below `--out`: in a new folder, perhaps within that of a remote task, or with a digest in their name."""
+_PLAN_NAME = r".+-[0-9a-f]{6}\.yaml"
+_INCIDENT_NAME = r".+-[0-9a-f]{8}\.ndjson"
+_INCIDENT_START = _RUN_START + b',"version":1,"system":"manifests"'
+_NEW_FOLDER = r"(kubeproof-[0-9a-f]{32}/)?kubeproof-\w{8}"
+"""A folder that an engine makes below `--out`, perhaps within that of a remote task."""
 
 _destinations: list[Path] = []
 """The folders that are about to get a file, and may still be empty."""
@@ -79,14 +90,15 @@ def is_scratch(path: Path) -> bool:
 
 
 def is_output(path: Path) -> bool:
-    """Return whether a path is a scratch folder, a cache, a report or a Run. None of them is a manifest or a configuration."""
-    return is_scratch(path) or _is_cache(path) or _is_report(path) or _is_run(path)
+    """Return whether a path is a scratch folder, a cache, a report, a Run or a generated plan, and is not committed."""
+    looks_written = is_scratch(path) or _is_cache(path) or _is_report(path) or _is_run(path) or _is_plan(path)
+    return looks_written and not _may_be_committed(path)
 
 
 def is_by_product(path: Path) -> bool:
-    """Like `is_output`, for a search that takes traces. A Run counts only where this command would write it as evidence."""
-    if _is_run(path):
-        return bool(re.fullmatch(_EVIDENCE, os.path.relpath(path.resolve(), _locate_evidence())))
+    """Like `is_output`, for a search that takes traces or plans. These count only where this command would write them."""
+    if (_is_run(path) or _is_plan(path)) and not _is_evidence(path):
+        return False
     return is_output(path)
 
 
@@ -106,14 +118,27 @@ def list_below(root: Path, path: Path) -> list[Path]:
     return [part for part in (path, *path.parents) if root in part.parents]
 
 
-def walk_inputs(
+def walk_input_folders(
     root: str | Path, onerror: Callable[[OSError], object] | None = None
 ) -> Iterator[tuple[str, list[str], list[str]]]:
-    """Walk through a folder as `os.walk` does, without the outputs in it."""
+    """Walk as `os.walk` does, without scratch folders and caches. It opens no file, so ask `is_output` about those you take."""
     for folder, inner, files in os.walk(root, onerror=onerror):
-        for names in inner, files:
-            names[:] = [name for name in names if not is_output(Path(folder, name))]
+        inner[:] = [name for name in inner if not is_output(Path(folder, name))]
         yield folder, inner, files
+
+
+def _may_be_committed(path: Path) -> bool:
+    """Whether git may track a path, or it is the copy of an input, as each file of a base is."""
+    original = Path(os.path.realpath(path))
+    return any(map(is_scratch, original.parents)) or may_be_tracked(original)
+
+
+def _is_evidence(path: Path) -> bool:
+    """Whether a Run or a plan has the place and the name that an engine would give it."""
+    folder = os.path.relpath(path.resolve().parent, _locate_evidence())
+    if folder == os.curdir:
+        return _is_plan(path) or _is_incident(path)
+    return bool(re.fullmatch(_NEW_FOLDER, folder))
 
 
 def _locate_evidence() -> Path:
@@ -140,6 +165,15 @@ def _is_report(path: Path) -> bool:
 
 def _is_run(path: Path) -> bool:
     return path.suffix == ".ndjson" and _read_start(path).startswith(_RUN_START)
+
+
+def _is_incident(path: Path) -> bool:
+    """Whether a file is a counterexample of `manifests`. The name of a user's trace may end likewise, in a date or a commit."""
+    return bool(re.fullmatch(_INCIDENT_NAME, path.name)) and _read_start(path).startswith(_INCIDENT_START)
+
+
+def _is_plan(path: Path) -> bool:
+    return bool(re.fullmatch(_PLAN_NAME, path.name)) and _read_start(path).startswith(MARK.encode())
 
 
 def _read_start(path: Path) -> bytes:

@@ -28,6 +28,7 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.elector import ElectorDetails, ElectorFinding, ElectorTest
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits, available_processors
+from kubeproof.conformance.run.outputs import MARK
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.conformance.systems.election.trace.checking import list_hazardous
@@ -123,6 +124,7 @@ def _save_run(folder: Path | None, trace: Trace, output: Sequence[str]) -> str |
     with write_atomically(path) as file:
         write_trace(file, trace)
     with write_atomically(str(folder / f"{trace.options.test}.log")) as file:
+        file.write(MARK.encode())
         file.write("".join(f"{line}\n" for line in output).encode())
     return path
 

@@ -45,6 +45,7 @@ from kubeproof.conformance.run.findings import Excuse
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
 from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.outputs import MARK
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.workers.executor import WorkerLost
@@ -143,7 +144,7 @@ def _report_groups(campaign: GeneratedCampaign, details: ComponentDetails) -> No
         explained = _explain(campaign, group, group_id, file)
         versions = [runner.describe_program() for runner in (campaign.runner, campaign.baseline) if runner]
         report = write_report(run, explained, *versions)
-        for path, text in ((file, format_plan(run.plan)), (file.with_suffix(".md"), report)):
+        for path, text in ((file, MARK + format_plan(run.plan)), (file.with_suffix(".md"), report)):
             with write_atomically(str(path)) as output:
                 output.write(text.encode(errors="replace"))
         details.groups.append(explained)

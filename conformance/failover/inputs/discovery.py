@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from glob import glob
+from pathlib import Path
 
 from kubeproof.conformance.failover.inputs.readers import (
     cluster_api,
@@ -31,7 +32,7 @@ from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
 from kubeproof.conformance.failover.inputs.records import ETCD, SERVING, Source
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.outputs import walk_inputs
+from kubeproof.conformance.run.outputs import is_output, walk_input_folders
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Printed, read_documents
@@ -68,9 +69,10 @@ def open_texts(path: str, limits: Limits) -> Iterator[Text]:
         raise InvalidInput(error.filename, None, f"cannot be read: {error.strerror}")
 
     files = []
-    for folder, inner, names in walk_inputs(path, onerror=fail):
+    for folder, inner, names in walk_input_folders(path, onerror=fail):
         inner[:] = sorted(name for name in inner if not name.startswith("."))
         files += [os.path.join(folder, name) for name in sorted(names) if not name.startswith(".")]
+    files = [file for file in files if NO_CONFIGURATION.search(file) or not is_output(Path(file))]
     if not files:
         raise InvalidInput(path, None, "expected the files of a control plane, got an empty folder")
     for file in files:

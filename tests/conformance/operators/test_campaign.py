@@ -34,6 +34,7 @@ from kubeproof.conformance.operators.harness.record import (
 from kubeproof.conformance.operators.ledger import Case
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached
+from kubeproof.conformance.run.outputs import is_output
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import InProcess
 from kubeproof.conformance.workers.processes import Processes
@@ -432,6 +433,7 @@ def test_results_for_other_tools(scripted: Any) -> None:
     found = json.loads(printed)["groups"]
     assert (code, len(found)) == (1, 2)
     assert text in json.loads(printed)["message"]
+    assert is_output(Path(found[0]["file"]))
     kept = Path(found[0]["file"]).read_text()
     assert ("</pre><script>alert(1)</script>\\u001b[2J" in kept, "\x1b" in kept) == (True, False)
     findings = json.loads(Path("s.json").read_text())["runs"][0]["results"]

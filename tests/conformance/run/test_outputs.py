@@ -13,12 +13,16 @@ from kubeproof.conformance.commands.configuration import expand_patterns
 from kubeproof.conformance.failover.inputs.discovery import open_texts
 from kubeproof.conformance.run.folders import list_files
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.outputs import make_scratch_folder, redirect_evidence, walk_inputs
+from kubeproof.conformance.run.outputs import MARK, is_output, make_scratch_folder, redirect_evidence
+from kubeproof.conformance.systems.kubernetes.inputs.applications import read_tree
+from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from tests.conformance.cli.test_repositories import needs_helm, write
 from tests.packaging.repositories import BLOCKS_DRAINS, CONFIGURATION, DRAINABLE, commit, git
 
 RUN = '{"kubeproof":"run","version":1,"system":"manifests"}\n'
+SUMMARY = "### kubeproof: checked\n"
+CHART = "{apiVersion: v2, name: web, version: 1.0.0}"
 URL = "https://example.com/team/deploy.git"
 ARGO = f"""
 apiVersion: argoproj.io/v1alpha1
@@ -47,6 +51,10 @@ def decide(command):
     return [(result["subject"], result["verdict"]) for result in map(json.loads, done.stdout.splitlines())]
 
 
+def find_inputs():
+    return {*map(str, walk_files(Path()))}
+
+
 def ask_for_reports(folder):
     return f"--junit {folder}/junit.xml --sarif {folder}/sarif.json --report {folder}/page.html"
 
@@ -61,7 +69,7 @@ def ask_for_reports(folder):
         pytest.param({"argo.yaml": ARGO}, "apps/out", id="argo", marks=pytest.mark.long),
         pytest.param({"flux.yaml": FLUX}, "apps", id="flux", marks=[pytest.mark.long, needs_kustomize]),
         pytest.param(
-            {"apps/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}"},
+            {"apps/Chart.yaml": CHART},
             "apps/out",
             id="chart",
             marks=[pytest.mark.long, needs_helm],
@@ -82,8 +90,9 @@ def test_outputs_in_a_repository_change_no_verdict(files, out, tmp_path, monkeyp
     for _ in range(2):
         assert decide(f"{command} --out {out} --summary {out}/summary.txt {ask_for_reports(f'{out}/reports')}") == expected
     assert any(Path(out).glob("*.ndjson"))
-    found = {str(Path(folder, name)) for folder, _, names in walk_inputs(".") for name in names if ".git" not in folder}
-    assert found == {*git(tmp_path, "ls-files").split()}
+    with redirect_evidence(Path(out)):
+        assert [*expand_patterns(["**/*.ndjson"], Path())] == ["**/*.ndjson"]
+    assert find_inputs() == {*git(tmp_path, "ls-files").split()}
 
 
 def test_reports_are_no_part_of_a_control_plane():
@@ -110,7 +119,45 @@ def test_reports_and_caches_are_no_objects(tmp_path, monkeypatch):
 def test_inputs_that_resemble_outputs_are_found():
     files = {"kubeproof-operator/a.yaml": "", "kubeproof/b.yaml": "", "pip/c.yaml": "", "d.yaml": "### kubeproof: checked\n"}
     write(files)
-    assert {str(Path(folder, name)) for folder, _, names in walk_inputs(".") for name in names} == files.keys()
+    assert find_inputs() == files.keys()
+
+
+@pytest.mark.parametrize(
+    ("files", "name"),
+    [
+        pytest.param({"argo.yaml": ARGO}, "apps/.kubeproof-scratch-x/web.yaml", id="scratch"),
+        pytest.param({"apps/Chart.yaml": CHART}, "apps/templates/web.txt", id="summary", marks=needs_helm),
+    ],
+)
+def test_a_committed_manifest_counts_although_it_looks_like_an_output(files, name, tmp_path):
+    commit(tmp_path, {"kubeproof.toml": CONFIGURATION, "apps/templates/old.yaml": DRAINABLE.replace("web", "old")} | files)
+    git(tmp_path, "remote", "add", "origin", URL)
+    commit(tmp_path, {name: SUMMARY + BLOCKS_DRAINS})
+    assert "violated" in [verdict for _, verdict in decide("verify --jobs 1 --base HEAD~")]
+    assert {verdict for _, verdict in decide("verify --jobs 1 --base HEAD")} == {"holds"}
+
+
+def test_what_git_tracks_is_no_output(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    commit(tmp_path, {"web.yaml": ""})
+    files = {"pip/a/web.yaml": "", ".kubeproof-scratch-x/web.yaml": "", "web.json": SUMMARY, "web-0123ab.yaml": MARK}
+    write(files)
+    assert find_inputs() == {"web.yaml"}
+    git(tmp_path, "add", ".")
+    assert find_inputs() == {"web.yaml", *files}
+
+
+def test_nothing_is_skipped_in_a_checkout_that_git_cannot_read():
+    write({".git": "gitdir: absent", "web.json": SUMMARY})
+    assert not is_output(Path("web.json"))
+
+
+def test_a_search_for_manifests_opens_only_files_that_may_be_both_a_manifest_and_an_output(monkeypatch):
+    write(dict.fromkeys(["main.go", "web.yaml", "web.json"], ""))
+    opened = []
+    monkeypatch.setattr("kubeproof.conformance.run.outputs._read_start", lambda path: opened.append(path.name) or b"")
+    read_tree(Path(), Limits())
+    assert opened == ["web.json"]
 
 
 def test_a_pattern_takes_only_the_runs_that_the_user_has_chosen(tmp_path):
@@ -119,6 +166,20 @@ def test_a_pattern_takes_only_the_runs_that_the_user_has_chosen(tmp_path):
     with redirect_evidence(Path("out")):
         assert [*expand_patterns(["**/*.ndjson"], Path())] == ["out/committed-0123abcd.ndjson", "out/recorded.ndjson"]
         assert "out/drain-0123abcd.ndjson" in expand_patterns(["out/*.ndjson"], Path())
+        assert "out/drain-0123abcd.ndjson" not in expand_patterns(["out/*"], Path())
+
+
+def test_a_pattern_takes_a_trace_that_is_named_after_a_date():
+    write({"raft-20260131.ndjson": RUN.replace("manifests", "raft")})
+    with redirect_evidence(Path()):
+        assert [*expand_patterns(["*.ndjson"], Path())] == ["raft-20260131.ndjson"]
+
+
+def test_a_generated_plan_is_an_input_once_it_has_left_the_evidence():
+    write(dict.fromkeys(["out/converges-0123ab.yaml", "out/converges-0123ab.txt", "plans/converges-0123ab.yaml"], MARK))
+    assert not find_inputs()
+    with redirect_evidence(Path("out")):
+        assert [*expand_patterns(["*/*"], Path())] == ["plans/converges-0123ab.yaml"]
 
 
 def test_a_pattern_matches_an_empty_folder_unless_it_awaits_evidence():

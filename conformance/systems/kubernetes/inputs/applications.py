@@ -19,7 +19,7 @@ from typing import Any
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.outputs import walk_inputs
+from kubeproof.conformance.run.outputs import is_output, walk_input_folders
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.blanks import fill_blanks
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, list_chart_folders
@@ -336,7 +336,7 @@ def read_tree(root: Path, limits: Limits) -> Tree:
         raise InvalidInput(error.filename, None, f"cannot be read: {error.strerror}")
 
     tree = Tree(ignored=list_ignored(root))
-    for name, inner, files in walk_inputs(root, onerror=fail):
+    for name, inner, files in walk_input_folders(root, onerror=fail):
         limits.check()
         folder = Path(name)
         is_fixture = any(part in FIXTURES for part in folder.relative_to(root).parts)
@@ -363,7 +363,8 @@ def read_tree(root: Path, limits: Limits) -> Tree:
                 tree.kustomizations.append(folder)
             names = [file for file in files if file.lower().removesuffix(".gz").endswith(SUFFIXES) and not file.startswith(".")]
             tree.others += [folder / file for file in sorted({*files}.difference(names))]
-            tree.files += [folder / file for file in sorted(names) if folder / file != kustomization]
+            paths = [folder / file for file in sorted(names)]
+            tree.files += [path for path in paths if path != kustomization and not is_output(path)]
     return tree
 
 

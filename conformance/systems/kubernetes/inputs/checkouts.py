@@ -60,14 +60,6 @@ def list_ignored(folder: Path) -> frozenset[Path]:
     return frozenset() if folder in paths else paths
 
 
-def is_tracked(file: Path) -> bool:
-    """Return whether git has a file in its index."""
-    try:
-        return bool(_run_git(file.parent, "--literal-pathspecs", "ls-files", "--", file.name))
-    except InvalidInput:
-        return False
-
-
 def list_absent_submodules(root: Path) -> list[Path]:
     """Return the folders of the submodules that are not checked out."""
     listing = ""

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.outputs import walk_inputs
+from kubeproof.conformance.run.outputs import is_output, walk_input_folders
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Key, Location, Origin, Printed, read_documents
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
@@ -156,12 +156,12 @@ def _list_files(path: str | Printed, is_recursive: bool) -> Sequence[str | Print
         raise InvalidInput(error.filename, None, f"cannot be read: {error.strerror}")
 
     found: list[str] = []
-    for folder, inner, names in walk_inputs(path, onerror=fail):
+    for folder, inner, names in walk_input_folders(path, onerror=fail):
         if CHART in names or any(name in names for name in KUSTOMIZATIONS):
             raise InvalidInput(folder, None, IS_CHART if CHART in names else IS_KUSTOMIZATION)
         inner[:] = sorted(name for name in inner if is_recursive and not name.startswith("."))
         names = [name for name in names if name.lower().removesuffix(".gz").endswith(SUFFIXES) and not name.startswith(".")]
-        found += [str(Path(folder, name)) for name in sorted(names)]
+        found += [str(Path(folder, name)) for name in sorted(names) if not is_output(Path(folder, name))]
     if not found:
         raise InvalidInput(path, None, f"expected a folder with files whose names end in {', '.join(SUFFIXES)}")
     return found

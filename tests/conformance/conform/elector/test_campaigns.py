@@ -12,6 +12,7 @@ from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.conform.elector.locks import LockFormat
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.outputs import is_output
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.election.trace.causes import CAUSES
 from kubeproof.conformance.systems.election.trace.checking import GUARANTEES
@@ -270,6 +271,7 @@ def test_a_finding_has_a_timeline_the_seconds_and_a_text_for_upstream(tmp_path):
     assert "kubeproof conform elector --only '^partition-silent$' -- ./driver" in report
     assert "\n".join(finding.timeline) in report
     assert "driver-1  LEADING" in (tmp_path / "partition-silent.log").read_text()
+    assert all(map(is_output, tmp_path.iterdir()))
     assert "the election library" in present(result).advise()
     assert "such as a paused leader. Broken by: no_deadline" in "\n".join(present(result).format_text())
     assert "this breaks the rule election.time_passes.gives_up_in_time" in "\n".join(present(result).format_text())

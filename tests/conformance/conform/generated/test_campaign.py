@@ -19,6 +19,7 @@ from kubeproof.conformance.operators.harness.in_process import REFERENCE
 from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.outputs import is_output
 from kubeproof.conformance.run.verdict import Verdict
 from tests import commands
 from tests.conformance.conform import reference_runs
@@ -103,6 +104,7 @@ def test_a_planted_bug_becomes_a_short_plan_and_a_report(planted, tmp_path):
     assert [report] == result.details.reports
     assert "| kubectl create -f -" in report
     assert "active pods, got" in report
+    assert all(map(is_output, [file, file.with_suffix(".md")]))
 
 
 @pytest.mark.long

@@ -18,7 +18,7 @@ from typing import Any, TypeVar
 import msgspec
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.outputs import is_output, list_below, walk_inputs
+from kubeproof.conformance.run.outputs import is_output, list_below
 from kubeproof.conformance.systems.kubernetes.inputs.charts import (
     ChartName,
     ChartStore,
@@ -75,7 +75,7 @@ class Repository:
     def files(self) -> list[Path]:
         """All its files."""
         found = []
-        for folder, inner, names in walk_inputs(self.checkout.root):
+        for folder, inner, names in os.walk(self.checkout.root):
             self.limits.check()
             inner[:] = [name for name in inner if name != ".git" and not self.is_ignored(Path(folder, name))]
             found += [Path(folder, name) for name in names]
@@ -86,7 +86,7 @@ class Repository:
         """The texts that give Argo CD options for kustomize: its ConfigMap, a patch for that, or values of its chart."""
         texts: list[bytes] = []
         for file in self.files:
-            if file.suffix in (*SUFFIXES, ".tf") and file.is_file():
+            if file.suffix in (*SUFFIXES, ".tf") and file.is_file() and not is_output(file):
                 with suppress(OSError):
                     texts += filter(ARGO_SETTINGS.search, [file.read_bytes()])
         return texts
