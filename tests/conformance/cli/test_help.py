@@ -30,7 +30,8 @@ from tools.manual.scenarios import all_scenarios, list_models
 ROOT = Path(__file__).parents[3]
 TAKE_AN_ID = {"Account", "Agreement", "Broken", "Excuse", "Finding", "Need", "Property", "Recoverable", "Eventually"}
 CATALOGUES = """
-    conform.apiserver.hazards:HAZARDS conform.generated.excusing:EXCUSES conform.tester:PROPERTIES failover.reading:LIMITS
+    conform.apiserver.hazards:HAZARDS conform.generated.excusing:EXCUSES conform.tester:PROPERTIES
+    failover.inputs.reading:LIMITS
     nodes.properties:STEP_PROPERTIES operators.properties:PROPERTIES operators.properties:DOUBTS proofs.work:CONTROLS
     systems.etcd.histories.judge:SUBJECTS systems.etcd.members:LACKING systems.etcd.simulation.simulate:LACKING
     systems.etcd.simulation.simulate:ALWAYS_CHECKED systems.raft.interaction.runner:PROPERTIES systems.raft.trace:PROPERTIES
