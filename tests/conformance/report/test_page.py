@@ -46,19 +46,38 @@ def write(path: Path, *results: Result) -> Path:
     return path
 
 
-def opened(browser: object, path: Path, scheme: str = "light", width: int = 1280) -> tuple[object, list[str]]:
-    page, errors = browser.new_page(color_scheme=scheme, viewport={"width": width, "height": 800}), []
-    page.on("pageerror", lambda error: errors.append(str(error)))
-    page.on("console", lambda message: errors.append(message.text))
-    page.on("request", lambda request: None if request.url.startswith("file:") else errors.append(request.url))
-    page.goto(path.as_uri())
-    return page, errors
+@pytest.fixture
+def open_page(tab):
+    """A function that loads a file. It returns the tab, and a list of its errors and of its requests to any server."""
+    errors = []
+
+    def note_request(request):
+        if not request.url.startswith("file:"):
+            errors.append(request.url)
+
+    def load(path, scheme="light", width=1280):
+        tab.emulate_media(color_scheme=scheme)
+        tab.set_viewport_size({"width": width, "height": 800})
+        tab.goto(path.as_uri())
+        return tab, errors
+
+    listeners = {
+        "pageerror": lambda error: errors.append(str(error)),
+        "console": lambda message: errors.append(message.text),
+        "request": note_request,
+    }
+    for event, listener in listeners.items():
+        tab.on(event, listener)
+    yield load
+    tab.goto("about:blank")
+    for event, listener in listeners.items():
+        tab.remove_listener(event, listener)
 
 
 @pytest.mark.parametrize(("scheme", "width"), SCHEMES)
-def test_a_violated_run(browser: object, tmp_path: Path, scheme: str, width: int) -> None:
+def test_a_violated_run(open_page: Callable, tmp_path: Path, scheme: str, width: int) -> None:
     result = check_file(str(ROOT / "traces/bad-vote-not-stored.ndjson"), None, Limits())
-    page, errors = opened(browser, write(tmp_path / "page.html", result), scheme, width)
+    page, errors = open_page(write(tmp_path / "page.html", result), scheme, width)
     assert "event 76 of 76" in page.inner_text(".bar")
     assert re.search(r"becomes follower in term \d+ line 77", page.inner_text(".what"))
     page.click(".evidence button >> nth=0")
@@ -80,7 +99,7 @@ def recorded(path: Path, *events: Event) -> Path:
     return path
 
 
-def test_text_stays_text(browser: object, tmp_path: Path) -> None:
+def test_text_stays_text(open_page: Callable, tmp_path: Path) -> None:
     event = Event(action=HOSTILE, actor=HOSTILE, args={HOSTILE: HOSTILE}, state={"role": HOSTILE})
     details = {
         "run": str(recorded(tmp_path / "run", event)),
@@ -89,14 +108,14 @@ def test_text_stays_text(browser: object, tmp_path: Path) -> None:
     }
     checked = Result(HOSTILE, "simulation", Verdict.VIOLATED, HOSTILE, HOSTILE, details=details)
     proof = Result(HOSTILE, "proof", Verdict.VIOLATED, HOSTILE, HOSTILE, details={"spec": HOSTILE, "picture": [HOSTILE]})
-    page, errors = opened(browser, write(tmp_path / "page.html", checked, proof))
+    page, errors = open_page(write(tmp_path / "page.html", checked, proof))
     assert HOSTILE in page.inner_text("h2 >> nth=0")
     assert page.evaluate("window.hostile") is None
     assert errors == []
 
 
 @pytest.mark.parametrize(("scheme", "width"), SCHEMES)
-def test_long_names_make_no_page_wider(browser: object, tmp_path: Path, scheme: str, width: int) -> None:
+def test_long_names_make_no_page_wider(open_page: Callable, tmp_path: Path, scheme: str, width: int) -> None:
     name = "cp-1_" + 9 * "8a271228"
     bands = [{"begin": at, "end": at + 1, "kind": "leader", "what": name, "file": name, "line": 1} for at in range(5)]
     incident = {"lanes": [{"name": name, "bands": bands, "marks": []}], "sentences": []}
@@ -105,17 +124,17 @@ def test_long_names_make_no_page_wider(browser: object, tmp_path: Path, scheme: 
         Result(name, "check", Verdict.VIOLATED, "one_leader", name, details=each)
         for each in ({"incident": incident}, {"core": core})
     ]
-    page, errors = opened(browser, write(tmp_path / "page.html", *results), scheme, width)
+    page, errors = open_page(write(tmp_path / "page.html", *results), scheme, width)
     assert page.locator(".operations span, .band").count() == 14
     assert page.locator("nav a").first.bounding_box()["height"] < 100
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
     assert errors == []
 
 
-def test_the_operation_that_fits_nowhere_is_in_sight(browser: object, tmp_path: Path) -> None:
+def test_the_operation_that_fits_nowhere_is_in_sight(open_page: Callable, tmp_path: Path) -> None:
     core = [{"process": str(time), "operation": f"write({time})", "call": time, "end": time, "line": time} for time in range(40)]
     result = Result("history", "check", Verdict.VIOLATED, "linearizable", details={"core": core, "line": 39})
-    page, errors = opened(browser, write(tmp_path / "page.html", result), width=380)
+    page, errors = open_page(write(tmp_path / "page.html", result), width=380)
     wrong = page.locator(".operations .wrong").bounding_box()
     assert 0 <= wrong["x"] < 380 - wrong["width"]
     assert errors == []
@@ -128,10 +147,10 @@ STEPS = """() => {
 }"""
 
 
-def test_ten_thousand_events_stay_usable(browser: object, tmp_path: Path) -> None:
+def test_ten_thousand_events_stay_usable(open_page: Callable, tmp_path: Path) -> None:
     events = [Event(action="apply", actor=str(number % 7), state={"term": number}) for number in range(10_000)]
     result = Result(str(recorded(tmp_path / "run", *events)), "check", Verdict.HOLDS, details={"format": "run"})
-    page, errors = opened(browser, write(tmp_path / "page.html", result))
+    page, errors = open_page(write(tmp_path / "page.html", result))
     page.focus(".run")
     page.keyboard.press("End")
     assert "event 10000 of 10000" in page.inner_text(".bar")
@@ -195,10 +214,10 @@ def test_a_page_without_a_browser() -> None:
 
 
 @pytest.mark.parametrize(("scheme", "width"), SCHEMES[1:])
-def test_an_incident_is_drawn_step_by_step(browser: object, tmp_path: Path, scheme: str, width: int) -> None:
+def test_an_incident_is_drawn_step_by_step(open_page: Callable, tmp_path: Path, scheme: str, width: int) -> None:
     path = tmp_path / "page.html"
     [result] = shops.explored(tmp_path, shops.UNPROTECTED, "--event", "upgrade", "--out", tmp_path, "--report", path)
-    page, errors = opened(browser, path, scheme, width)
+    page, errors = open_page(path, scheme, width)
     assert [page.locator(each).count() for each in (".zone", ".node", ".pod.ready")] == [3, 3, 0]
     assert "kind: PodDisruptionBudget" in page.inner_text(".incident pre")
     page.click(".steps button >> nth=0")
@@ -208,10 +227,10 @@ def test_an_incident_is_drawn_step_by_step(browser: object, tmp_path: Path, sche
     assert page.evaluate("document.documentElement.scrollWidth") <= width
     assert not errors
     assert shops.kubeproof("report", result["counterexample"], "--out", path)[0] == 1
-    assert opened(browser, path)[0].locator(".node").count() == 3
+    assert open_page(path)[0].locator(".node").count() == 3
 
 
-def test_the_texts_of_an_incident_stay_text(browser: object, tmp_path: Path) -> None:
+def test_the_texts_of_an_incident_stay_text(open_page: Callable, tmp_path: Path) -> None:
     pod = {"workload": HOSTILE, "node": HOSTILE, "phase": "ready", "revision": 0, "message": HOSTILE}
     step = {"sentence": HOSTILE, "nodes": {HOSTILE: {"zone": HOSTILE, "phase": "ready"}}, "pods": {HOSTILE: pod}}
     suggestion = dict.fromkeys(("what", "drawback", "patch"), HOSTILE) | {"explored_with": [HOSTILE]}
@@ -219,21 +238,21 @@ def test_the_texts_of_an_incident_stay_text(browser: object, tmp_path: Path) -> 
     incident = dict.fromkeys(("property", "message", "object", "file", "counterexample"), HOSTILE) | {"line": 1, "evidence": []}
     incident |= {"places": [origin], "start": step, "steps": [step], "ending": [HOSTILE], "suggestions": [suggestion]}
     details = {"event": HOSTILE, "violations": [incident], "notes": [HOSTILE]}
-    page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "manifests", Verdict.VIOLATED, details=details)))
+    page, errors = open_page(write(tmp_path / "page.html", Result("a", "manifests", Verdict.VIOLATED, details=details)))
     assert page.inner_text(".pod").startswith(HOSTILE)
     assert page.evaluate("window.hostile") is None
     assert not errors
 
 
 @pytest.mark.parametrize(("scheme", "width"), SCHEMES[::2])
-def test_an_incident_on_a_time_axis(browser: object, tmp_path: Path, scheme: str, width: int) -> None:
+def test_an_incident_on_a_time_axis(open_page: Callable, tmp_path: Path, scheme: str, width: int) -> None:
     (logs := tmp_path / "logs").mkdir()
     line = "I0101 00:00:{}.000000 1 leaderelection.go:1] {} lease kube-system/kcm: " + HOSTILE + "\n"
     (logs / "<b>a.log").write_text(line.format("00", "successfully acquired") + line.format(40, "failed to renew"))
     (logs / "b.log").write_text(line.format(30, "successfully acquired"))
     done = CliRunner().invoke(cli, ["report", str(logs), "--out", str(tmp_path / "page.html")])
     assert "00:00:40  <b>a does not give up Lease kcm until 10.0 s after b has acquired it" in done.output
-    page, errors = opened(browser, tmp_path / "page.html", scheme, width)
+    page, errors = open_page(tmp_path / "page.html", scheme, width)
     leader, former = (page.locator(f".band.is-{kind}").first.bounding_box()["width"] for kind in ("leader", "former"))
     assert leader / former == pytest.approx(3, rel=0.05)
     page.click(".band.is-former")
@@ -244,11 +263,11 @@ def test_an_incident_on_a_time_axis(browser: object, tmp_path: Path, scheme: str
     assert (errors, page.evaluate("window.hostile")) == ([], None)
 
 
-def test_the_header_names_the_hazards(browser: object, tmp_path: Path) -> None:
+def test_the_header_names_the_hazards(open_page: Callable, tmp_path: Path) -> None:
     run = recorded(tmp_path / "run", Event(action="step", actor="a", args={"sentence": "a is paused", "sends": []}))
     reached = {"id": "two_leaders", "sentence": "", "steps": ["a is paused"], "prevention": "", "replay": "", "run": str(run)}
     details = {"observable": [reached, {"id": "more_pods", "sentence": "", "steps": None}]}
-    page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "exploration", Verdict.HOLDS, details=details)))
+    page, errors = open_page(write(tmp_path / "page.html", Result("a", "exploration", Verdict.HOLDS, details=details)))
     assert " ".join(page.inner_text("header p").split()) == "reachable hazards: two_leaders"
     assert page.locator("header .holds, h2 .holds").count() == 0
     assert "sends" not in page.inner_text(".what")
@@ -258,11 +277,11 @@ def test_the_header_names_the_hazards(browser: object, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("wrapped", [str, lambda line: json.dumps({"log": f"{line}\n", "stream": "stdout"})])
-def test_facts_have_a_diagram(browser: object, tmp_path: Path, wrapped: Callable[[str], str]) -> None:
+def test_facts_have_a_diagram(open_page: Callable, tmp_path: Path, wrapped: Callable[[str], str]) -> None:
     lines = [*(EXAMPLES / "raft.log").read_text().splitlines(), '{"node":"1","fact":"commit"}']
     (tmp_path / "log").write_text("".join(f"{wrapped(line)}\n" for line in lines[: None if wrapped is str else -1]))
     result = check_file(str(tmp_path / "log"), None, Limits())
-    page, errors = opened(browser, write(tmp_path / "page.html", result))
+    page, errors = open_page(write(tmp_path / "page.html", result))
     counts = [page.locator(f".lanes {each}").count() for each in (".name", ".event", ".label", ".cause", ".wrong", ".leader")]
     assert counts == [3, 10, 10, 1, 1, 1]
     assert "node 2 restarts in term 1 without a vote, and its last log index is 1" in page.inner_text(".what")
@@ -271,9 +290,9 @@ def test_facts_have_a_diagram(browser: object, tmp_path: Path, wrapped: Callable
     assert errors == []
 
 
-def test_an_incident_reads_in_the_order_of_time(browser: object, tmp_path: Path) -> None:
+def test_an_incident_reads_in_the_order_of_time(open_page: Callable, tmp_path: Path) -> None:
     CliRunner().invoke(cli, ["report", str(EXAMPLES / "failover"), "--out", str(tmp_path / "page.html")])
-    page, errors = opened(browser, tmp_path / "page.html")
+    page, errors = open_page(tmp_path / "page.html")
     evidence = [each.rpartition(": ")[2] for each in page.locator(".evidence li").all_inner_texts()]
     assert evidence == ["kcm-1 is leader", "kcm-2 acquires the Lease", "kcm-1 steps down"]
     assert page.locator(".band.is-former").last.inner_text() == "stale"
@@ -290,11 +309,11 @@ def test_the_legend_has_only_what_is_drawn(tmp_path: Path) -> None:
     assert ">Orange bands are leaders. Each opens its line.<" in page
 
 
-def test_the_table_of_tests_makes_no_page_wider(browser: object, tmp_path: Path) -> None:
+def test_the_table_of_tests_makes_no_page_wider(open_page: Callable, tmp_path: Path) -> None:
     details = {name: [] for name in ("groups", "gaps", "denied", "accepted", "not_reached", "masks", "notes", "hazards")}
     row = dict.fromkeys(("tests", "hold", "hazards", "failed", "compared", "agree"), 1) | {"fault": "stale-restart"}
     result = Result("plan", "conform", Verdict.HOLDS, details={**details, "component": "scheduler", "table": [row]})
-    page, errors = opened(browser, write(tmp_path / "page.html", result), width=380)
+    page, errors = open_page(write(tmp_path / "page.html", result), width=380)
     assert "stale-restart" in page.inner_text(".tests")
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
     assert errors == []
@@ -306,13 +325,13 @@ def test_the_notes_of_an_operator_appear_once(tmp_path: Path) -> None:
     assert write(tmp_path / "page.html", result).read_text().count("a note") == 1
 
 
-def open_command(browser: object, folder: Path, *arguments: object, width: int = 1280) -> tuple[object, list[str], str]:
+def open_command(open_page: Callable, folder: Path, *arguments: object, width: int = 1280) -> tuple[object, list[str], str]:
     done = CliRunner().invoke(cli, [*map(str, arguments), "--report", str(folder / "page.html")], catch_exceptions=False)
-    return *opened(browser, folder / "page.html", width=width), done.stdout
+    return *open_page(folder / "page.html", width=width), done.stdout
 
 
-def test_a_failover_opens_with_its_sentences_and_has_a_state_for_each_step(browser: object, tmp_path: Path) -> None:
-    page, errors, printed = open_command(browser, tmp_path, "explore", "failover-deleted-claim", "--jobs", 1, width=380)
+def test_a_failover_opens_with_its_sentences_and_has_a_state_for_each_step(open_page: Callable, tmp_path: Path) -> None:
+    page, errors, printed = open_command(open_page, tmp_path, "explore", "failover-deleted-claim", "--jobs", 1, width=380)
     assert page.inner_text("h2 + .hint") in printed
     lead, _, statement = page.inner_text(".opening p").partition(": ")
     assert (lead, statement in printed) == ("This hazard can happen", True)
@@ -332,15 +351,15 @@ def test_a_failover_opens_with_its_sentences_and_has_a_state_for_each_step(brows
     assert errors == []
 
 
-def test_a_counterexample_of_raft_has_a_dot_for_each_step_and_the_logs(browser: object, tmp_path: Path) -> None:
-    page, errors, printed = open_command(browser, tmp_path, "explore", "raft-vote-for-shorter-log", "--jobs", 1, "--json")
+def test_a_counterexample_of_raft_has_a_dot_for_each_step_and_the_logs(open_page: Callable, tmp_path: Path) -> None:
+    page, errors, printed = open_command(open_page, tmp_path, "explore", "raft-vote-for-shorter-log", "--jobs", 1, "--json")
     assert [page.locator(f".lanes {name}").count() for name in (".event", ".label", ".step")] == [13] * 3
     assert sorted(page.locator(".entry i").all_inner_texts()) == ["t1", "t1", "t2"]
     page.click(".evidence button >> nth=3")
     assert page.inner_text(".what b") in page.inner_text(".evidence .now")
     assert errors == []
 
-    page, errors, _ = open_command(browser, tmp_path, "report", json.loads(printed)["counterexample"])
+    page, errors, _ = open_command(open_page, tmp_path, "report", json.loads(printed)["counterexample"])
     assert page.locator(".raft-log .committed i").all_inner_texts() == ["t1", "t1"]
     assert "log empty" in page.inner_text(".now-shown")
     assert str(2**64 - 1) not in page.content()
@@ -352,26 +371,26 @@ def test_a_counterexample_of_raft_has_a_dot_for_each_step_and_the_logs(browser: 
 
 
 @pytest.mark.parametrize(("terms", "got"), [([], "an empty log"), ([1], "a log that ends at entry 1")])
-def test_facts_show_the_log_that_lacks_an_entry(browser: object, tmp_path: Path, terms: list[int], got: str) -> None:
+def test_facts_show_the_log_that_lacks_an_entry(open_page: Callable, tmp_path: Path, terms: list[int], got: str) -> None:
     facts = [("abc", {"fact": "start", "voters": [*"abc"]})]
     facts += [("abc", {"fact": "vote", "term": 1, "vote": "a"}), ("a", {"fact": "role", "role": "leader"})]
     facts += [("ab", {"fact": "append", "index": 1, "entries": [{"term": 1}] * 2}), ("a", {"fact": "commit", "index": 2})]
     facts += [("c", {"fact": "append", "index": 1, "entries": [{"term": term}]}) for term in terms]
     facts += [("cb", {"fact": "vote", "term": 2, "vote": "c"}), ("c", {"fact": "role", "role": "leader"})]
     (tmp_path / "log").write_text("".join(json.dumps({"node": node, **fact}) + "\n" for nodes, fact in facts for node in nodes))
-    page, errors, _ = open_command(browser, tmp_path, "check", tmp_path / "log")
+    page, errors, _ = open_command(open_page, tmp_path, "check", tmp_path / "log")
     assert f"expected entry 2 of term 1, got {got}" in page.inner_text(".opening")
     assert [log.locator("i").count() for log in page.locator(".raft-log").all()] == [2, 2, len(terms)]
     assert errors == []
 
 
-def test_the_bars_of_outages_agree_with_the_table(browser: object, tmp_path: Path) -> None:
+def test_the_bars_of_outages_agree_with_the_table(open_page: Callable, tmp_path: Path) -> None:
     gaps = [{"start": 0, "end": 10}, {"start": 20, "end": 36}]
     times = {"typical": 16, "worst": 32, "cause": "", "possible": [{"start": 0, "end": 32}], "simulated": gaps}
     details = {name: [] for name in ("notes", "hazards", "assumptions_made", "not_modelled")}
     details |= {"failure": "upgrade!", "release": "1.36", "times": dict.fromkeys(SUBJECTS, times)}
     details["excesses"] = [{"property": "api-writes", "verdict": "unknown", "measures": ["api-writes"], "cause": "slow"}]
-    page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "failover", Verdict.UNKNOWN, details=details)))
+    page, errors = open_page(write(tmp_path / "page.html", Result("a", "failover", Verdict.UNKNOWN, details=details)))
     assert page.locator("td.unknown, td.violated").all_inner_texts() == ["16 s (max 32 s), undecided"]
     typical, bound = (page.locator(f".outages .{name}").first.bounding_box() for name in ("simulated", "possible"))
     assert (typical["x"], 2 * typical["width"]) == pytest.approx((bound["x"], bound["width"]), abs=2)
@@ -405,11 +424,11 @@ def run_elector(traits: str, only: str, out: Path) -> Result:
         return pool.submit(run_planted, traits, only, out=out).result()
 
 
-def test_an_elector_has_a_timeline(browser: object, tmp_path: Path) -> None:
+def test_an_elector_has_a_timeline(open_page: Callable, tmp_path: Path) -> None:
     result = run_elector("no-timeout", "^partition-silent$", tmp_path)
     [finding] = result.details.violations
     finding.message = finding.fix = finding.lanes[0].marks[0].what = HOSTILE
-    page, errors = opened(browser, write(tmp_path / "page.html", result))
+    page, errors = open_page(write(tmp_path / "page.html", result))
     assert page.locator(".finding .chart .name").all_inner_texts() == ["driver-1", "rival", "Lease", "faults", "two leaders"]
     assert page.locator(".band.is-held").all_inner_texts() == ["held by driver-1", "held by rival"]
     assert page.inner_text(".band.is-overlap") == f"for {finding.two_leaders_s:.1f} s"
@@ -421,9 +440,9 @@ def test_an_elector_has_a_timeline(browser: object, tmp_path: Path) -> None:
     assert '"kind":"overlap"' in write(tmp_path / "run.html", check_file(finding.run, None, Limits())).read_text()
 
 
-def test_an_elector_without_a_finding_has_a_timeline(browser: object, tmp_path: Path) -> None:
+def test_an_elector_without_a_finding_has_a_timeline(open_page: Callable, tmp_path: Path) -> None:
     result = run_elector("", "^(crash|renew)$", tmp_path)
-    page, errors = opened(browser, write(tmp_path / "page.html", result), "dark", 380)
+    page, errors = open_page(write(tmp_path / "page.html", result), "dark", 380)
     assert page.inner_text(".opening p").startswith("The elector keeps each checked guarantee")
     assert page.locator(".chart .name").all_inner_texts() == ["driver-1", "driver-2", "Lease", "faults"]
     changes = [text.partition(" s: ")[2] for text in page.locator(".sentences li").all_inner_texts()]
@@ -459,9 +478,9 @@ def test_a_cluster_opens_with_the_count_of_its_failures(verdicts: list[str], acc
     assert present(results[0]).summarize_failures(results, results[0].verdict) == sentence
 
 
-def test_the_bounds_of_a_search_are_a_table(browser: object, tmp_path: Path) -> None:
+def test_the_bounds_of_a_search_are_a_table(open_page: Callable, tmp_path: Path) -> None:
     details = {"settings": "fault=pause masters=3 faults=1 lag=4"}
-    page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "exploration", Verdict.HOLDS, details=details)))
+    page, errors = open_page(write(tmp_path / "page.html", Result("a", "exploration", Verdict.HOLDS, details=details)))
     assert [row.all_inner_texts() for row in (each.locator("td") for each in page.locator("tr:has(td)").all())] == [
         ["control-plane nodes", "3", "--set masters=N"],
         ["faults", "1", "--set faults=N"],
@@ -480,15 +499,15 @@ def test_the_bounds_of_a_search_are_a_table(browser: object, tmp_path: Path) -> 
         ('the log has "No. Never". It ends at a/b', 'The log has "No. Never".', ["It ends at a/b"]),
     ],
 )
-def test_a_page_opens_with_one_sentence(browser: object, tmp_path: Path, message: str, shown: str, rest: list[str]) -> None:
-    page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "check", Verdict.VIOLATED, "kept", message)))
+def test_a_page_opens_with_one_sentence(open_page: Callable, tmp_path: Path, message: str, shown: str, rest: list[str]) -> None:
+    page, errors = open_page(write(tmp_path / "page.html", Result("a", "check", Verdict.VIOLATED, "kept", message)))
     assert (page.inner_text(".opening p"), page.inner_text(".opening > code")) == (shown, "kept")
     assert page.locator("p.message").all_inner_texts() == rest
     assert errors == []
 
 
-def test_a_model_without_a_view_has_a_table_of_what_has_changed(browser: object, tmp_path: Path) -> None:
-    page, errors, _ = open_command(browser, tmp_path, "explore", "election-no-fencing", "--jobs", 1)
+def test_a_model_without_a_view_has_a_table_of_what_has_changed(open_page: Callable, tmp_path: Path) -> None:
+    page, errors, _ = open_command(open_page, tmp_path, "explore", "election-no-fencing", "--jobs", 1)
     assert page.locator(".tree[data-change] h5").all_inner_texts() == ["resource"]
     assert page.locator(".tree tr[data-change] > *").all_inner_texts() == ["disordered", "false → true"]
     assert "highest_token" in page.inner_text(".tree[data-change]")
@@ -507,7 +526,7 @@ def test_a_paused_leader_does_not_act(tmp_path: Path) -> None:
     assert "two leaders" not in lanes
 
 
-def test_servers_and_stores_have_a_table_and_a_block_for_each_finding(browser: object, tmp_path: Path) -> None:
+def test_servers_and_stores_have_a_table_and_a_block_for_each_finding(open_page: Callable, tmp_path: Path) -> None:
     steps = [LaneStep(0, "request", "c", "s", HOSTILE, 2), LaneStep(1, "fault", "", "s", "paused", 3)]
     steps.append(LaneStep(2, "response", "c", "s", "200", 4, HOSTILE))
     example = ShrunkViolation("kept", "kept", HOSTILE, None, ["pods"], steps, HOSTILE)
@@ -516,7 +535,7 @@ def test_servers_and_stores_have_a_table_and_a_block_for_each_finding(browser: o
     needs = [StoreNeed(verdict, verdict, HOSTILE, verdict != "ignored", HOSTILE, HOSTILE) for verdict in ("violated", "ignored")]
     details = servers, StoreDetails(None, "/", [], needs)
     results = [Result("a", "conform", Verdict.VIOLATED, "kept", f"`{HOSTILE}`", details=each) for each in details]
-    page, errors = opened(browser, write(tmp_path / "page.html", *results), width=380)
+    page, errors = open_page(write(tmp_path / "page.html", *results), width=380)
     assert page.inner_text("nav .opening") == "2 of 2 results need your attention."
     assert page.locator(".opening + .table td .verdict").all_inner_texts() == ["violated"] * 2
     assert [page.locator(each).count() for each in (".finding", ".request.to-right", ".request.to-left", "pre")] == [2, 1, 1, 0]

@@ -32,15 +32,6 @@ def failover():
         yield server.url
 
 
-@pytest.fixture(scope="module")
-def tab(browser):
-    expect.set_options(timeout=1000 * TIMEOUT_S)
-    opened = browser.new_page(viewport={"width": 1280, "height": 800})
-    opened.set_default_timeout(1000 * TIMEOUT_S)
-    yield opened
-    opened.close()
-
-
 @pytest.fixture
 def page(tab):
     """The tab, in which no script may fail, and which may request nothing but its own server."""
