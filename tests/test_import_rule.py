@@ -18,7 +18,7 @@ from kubeproof.conformance.run.details.kinds import KINDS
 ROOT = Path(__file__).parent.parent
 PACKAGES = ("kubeproof.impl", "kubeproof.conformance", "kubeproof.conformance.systems")
 """What is imported from these are packages."""
-CODE = re.compile(r"conformance(\.\w+)+(:\w+)?")
+CODE = re.compile(r'"(conformance(?:\.\w+)+(?::\w+)?)"')
 MODELS_MAY_IMPORT = {"z3"}
 
 ENGINES = {"run", "explore", "refinement", "proofs", "histories", "workers", "validation"}
@@ -26,9 +26,19 @@ ABOVE_SUBJECTS = {"catalogue", "check", "scenarios", "failover", "manifests", "i
 SHARED_BY_KUBERNETES = {f"systems/kubernetes/{folder}" for folder in ("objects", "rules", "host", "inputs")}
 
 
+@cache
+def find_imports(source: str) -> list[ast.AST]:
+    """Return the import statements at any depth. A walk through all expressions would take several times as long."""
+    nodes: list[ast.AST] = [ast.parse(source)]
+    for node in nodes:
+        for block in ("body", "orelse", "finalbody", "handlers", "cases"):
+            nodes.extend(getattr(node, block, ()))
+    return [node for node in nodes if isinstance(node, ast.Import | ast.ImportFrom)]
+
+
 def imported_modules(source: str) -> Iterator[str]:
     """Absolute names of everything that a source text imports; a relative import yields its leading dots."""
-    for node in ast.walk(ast.parse(source)):
+    for node in find_imports(source):
         yield from _list_imported(node)
 
 
@@ -142,11 +152,10 @@ def dependencies(sources: Iterable[tuple[str, str]]) -> dict[str, set[str]]:
 
 def _imported_names(source: str) -> Iterator[str]:
     """As `imported_modules`, with what is imported from packages whose folders count one by one."""
-    for node in ast.walk(ast.parse(source)):
+    yield from (f"kubeproof.{code}" for code in CODE.findall(source))  # rows of the catalogue
+    for node in find_imports(source):
         if isinstance(node, ast.ImportFrom) and node.module in PACKAGES:
             yield from (f"{node.module}.{alias.name}" for alias in node.names)
-        elif isinstance(node, ast.Constant) and isinstance(node.value, str) and CODE.fullmatch(node.value):
-            yield f"kubeproof.{node.value}"  # a row of the catalogue
         yield from (name for name in _list_imported(node) if name != "kubeproof.conformance.systems")
 
 
@@ -235,7 +244,7 @@ def imports_among(modules: Mapping[str, str]) -> dict[str, set[str]]:
     """The modules that each of these imports, of modules by name with their texts. Imports in functions and for types count."""
     found: dict[str, set[str]] = {module: set() for module in modules}
     for module, source in modules.items():
-        for node in ast.walk(ast.parse(source)):
+        for node in find_imports(source):
             if isinstance(node, ast.Import):
                 found[module] |= {alias.name for alias in node.names}
             elif isinstance(node, ast.ImportFrom):
