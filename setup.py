@@ -20,7 +20,7 @@ setup(
         "kubeproof.impl.controllers.template_text": ["types.json"],
         "kubeproof.conformance.cli": ["examples/*.*", "examples/*/*.*", "glossary.ndjson"],
         **{f"kubeproof.{name}": ["*.html"] for name in folders if name.startswith("conformance.commands.")},
-        "kubeproof.conformance.commands.verify": ["quick.tsv"],
+        "kubeproof.conformance.commands.verify": ["quick.tsv", "seeds.json"],
         "kubeproof.conformance.conform": ["plans/*/*.yaml"],
         "kubeproof.conformance.conform.generated": ["families/*.yaml"],
         "kubeproof.conformance.failover.inputs": ["procedures.yaml"],

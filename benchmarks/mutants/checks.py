@@ -7,27 +7,25 @@ from functools import partial
 
 from benchmarks.mutants.trial import OTHER_OUTCOME
 from kubeproof.conformance.commands.verify.checks import explore_smallest, list_all, list_explorations, list_raft_simulations
+from kubeproof.conformance.commands.verify.simulations import PINNED_SEEDS
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import list_checked
+from kubeproof.conformance.run.properties import AS_EXPECTED, list_checked
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.findings import NOT_AS_PINNED, NOT_WITNESSED
 from kubeproof.conformance.scenarios.scenario import load
-
-SEEDS = 40
-"""Only so many of the simulations of Raft are tried, as they are much alike."""
 
 
 def list_checks() -> Mapping[str, Callable[[], str]]:
     """Return the checks by name."""
     explorations = {name: partial(_explore, name.rpartition("/")[2]) for name in list_explorations()}
-    omitted = [*list_raft_simulations()][SEEDS:]
+    omitted = [*list_raft_simulations()][PINNED_SEEDS:]  # They are much like the first.
     return {name: partial(_find_violation, check) for name, check in list_all().items() if name not in omitted} | explorations
 
 
 def _find_violation(check: Callable[[Limits], Result]) -> str:
     result = check(Limits())
-    if result.verdict is Verdict.VIOLATED:
+    if result.verdict is Verdict.VIOLATED and result.property != AS_EXPECTED:
         return result.property or "a difference"
     return "" if result else OTHER_OUTCOME
 

@@ -28,6 +28,7 @@ from benchmarks.mutants.trial import NOTICED, Effort, Outcome, get_family, trial
 from kubeproof.conformance.commands.verify import checks
 from kubeproof.conformance.commands.verify.parts import PARTS
 from kubeproof.conformance.commands.verify.shipped import QUICK
+from kubeproof.conformance.commands.verify.simulations import FAILOVERS
 from kubeproof.conformance.explore.compiled.compiling import force_machine_code
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
@@ -114,7 +115,7 @@ def list_required(seconds: Mapping[str, float]) -> list[str]:
     scenarios = {path.stem: load(path.stem) for path in list_shipped()}
     holding = {name: scenario.refines for name, scenario in scenarios.items() if scenario.expected is Verdict.HOLDS}
     choices = [
-        [f"simulate/cluster/{checks.FAILOVERS}"],
+        [f"simulate/cluster/{FAILOVERS}"],
         *[[*checks.list_explorations([part.scenario])] for part in PARTS],
         *[[*checks.list_explorations(name for name in holding if spec in holding[name])] for spec in NAMES],
     ]
@@ -126,12 +127,10 @@ def list_required(seconds: Mapping[str, float]) -> list[str]:
 
 
 def weigh_statements(paths: Iterable[str]) -> dict[Statement, float]:
-    """Return the share of each statement in all mutants. Each package has the same share, as in a sample."""
+    """Return the share of each statement in all mutants."""
     counts = {(path, line): count for path in paths for line, count in count_mutations(path).items()}
-    totals = Counter[str]()
-    for (path, _), count in counts.items():
-        totals[get_package(path)] += count
-    return {at: count / totals[get_package(at[0])] / len(totals) for at, count in counts.items()}
+    total = sum(counts.values())
+    return {at: count / total for at, count in counts.items()}
 
 
 def try_mutants(mutations: Iterable[Mutation], measured: Mapping[str, Covered], seconds: float) -> list[Outcome]:
@@ -152,7 +151,7 @@ def main() -> None:
     parser.add_argument("--count", type=int, default=8, help="mutants of each package")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--seconds", type=float, default=4, help="processor time for each mutant")
-    parser.add_argument("--budget", type=float, default=60, help="processor time of the selected checks")
+    parser.add_argument("--budget", type=float, default=100, help="processor time of the selected checks")
     parser.add_argument("--reuse", action="store_true", help="take the trials of the last run")
     options = parser.parse_args()
     paths = [path for path in all_statements() if get_package(path) in PACKAGES]

@@ -8,16 +8,15 @@ finds it. A name without its last part is that of a *family* of similar checks.
 from __future__ import annotations
 
 import shutil
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any
 
-from kubeproof.conformance.catalogue import load_simulation
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.check.coverage.checking import check_coverage
 from kubeproof.conformance.check.coverage.claims import list_recorded
+from kubeproof.conformance.commands.verify.simulations import Simulation, check_pinned, list_pinned_seeds, list_pinned_systems
 from kubeproof.conformance.nodes.recorded_steps import replay_steps
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
@@ -37,25 +36,6 @@ Checks = dict[str, Callable[[Limits], Result]]
 REAL = PACKAGE / "traces/real"
 """It has a folder of recordings for each real component."""
 INTERACTIONS = PACKAGE / "conformance/systems/raft/interaction/testdata"
-FENCED: dict[str, Any] = {"nodes": 5, "release": "mixed"}
-"""The mix fences its leaders, so any write of a former one reveals a mistake."""
-FAILOVERS = "cluster, failovers"
-"""In this simulation of the default release, the Lease of each elected component passes to another control-plane node."""
-SIMULATED: dict[str, tuple[str, dict[str, Any]]] = {
-    "cluster, all faults": ("cluster", FENCED | {"faults": ["all"]}),
-    "cluster, stale caches": (
-        "cluster",
-        FENCED | {"faults": ["restart", "late_server", "late_events"], "workload": ["agents", "tuned", "ownership"]},
-    ),
-    "cluster, concurrent clients": (
-        "cluster",
-        FENCED | {"faults": ["partition", "pause", "slow_disk"], "workload": ["scripts", "quotas"]},
-    ),
-    FAILOVERS: ("cluster", {"nodes": 3, "faults": ["restart", "unfinished_work"]}),
-    "etcd, all faults": ("etcd", {"faults": ["all"]}),
-    "etcd, five members": ("etcd", {"nodes": 5, "seed": 2, "faults": ["all", "leader_pause"]}),
-}
-"""Simulations of whole systems by name, each with its subject and options."""
 SEEDS = 200
 
 
@@ -163,16 +143,14 @@ def _describe_surprise(name: str, result: Result) -> str:
 
 def list_raft_simulations() -> Checks:
     """Return simulations of Raft clusters of varied size, options and faults, which are checked while they run."""
-    return {f"simulate/raft/{seed}": partial(simulate_varied, seed) for seed in range(1, SEEDS + 1)}
+    seeds: Checks = {f"simulate/raft/{seed}": partial(simulate_varied, seed) for seed in range(1, SEEDS + 1)}
+    return seeds | _pin(list_pinned_seeds())
 
 
 def list_system_simulations() -> Checks:
-    """Return the simulations of SIMULATED."""
-    return {f"simulate/{subject}/{name}": partial(simulate_system, name) for name, (subject, _) in SIMULATED.items()}
+    """Return the simulations of etcd and of whole clusters."""
+    return _pin(list_pinned_systems())
 
 
-def simulate_system(name: str, limits: Limits) -> Result:
-    """Run one of SIMULATED."""
-    subject, options = SIMULATED[name]
-    result: Result = load_simulation(subject).simulate(subject, **options, limits=limits)
-    return replace(result, subject=name)
+def _pin(simulations: Mapping[str, Simulation]) -> Checks:
+    return {name: partial(check_pinned, name, simulate) for name, simulate in simulations.items()}

@@ -14,10 +14,11 @@ from benchmarks.mutants.selection import MISSED
 from kubeproof.conformance.catalogue import load_simulation
 from kubeproof.conformance.cli.output import INTERNAL_ERROR, Report
 from kubeproof.conformance.commands.verify import checks
-from kubeproof.conformance.commands.verify.advice import FIND_MISTAKE, format_explore_command
+from kubeproof.conformance.commands.verify.advice import FIND_MISTAKE, format_explore_command, present_shipped
 from kubeproof.conformance.commands.verify.cli import print_groups
 from kubeproof.conformance.commands.verify.parts import PARTS, find_part_of_recording, format_parts
 from kubeproof.conformance.commands.verify.shipped import Groups, read_selection, recall_or_run
+from kubeproof.conformance.commands.verify.simulations import FAILOVERS, SIMULATED, check_pinned, list_pinned_seeds
 from kubeproof.conformance.run import kept, unfinished
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts
@@ -58,8 +59,8 @@ def test_no_group_is_empty():
 
 
 def test_each_elected_component_fails_over(tmp_path):
-    assert f"simulate/cluster/{checks.FAILOVERS}" in read_selection()
-    subject, options = checks.SIMULATED[checks.FAILOVERS]
+    assert f"simulate/cluster/{FAILOVERS}" in read_selection()
+    subject, options = SIMULATED[FAILOVERS]
     assert load_simulation(subject).simulate(subject, **options, out=str(tmp_path / "run"))
     holders = defaultdict(set)
     for line in (tmp_path / "run").read_text().splitlines():
@@ -86,6 +87,17 @@ def test_a_pod_that_was_bound_elsewhere_must_move_in_the_cache_of_the_scheduler(
     finally:
         for function, code in replaced:
             function.__code__ = code
+
+
+def test_a_seed_must_give_its_pinned_run(tmp_path, monkeypatch):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    first = list_pinned_seeds()["simulate/raft/1"]
+    assert check_pinned("simulate/raft/1", first, Limits()).details.run is None
+    assert not any(tmp_path.iterdir())
+    other = check_pinned("simulate/raft/2", first, Limits())
+    assert (other.verdict, other.property) == (Verdict.VIOLATED, "as_expected")
+    assert [other.details.run] == [str(path) for path in tmp_path.glob("*/*")]
+    assert "python -m tools.seeds" in " ".join(present_shipped(other).format_text())
 
 
 # ---- the table
