@@ -92,8 +92,8 @@ PARTS = (
         "heartbeats, evictions, kubelets",
         ("nodes", "taint_eviction", "kubelets"),
         ("controllers/node-*", "controllers/taint-*"),
-        "cluster-silent-node",
-        "a node is lost, a leader crashes",
+        "scripted-lost-nodes",
+        "nodes are lost, a leader crashes",
     ),
 )
 HEADS = ("part", "proofs about", "proven", "conditional", "states", "real traces", "explored failure")
