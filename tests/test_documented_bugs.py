@@ -13,7 +13,7 @@ from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load, l
 from tests.sampling import sample
 
 # PySyncObj's journal leaves a file open.
-pytestmark = [pytest.mark.long, pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")]
+pytestmark = pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 
 IDS = [path.stem for path in list_shipped(BUGS)]
 LARGE = """
@@ -101,6 +101,7 @@ def list_actions(id_):
     return [json.loads(event)["action"] for event in events]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("id_", IDS)
 def test_a_bug_is_found(id_):
     scenario = load_with_bug(id_)
@@ -112,6 +113,7 @@ def test_a_bug_is_found(id_):
         assert reason in result.details["refines"][specification]["refused_by"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("id_", sample(IDS, set(IDS) - set(LARGE.split())))
 def test_nothing_is_found_without_the_bug(id_, controls):
     scenario = load_with_bug(id_)
@@ -122,12 +124,14 @@ def test_nothing_is_found_without_the_bug(id_, controls):
     assert controls[key].verdict == "holds", controls[key].message
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("id_", ENDINGS)
 def test_a_counterexample_ends_as_reported(id_):
     ending = ENDINGS[id_].split()
     assert list_actions(id_)[-len(ending) :] == ending
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("id_", OUTLINES)
 def test_a_counterexample_has_the_reported_actions(id_):
     actions = iter(list_actions(id_))

@@ -65,7 +65,6 @@ def forbidden(package: str, source: str) -> list[str]:
     return broken
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("package", ["models", "impl"])
 def test_import_rule(package: str) -> None:
     files = sorted((ROOT / package).rglob("*.py"))
@@ -100,7 +99,6 @@ def imported_stores(source: str) -> list[str]:
     return [name for name in _imported_names(source) if f"{name}.".startswith(tuple([f"{store}." for store in STORES]))]
 
 
-@pytest.mark.long
 def test_only_the_api_server_accesses_the_store() -> None:
     files = [file for package in USE_THE_API for file in sorted((ROOT / "impl" / package).rglob("*.py"))]
     assert files
@@ -181,7 +179,6 @@ def circles(arrows: Mapping[str, set[str]]) -> list[str]:
     return []
 
 
-@pytest.mark.long
 def test_folders_depend_on_each_other_one_way() -> None:
     files = sorted((ROOT / "conformance").rglob("*.py"))
     modules = {".".join(("kubeproof", *file.relative_to(ROOT).with_suffix("").parts)): file.read_text() for file in files}
@@ -260,7 +257,6 @@ def read_imports(package):
     return imports_among({".".join(("kubeproof", *file.parts)).removesuffix(".__init__"): files[file] for file in files})
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("package", WITHOUT_CIRCLES)
 def test_modules_depend_on_each_other_one_way(package: str) -> None:
     imports = read_imports(package)
@@ -284,7 +280,6 @@ def test_circles_of_modules_are_found(source: str, is_circle: bool) -> None:
     assert bool(circles(imports_among(modules))) is is_circle
 
 
-@pytest.mark.long
 def test_each_folder_of_logs_imports_only_from_those_before_it():
     package = "kubeproof.conformance.systems.kubernetes.logs."
     folders = ["facts", "readers", "history", "rules"]

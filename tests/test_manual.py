@@ -39,7 +39,6 @@ def anchors(page: Path) -> set[str]:
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", TABLES)
 def test_generated_tables_are_current(name: str) -> None:
     text = (DOCS / name).read_text()
@@ -47,7 +46,6 @@ def test_generated_tables_are_current(name: str) -> None:
     assert text.splitlines() == current(name).splitlines(), "run python -m tools.manual"
 
 
-@pytest.mark.long
 def test_the_glossary_is_current() -> None:
     assert GLOSSARY.read_text("utf-8").splitlines() == write_glossary().splitlines(), "run python -m tools.manual"
 
@@ -62,7 +60,6 @@ def test_links_lead_somewhere(page: Path) -> None:
     assert not broken
 
 
-@pytest.mark.long
 def test_pages_that_code_mentions_exist() -> None:
     texts = {file: file.read_text() for file in SOURCES if file.suffix in (".py", ".go", ".rs", ".md", ".toml", ".yaml", ".yml")}
     mentions = [(file, name) for file, text in texts.items() for name in re.findall(r"(?<![\w/])docs/([\w/-]+\.md)", text)]

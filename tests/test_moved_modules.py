@@ -50,7 +50,6 @@ def test_a_folder_that_has_moved_into_itself():
     assert import_module(old).__name__ == old
 
 
-@pytest.mark.long
 def test_an_old_name_of_a_job_hides_no_folder_of_a_command():
     program = """
 import kubeproof.conformance.jobs.failover
@@ -105,7 +104,6 @@ def run(program: str) -> str:
     return done.stdout
 
 
-@pytest.mark.long
 def test_the_old_name_first() -> None:
     """What a package binds stays, whichever name is imported first."""
     program = """
@@ -118,7 +116,6 @@ print(model is today, callable(model), Setup.__module__)
     assert run(program) == "True True kubeproof.conformance.systems.raft.model.setup\n"
 
 
-@pytest.mark.long
 def test_an_old_name_in_a_module_that_is_already_loaded() -> None:
     program = """
 from kubeproof.conformance.systems.kubernetes.model.programs import Suspended
@@ -134,7 +131,6 @@ def test_modules_keep_their_specification() -> None:
     assert module.__spec__.name == module.__name__ == "kubeproof.conformance.run.limits"
 
 
-@pytest.mark.long
 def test_old_names_can_be_run() -> None:
     command = [sys.executable, "-m", "kubeproof.conformance.adapters.pysyncobj", "no such version"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -38,7 +38,6 @@ def forget(mutation: Mutation, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delitem(sys.modules, mutation.module)
 
 
-@pytest.mark.long
 @pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
 def test_fates(monkeypatch: pytest.MonkeyPatch) -> None:
     assert outage() == ""
@@ -58,7 +57,6 @@ def test_a_mutant_that_was_not_applied_has_not_survived() -> None:
     assert outcome == Outcome(Fate.UNDECIDED, f"{PATH} is imported already")
 
 
-@pytest.mark.long
 def test_a_mutation_applies_to_frozen_functions_and_must_change_one() -> None:
     import_module(MUTATION.module)
     gc.freeze()

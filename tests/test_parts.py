@@ -15,8 +15,6 @@ from kubeproof.impl.controllers import all_controllers
 from kubeproof.models.catalogue import NAMES
 from tools.manual.parts import NO_CRASH, PARTS, Missing
 
-pytestmark = pytest.mark.long
-
 ROOT = Path(__file__).parents[1]
 every = pytest.mark.parametrize("part", PARTS, ids=[part.name for part in PARTS])
 

@@ -41,7 +41,6 @@ def is_verdict(node):
     return False
 
 
-@pytest.mark.long
 def test_only_the_decision_produces_verdicts():
     sources = {path: path.read_text() for path in sorted(ROOT.glob("conformance/**/*.py")) if path != DECISION}
     produced = [

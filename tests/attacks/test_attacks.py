@@ -99,7 +99,6 @@ def target(request, tmp_path_factory):
         yield Target(input_, sabotage.read_census(folder / "census"))
 
 
-@pytest.mark.long
 @seed(SEED)
 @settings(max_examples=EXAMPLES, database=None, phases=[Phase.generate])
 @given(number=st.integers(0, 2**64))
@@ -131,7 +130,6 @@ def ignore_gaps():
     output.Job.run = run_carelessly
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "attack",
     [

@@ -31,7 +31,6 @@ MUTANTS = {
 }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("mutant", "failure"), MUTANTS.values(), ids=MUTANTS)
 def test_a_mutant_breaks_the_theorem_unless_it_is_harmless(mutant, failure):
     updates = catalogue.load(mutant.layer).actions[mutant.action].updates

@@ -13,8 +13,6 @@ from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Event, Local, Message, Step
 from kubeproof.conformance.run.limits import Limits
 
-pytestmark = pytest.mark.long
-
 
 @pytest.mark.parametrize(
     ("log_max", "symmetry", "distinct", "generated", "levels"),

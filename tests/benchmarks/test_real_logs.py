@@ -13,7 +13,6 @@ from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.run.verdict import Verdict
 
 
-@pytest.mark.long
 def test_all_moves_have_their_parts():
     for family in load_unusual_families():
         for move in family.moves:

@@ -97,7 +97,6 @@ def test_whatever_leaves_the_denominator_has_a_note():
     assert [row for row in rows if row.reason in (Reason.NO_WRITE, Reason.GATE) and not row.note] == []
 
 
-@pytest.mark.long
 def test_all_probes_are_plans():
     for name, document in load_probes().items():
         assert parse_probe(name, document).plan.replaces

@@ -4,8 +4,6 @@ import json
 from pathlib import Path
 from random import Random
 
-import pytest
-
 from benchmarks.explain_speed import AuditedCluster, write_log
 from benchmarks.snapshot_speed import list_objects
 from benchmarks.wrong_writes.__main__ import check_case
@@ -13,7 +11,6 @@ from benchmarks.wrong_writes.cases import Trial
 from benchmarks.wrong_writes.mutations import ACCOUNT
 
 
-@pytest.mark.long
 def test_only_the_edited_line_counts_as_found(tmp_path):
     cluster = AuditedCluster()
     cluster.roll_out("web")

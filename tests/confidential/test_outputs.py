@@ -83,7 +83,6 @@ def hide_nothing():
     Concealer.hide = lambda _, value: value
 
 
-@pytest.mark.long
 def test_without_the_concealer_each_format_has_a_marker():
     assert {output for _, output in find_leaks(QUICK, 1, hide_nothing)} == {"text", "JSON", *FILES.values()}
 

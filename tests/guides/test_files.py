@@ -14,8 +14,6 @@ from tests.conformance.systems.raft.trace.test_merge import by_node, trace
 from tests.guides.terminal import needs
 from tests.packaging.repositories import BLOCKS_DRAINS, DRAINABLE, commit
 
-pytestmark = pytest.mark.long
-
 EXAMPLES = ROOT / "conformance/cli/examples"
 TUTORIAL = ROOT / "docs/tutorial"
 
@@ -109,6 +107,7 @@ def test_the_configuration_of_manifests(terminal):
     assert {result["event"] for result in results if "helm" in result["subject"]} == {"rollout+drain", "zone_loss"}
 
 
+@pytest.mark.long
 @needs("helm")
 def test_excluded_applications(terminal):
     terminal.write("kubeproof.toml", read_block("docs/deployers.md", "clusters/sandbox"))

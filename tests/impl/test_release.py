@@ -69,7 +69,6 @@ def experiment(behaviour, *, having, lacking):
     return register
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("behaviour", Behaviour, ids=lambda behaviour: behaviour.name)
 def test_a_row_changes_what_the_reference_does(behaviour):
     run, having, lacking = EXPERIMENTS[behaviour]
@@ -248,7 +247,6 @@ def exclude_a_namespace(release):
     return explore_in(release, "scheduler-excluded-namespace").verdict.value
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("release", "settings", "states"),
     [

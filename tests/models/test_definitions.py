@@ -68,7 +68,6 @@ def list_unproven(spec, names=None):
     return [name for name in names or all_names(spec) if prover(Task(spec.name, name)).status is not Status.PROVED]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("old", "new", "broken", "says"),
     [

@@ -132,7 +132,6 @@ def find_unproven(conditions, *given):
     return unproven
 
 
-@pytest.mark.long
 def test_the_first_round_is_reached_from_a_state_without_a_leader():
     first = State({})
     start = election.initially | {name: axiom.formula for name, axiom in election.axioms.items()} | {"waits": ~THEOREM.goal}
@@ -141,7 +140,6 @@ def test_the_first_round_is_reached_from_a_state_without_a_leader():
     assert not find_unproven(list_path_conditions(first, stem, describe_round(0)))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_response_late", [False, True])
 def test_each_round_takes_a_second_and_meets_the_assumptions(is_response_late):
     seconds = z3.Int("seconds")

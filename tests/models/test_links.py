@@ -307,7 +307,6 @@ def test_a_link_may_not_assume_what_another_proves(monkeypatch):
     assert chain.list_open_guards(catalogue.load(catalogue.THEOREM)) == ["end_to_end.deliver.same_entry"]
 
 
-@pytest.mark.long
 def test_a_guard_without_a_link_leaves_a_shipped_property_unknown():
     spec = catalogue.load("conditional_binding")
     spec.assume_guards("bind.not_bound")
@@ -348,7 +347,6 @@ def one_writer(n: Node, m: Node):
 """
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("assumed", "hypotheses", "code", "line"),
     [
@@ -397,7 +395,6 @@ def test_every_link_is_listed_and_has_a_mutant_below() -> None:
             assert link.upper.properties[mutant.breaks].source
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", catalogue.LINKS)
 def test_a_mutant_below_breaks_a_property_above(name: str) -> None:
     product = catalogue.load(name)
@@ -427,7 +424,6 @@ def test_a_custom_specification_does_not_inherit_links_by_its_name() -> None:
     assert chain.list_links(replace(catalogue.load(catalogue.THEOREM))) == []
 
 
-@pytest.mark.long
 def test_a_property_does_not_hold_above_a_broken_layer(monkeypatch: pytest.MonkeyPatch) -> None:
     actions = catalogue.load("mvcc").actions
     monkeypatch.setitem(actions, "compact_index", actions["compact_index"].without_guard("newest"))
@@ -441,7 +437,6 @@ def test_a_property_does_not_hold_above_a_broken_layer(monkeypatch: pytest.Monke
     assert result.message == "not proven: compact_index: kept_is_recorded, in mvcc"
 
 
-@pytest.mark.long
 def test_a_result_lists_its_hypotheses_and_the_report_draws_them(tmp_path: Path) -> None:
     done = run(["prove", "conditional_binding", "lease", "--jobs", "1", "--report", str(tmp_path / "proof.html")])
     assert "without a proof:\n  atomic_writes: " in done.stdout
@@ -495,7 +490,6 @@ def test_only_one_object_is_written_atomically(mistake, refuted):
     assert list_unproven(link) == dict.fromkeys(refuted, Status.REFUTED)
 
 
-@pytest.mark.long
 def test_the_theorem_is_not_printed_without_its_proof() -> None:
     done = run(["prove", "end_to_end", "--jobs", "1", "--time-limit", "0.001"])
     assert done.returncode == 2

@@ -16,8 +16,6 @@ from kubeproof.models.logic.specification import Script
 from kubeproof.models.logic.teeth import Breaker, Change
 from tests.models.jobs import Job, Worker, build
 
-pytestmark = pytest.mark.long
-
 ONE = {"job": 1, "worker": 1}
 
 

@@ -13,8 +13,6 @@ from kubeproof.models.logic.prover import Prover, Task
 from kubeproof.models.logic.unbounded import Status
 from kubeproof.models.taint_eviction import IDLE, scheduled, stranded
 
-pytestmark = pytest.mark.long
-
 THEOREMS = {
     "balancers_converge": (load_balancers.spec, load_balancers.one),
     "lost_pods_are_evicted": (taint_eviction.spec, taint_eviction.pair),

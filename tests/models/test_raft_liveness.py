@@ -16,7 +16,6 @@ def omit(name):
     return {"assumptions": replace(GIVEN, stable=stable)}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("premise", "changes"),
     [

@@ -138,7 +138,6 @@ def list_failed_kinds(spec):
     return failed
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("systems", [60, pytest.param(1500, marks=pytest.mark.slow)])
 def test_an_accepted_proof_has_no_fair_cycle(systems):
     accepted = [seed for seed in range(systems) if not list_failed_kinds(draw_system(seed))]
@@ -146,7 +145,6 @@ def test_an_accepted_proof_has_no_fair_cycle(systems):
     assert [seed for seed in accepted if any(has_fair_cycle(draw_system(seed), items) for items in (1, 2))] == []
 
 
-@pytest.mark.long
 def test_the_facts_of_sizes_are_true():
     for spec in map(draw_system, range(20)):
         for state, action, item in product(list_states(spec, 2), spec.actions.values(), range(2)):

@@ -189,14 +189,12 @@ def by_z3(formula: Formula, structure: Structure, translator: Translator | None 
     return bool(outcome == z3.sat)
 
 
-@pytest.mark.long
 @settings(max_examples=300, deadline=None)
 @given(formulas(), structures())
 def test_compiled_evaluator_is_right(formula: Formula, structure: Structure) -> None:
     assert evaluate(formula, structure) is naive(formula, structure, {})
 
 
-@pytest.mark.long
 @settings(max_examples=60, deadline=None)
 @given(formulas(), structures())
 def test_sat_and_z3_agree_with_the_evaluator(formula: Formula, structure: Structure) -> None:
@@ -205,7 +203,6 @@ def test_sat_and_z3_agree_with_the_evaluator(formula: Formula, structure: Struct
     assert by_z3(formula, structure) is expected
 
 
-@pytest.mark.long
 @settings(max_examples=200, deadline=None)
 @given(formulas(), structures(), st.booleans())
 def test_clause_form_is_equivalent(formula: Formula, structure: Structure, positive: bool) -> None:
@@ -213,7 +210,6 @@ def test_clause_form_is_equivalent(formula: Formula, structure: Structure, posit
     assert naive(in_clauses, structure, {}) is (naive(formula, structure, {}) is positive)
 
 
-@pytest.mark.long
 @settings(max_examples=60, deadline=None)
 @given(formulas(), structures(), st.sampled_from([1, 9]))
 def test_patterns_do_not_change_what_a_formula_says(formula: Formula, structure: Structure, atoms: int) -> None:
@@ -247,7 +243,6 @@ def partial_structures(draw: st.DrawFn) -> Structure:
     return Structure(UNIVERSES, true, possible, {**known.values, step_of: steps})
 
 
-@pytest.mark.long
 @settings(max_examples=200, deadline=None)
 @given(formulas(), partial_structures())
 def test_three_values_are_sound(formula: Formula, structure: Structure) -> None:
@@ -278,7 +273,6 @@ def moves(do: Action, x: Thing, t: Step) -> None:
     do.assign(step_of, (x,), ite(related(x, t), t, first))
 
 
-@pytest.mark.long
 @settings(max_examples=100, deadline=None)
 @given(structures(), st.sampled_from(UNIVERSES[Thing]), st.sampled_from(UNIVERSES[Step]))
 def test_steps_are_what_sat_says(structure: Structure, x: str, t: int) -> None:

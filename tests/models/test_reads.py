@@ -22,8 +22,6 @@ from kubeproof.models.logic.unbounded import Status, prove
 from kubeproof.models.raft import Index, Node, Quorum, Term, raft
 from kubeproof.models.reads import reads
 
-pytestmark = pytest.mark.long
-
 SPECS = {spec.name: spec for spec in (reads, lease_reads)}
 LIMIT_S = 60
 

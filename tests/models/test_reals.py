@@ -2,7 +2,6 @@
 
 from random import Random
 
-import pytest
 import z3
 
 from kubeproof.models.logic import Real, Structure, exists, ite, number
@@ -11,7 +10,6 @@ from kubeproof.models.logic.formulas import conjunction
 from kubeproof.models.logic.translation import Translator
 
 
-@pytest.mark.long
 def test_random_linear_guards():
     random = Random(0)
 

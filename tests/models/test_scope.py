@@ -142,14 +142,12 @@ def list_falsifying(spec: Specification, action: Action, formula: Formula) -> li
     return [name for name in changing if prover(Task(spec.name, f"{name}: stays")).status is not Status.PROVED]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", [name for name, rows in READS.items() if Reason.FINAL in rows])
 def test_what_is_called_final_is_never_undone(name: str) -> None:
     undone = {guard: list_undoing_actions(catalogue.load(name), guard) for guard in list_paths(READS[name][Reason.FINAL])}
     assert {guard: actions for guard, actions in undone.items() if actions} == {}
 
 
-@pytest.mark.long
 def test_a_guard_that_can_be_undone_is_not_final() -> None:
     assert list_undoing_actions(catalogue.load("kubelets"), "observe.exists") == ["remove_unbound", "confirm"]
 

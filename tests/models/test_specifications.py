@@ -28,14 +28,12 @@ def test_theorems_have_planted_bugs(spec: Specification) -> None:
     assert {name for name, each in spec.theorems.items() if each.source} <= {each.breaks for each in spec.mutants.values()}
 
 
-@pytest.mark.long
 @every
 def test_only_what_is_declared_leaves_epr(spec: Specification) -> None:
     outside = {name.partition(": ")[2] for name in all_names(spec) if cycle(obligation(spec, name))}
     assert outside - {*spec.theorems, FINITENESS} == set(spec.outside_epr)
 
 
-@pytest.mark.long
 def test_nothing_is_declared_that_no_proof_of_a_promise_needs() -> None:
     """`kubeproof prove` proves what promises rest on: an invariant beside them would never be proven."""
     assert [name for spec in SPECS.values() for name in set(all_names(spec)) - set(below_promises(spec))] == []
@@ -59,7 +57,6 @@ def claims_of(spec):
 
 
 @every
-@pytest.mark.long
 def test_hints_are_up_to_date(spec: Specification) -> None:
     known = hints.load(spec.name)
     stale = [name for name, (print_, _) in known.proofs.items() if obligation(spec, name).fingerprint() != print_]
@@ -75,7 +72,6 @@ def test_hints_are_up_to_date(spec: Specification) -> None:
         for each in spec.mutants
     ],
 )
-@pytest.mark.long
 def test_mutant(spec: str, name: str) -> None:
     mutant = SPECS[spec].mutants[name]
     finding = Breaker(SPECS, is_strict=True)(Change(spec, name))

@@ -90,7 +90,6 @@ def build_awkward():
     return spec
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", catalogue.NAMES)
 def test_a_shipped_module_parses_and_its_configuration_checks_every_claim(name, tmp_path):
     module, configuration = (path.read_text() for path in export(name, tmp_path))

@@ -83,7 +83,6 @@ def test_durability_that_exempts_removals_fails_a_run():
     assert find_failing_runs(replace(spec, properties={**spec.properties, claim.name: weaker}), claim.name) == ["removal_is_lost"]
 
 
-@pytest.mark.long
 def test_a_history_without_removals_fails_a_run():
     spec = theorem.end_to_end
     action = copy(spec.actions["request_read"])
@@ -104,7 +103,6 @@ def test_each_omission_of_a_link_is_noticed(name):
     assert [result.subject for result in results if result.verdict != result.details["expected"]] == []
 
 
-@pytest.mark.long
 def test_a_property_above_an_omission_is_unknown(monkeypatch):
     spec = catalogue.load("kubelets")
     link = catalogue.load_link("kubelets_on_api")
@@ -145,7 +143,6 @@ def test_exactly_the_harmless_weakenings_survive(name):
     assert set(list_survivors(catalogue.load(name))) == set(list_harmless(name))
 
 
-@pytest.mark.long
 def test_a_shipped_survivor_without_a_reason_is_not_as_expected(monkeypatch):
     monkeypatch.setattr("kubeproof.conformance.proofs.mutants.changes", lambda _: [])
     monkeypatch.setattr("kubeproof.conformance.proofs.mutants.list_links", lambda _: [])

@@ -2,14 +2,11 @@
 
 import gzip
 
-import pytest
-
 from kubeproof.conformance.check.coverage.claims import FOLDER
 from tools.audit_logs.recorder import conceal_tokens
 from tools.audit_logs.scenario import list_names, load_scenario
 
 
-@pytest.mark.long
 def test_each_plan_can_be_read_and_has_its_recording():
     for name in list_names():
         assert load_scenario(name).steps

@@ -58,7 +58,6 @@ def test_a_seed_draws_the_same_whatever_other_functions_exist():
         assert drawn == draw(CASES, seed)
 
 
-@pytest.mark.long
 def test_a_failed_case_fails_the_slice():
     done = run([r"a.py::test_passes[a::b [c] '\xe9']", "a.py::test_fails", "a.py::test_skips"])
     assert done.exit_code == 1

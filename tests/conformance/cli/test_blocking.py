@@ -27,7 +27,6 @@ from tests.conformance.systems.kubernetes.inputs.test_gitops import (
     needs_kustomize,
 )
 
-pytestmark = pytest.mark.long
 REJECTED = SETTINGS | {"data": {"mode": 1}}
 CACHE = plain("Cache", "example.com/v1", "cache", spec={"replicas": 2})
 FILE = mount({"configMap": {"name": "settings"}}, subPath="mode")
@@ -189,6 +188,7 @@ ACROSS = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", list_cases(ACROSS, "a moved ConfigMap"))
 @needs_kustomize
 def test_changes_of_two_kustomizations_of_flux(name):
@@ -207,6 +207,7 @@ def test_a_warning_is_folded_and_annotated_and_takes_no_blame():
     assert ["from 2Gi to 1Gi" in part for part in Path("out.md").read_text().split("<details>")] == [False, True]
 
 
+@pytest.mark.long
 @needs_kustomize
 def test_a_removed_application_is_annotated():
     files = {f"{name}/all.yaml": yaml.safe_dump(rename(web(), name)) for name in "ab"}
@@ -252,6 +253,7 @@ def test_only_a_server_side_apply_of_argo_cd_rejects_a_change_to_recreate(option
     assert check() == (code, "objects_accepted" if code else "", 1)
 
 
+@pytest.mark.long
 @needs_kustomize
 def test_an_error_names_the_file_of_its_own_namespace():
     files = {"kustomization.yaml": "resources: [a, b]"}
@@ -264,6 +266,7 @@ def test_an_error_names_the_file_of_its_own_namespace():
     assert (code, results[0]["message"].partition(":")[0]) == (3, "b/web.yaml")
 
 
+@pytest.mark.long
 @needs_kustomize
 @pytest.mark.parametrize(("is_optional", "code"), [(False, 1), (True, 0)])
 def test_flux_fails_without_the_pruned_source_of_its_variables(is_optional, code):

@@ -18,7 +18,6 @@ def test_either_name_is_accepted(name, tmp_path):
     assert load(str(tmp_path / "own.yaml")).bugs == [SWITCH]
 
 
-@pytest.mark.long
 def test_bugs_prints_the_counterexample():
     done = commands.run(["bugs", "-v", SWITCH])
     assert done.returncode == 0
@@ -32,7 +31,6 @@ def test_simulate_injects_a_bug_by_its_name():
     assert json.loads(done.stdout)["property"] == "durable_state"
 
 
-@pytest.mark.long
 def test_a_misspelt_bug_gets_no_table():
     done = commands.run(["bugs", "vote_granted_twise"])
     assert (done.returncode, done.stdout.startswith("INVALID"), done.stdout.endswith("?\n")) == (3, True, True)

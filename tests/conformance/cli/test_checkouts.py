@@ -15,7 +15,6 @@ from tests.conformance.manifests.test_reading import BOTH, BUDGET, WEB
 from tests.conformance.systems.kubernetes.inputs.test_deployers import REMOTE_CHART
 from tests.conformance.systems.kubernetes.inputs.test_gitops import make, make_application, make_kustomization
 
-pytestmark = pytest.mark.long
 SUBMODULE = ("-c", "protocol.file.allow=always", "submodule")
 
 
@@ -55,6 +54,7 @@ def test_a_shallow_branch_that_is_behind_is_not_blamed(tmp_path):
         assert verify("origin/ahead") == 0
 
 
+@pytest.mark.long
 @needs_kustomize
 @pytest.mark.parametrize("root", ["", make_kustomization("web"), make_application("web")], ids=["plain", "flux", "argo"])
 def test_what_git_ignores_is_checked_only_if_it_is_named(root):
@@ -64,6 +64,7 @@ def test_what_git_ignores_is_checked_only_if_it_is_named(root):
     assert invoke("manifests out --event drain --jobs 1 --no-suggestions")[0] == 1
 
 
+@pytest.mark.long
 @needs_helm
 @pytest.mark.parametrize(
     ("image", "value"),

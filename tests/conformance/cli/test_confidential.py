@@ -65,20 +65,17 @@ def explore(objects, *options):
     return text
 
 
-@pytest.mark.long
 def test_no_output_has_a_value():
     text = explore([build_workload(), MAP], "--always", 'maps=objects("configmaps").size() < 9', *OUTPUT)
     assert "CANARY" not in text
     assert "PASSWORD" in text
 
 
-@pytest.mark.long
 def test_a_changed_value_is_still_a_rollout():
     Path("old.json").write_text(json.dumps(build_workload("CANARYold")))
     assert "CANARY" not in explore([build_workload()], "--from", "old.json", *OUTPUT)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("expression", "kept"),
     [

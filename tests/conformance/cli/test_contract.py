@@ -175,7 +175,6 @@ def test_replay_result() -> None:
     assert (good["kind"], good["verdict"], absent["verdict"], done.returncode) == ("replay", "holds", "invalid", 3)
 
 
-@pytest.mark.long
 def test_bugs_result() -> None:
     done = run("bugs", "raft-vote-granted-twice", "nonsense", "--json")
     found, unknown = (json.loads(line) for line in done.stdout.splitlines())
@@ -183,7 +182,6 @@ def test_bugs_result() -> None:
     assert (found["kind"], found["verdict"], unknown["verdict"], done.returncode) == ("bug", "holds", "invalid", 3)
 
 
-@pytest.mark.long
 def test_bugs_are_listed_and_each_gets_a_line() -> None:
     listed = run("bugs", "--list").stdout.splitlines()
     rows = {id_: rest for id_, *rest in (line.split(maxsplit=3) for line in listed)}
@@ -197,7 +195,6 @@ def test_bugs_are_listed_and_each_gets_a_line() -> None:
     assert rest[0].strip() == "the injected bug: A vote is granted although another candidate already has it."
 
 
-@pytest.mark.long
 def test_who_stops_reading_is_no_violation() -> None:
     command = f'"{PROGRAM}" check {GOOD} {GOOD} {GOOD} | true; exit ${{PIPESTATUS[0]}}'
     for _ in range(5):
@@ -205,7 +202,6 @@ def test_who_stops_reading_is_no_violation() -> None:
         assert (done.returncode, done.stderr) == (141, "")
 
 
-@pytest.mark.long
 def test_colours_are_for_terminals_that_want_them() -> None:
     def shown(**environment: str) -> bytes:
         reader, terminal = os.openpty()
@@ -319,7 +315,6 @@ def test_junit_escapes_what_means_no_good(text: str, kind: str, field: str) -> N
     assert len(case) == 1
 
 
-@pytest.mark.long
 def test_every_engine_writes_junit(tmp_path: Path) -> None:
     for command in (["explore", "register"], ["replay", str(GOOD)], ["bugs", "nonsense"], ["interaction", "absent"]):
         out = tmp_path / f"{command[0]}.xml"

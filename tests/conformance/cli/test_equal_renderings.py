@@ -2,7 +2,6 @@
 
 from unittest.mock import Mock
 
-import pytest
 import yaml
 
 from kubeproof.conformance.manifests import explorer
@@ -12,7 +11,6 @@ from tests.conformance.cli.test_repositories import write
 from tests.conformance.manifests import builders as b
 
 
-@pytest.mark.long
 def test_equal_renderings_share_their_searches_and_keep_their_own_places(monkeypatch):
     def render(replicas):
         return yaml.safe_dump_all([b.workload("web", replicas), b.budget("web", minAvailable=1)])

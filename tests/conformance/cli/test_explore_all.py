@@ -29,7 +29,6 @@ def documented_rows():
     return [re.sub(r"[`\[]|\]\(.*?\)", "", line).strip("| ").split(" | ") for line in table.strip().splitlines()[2:]]
 
 
-@pytest.mark.long
 def test_the_table_has_the_rows_of_the_manual_and_explains_its_hazards(tmp_path):
     done = explore_all(tmp_path, "--set", "workload=replicaset")
     assert (done.returncode, done.stdout.split()[0]) == (0, "HAZARD")
@@ -50,7 +49,6 @@ def test_the_manual_has_the_whole_table(tmp_path, monkeypatch):
     assert (done.returncode, printed_rows(done.stdout)) == (0, documented_rows())
 
 
-@pytest.mark.long
 def test_json_has_a_result_for_each_cell_and_forbids_a_hazard_where_it_exists(tmp_path):
     done = explore_all(tmp_path, *SMALL, "--json", "--forbid", "outage")
     results = {each["fault"]: each for each in map(json.loads, done.stdout.splitlines())}
@@ -62,7 +60,6 @@ def test_json_has_a_result_for_each_cell_and_forbids_a_hazard_where_it_exists(tm
     )
 
 
-@pytest.mark.long
 def test_a_forbidden_hazard_is_called_a_hazard(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=pause", "--forbid", "two_leaders")
     assert (done.returncode, done.stdout.split()[0]) == (1, "HAZARD")
@@ -72,7 +69,6 @@ def test_a_forbidden_hazard_is_called_a_hazard(tmp_path):
     assert "VIOLATED" not in done.stdout
 
 
-@pytest.mark.long
 def test_a_table_without_hazards_says_what_holds(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=none")
     assert done.stdout.split()[0] == "HOLDS"
@@ -104,7 +100,6 @@ def test_what_has_no_table_is_refused(arguments, problem):
     assert problem in done.stderr
 
 
-@pytest.mark.long
 def test_a_mix_is_one_column(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=pause,restore", "faults=2", "nodes=1")
     rows = [[hazard, "replicaset", "pause and restore"] for hazard in ("more_pods", "two_leaders", "outage", "lost_write")]
@@ -112,7 +107,6 @@ def test_a_mix_is_one_column(tmp_path):
     assert "when these faults are allowed together" in done.stdout
 
 
-@pytest.mark.long
 def test_pairs_add_the_hazards_that_neither_fault_causes_alone(tmp_path):
     done = explore_all(tmp_path, "--pairs", *SMALL, "fault=machine,pause", "nodes=1")
     assert printed_rows(done.stdout) == [["more_pods", "replicaset", "pause, machine"], ["two_leaders", "replicaset", "pause"]]
@@ -121,7 +115,6 @@ def test_pairs_add_the_hazards_that_neither_fault_causes_alone(tmp_path):
     assert "as in `kubeproof failover --search -v --set deletions=0 nodes=1 workload=replicaset fault=" in done.stdout
 
 
-@pytest.mark.long
 def test_a_table_does_not_hold_if_no_search_has_a_required_property(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=none", "--require", "bound_twice")
     assert (done.returncode, done.stdout.split()[0]) == (2, "UNKNOWN")

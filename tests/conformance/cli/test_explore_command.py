@@ -20,7 +20,6 @@ def kubeproof(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]
     return commands.run(arguments, variables=os.environ | {"XDG_CACHE_HOME": str(folder), "TMPDIR": str(folder)})
 
 
-@pytest.mark.long
 def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     done = kubeproof(tmp_path, "explore", "election-failover", "--verbose")
     assert done.returncode == 0, done.stderr
@@ -38,7 +37,6 @@ def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     assert others == [scope, story, *claims[:3], bounds, untried, "-v also prints: 1 refinement check, 7 more checked properties"]
 
 
-@pytest.mark.long
 def test_what_the_scenario_refines_is_judged_or_said_not_to_be(tmp_path: Path) -> None:
     done = kubeproof(
         tmp_path, "explore", "--json", "raft-elections", "--set", "changes=1", "--set", "spares=1", "--set", "add=true"
@@ -66,7 +64,6 @@ def test_no_way_to_search_changes_the_outcome(tmp_path: Path, how: tuple[str, ..
     assert (answer["collision_probability"] == 0) is (how == ("--exact",))
 
 
-@pytest.mark.long
 def test_settings_change_options_too(tmp_path: Path) -> None:
     done = kubeproof(tmp_path, "explore", "--json", "raft-elections", "--set", "pre_vote=true", "--set", "terms=1")
     answer = json.loads(done.stdout)
@@ -74,7 +71,6 @@ def test_settings_change_options_too(tmp_path: Path) -> None:
     assert answer["labels"]["becomes_pre_candidate"] > 0
 
 
-@pytest.mark.long
 def test_a_group_is_listed_and_explored(tmp_path: Path) -> None:
     head, *listed = kubeproof(tmp_path, "explore", "--list", "--group", "full").stdout.splitlines()
     assert head.split() == ["group", "scenario", "system", "what", "happens"]

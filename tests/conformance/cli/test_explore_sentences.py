@@ -25,7 +25,6 @@ def tell(name: str, *settings: str, limits: Limits | None = None) -> list[str]:
     return [line.strip() for line in list_brief(present(result).format_text())]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("system", sorted(MODELS.keys() - {"failover"}))
 def test_each_size_has_words(system: str) -> None:
     parameters = inspect.signature(load_model_factory(system)).parameters
@@ -61,7 +60,6 @@ def test_a_forbidden_hazard_is_not_claimed_to_happen() -> None:
     assert [id_ for id_, claim in claims.items() if claim.startswith("This hazard is not reached: ")] == scenario.forbid
 
 
-@pytest.mark.long
 def test_a_guard_that_rejects_steps_is_explained() -> None:
     result = explore("raft-vote-granted-twice", (), Limits(), How(refines=("raft",)))
     sentence = get_guard_sentence("raft", "grant_vote", "voted_for_no_other")
@@ -91,12 +89,10 @@ def test_a_step_of_a_script_names_the_rule_that_it_breaks() -> None:
     assert step.sentence == "the cloud acts; this breaks routes_stay: expected a route, got none"
 
 
-@pytest.mark.long
 def test_a_goal_that_is_never_reached_is_told_as_such() -> None:
     assert "then the system is stuck: it does not get to what the property requires" in tell("node-eviction-rate")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "name",
     ["election-failed-update-forgets-lease", "lease-granted-not-found", "store-unknown-sort-target", "watch-event-duplicated"],

@@ -182,7 +182,6 @@ def test_a_slow_disk_gets_one_latency_that_keeps_all_limits(tmp_path):
     assert read_text(write(tmp_path, failures=["slow-disk 200ms"], **keys), "--seeds", "0").startswith("HOLDS")
 
 
-@pytest.mark.long
 def test_a_search_that_holds_says_what_holds():
     text = read_text("--search", "--set", "fault=none", "deletions=0", "--forbid", "more_pods", "--always", "any=true")
     assert "bounds below, no pod is bound twice, no write overwrites a newer one, the workload can always recover, " in text
@@ -259,7 +258,6 @@ def test_only_the_limit_that_was_reached_is_to_be_raised(words, reached, other):
     assert other.split()[0] not in text
 
 
-@pytest.mark.long
 def test_pairs_name_the_risk_of_a_procedure_once(tmp_path):
     text = read_text(write(tmp_path, failures=["member-replacement", "machine"]), "--pairs", "--seeds", "0")
     assert "replace the member cp-1 + lose cp-2:" in text

@@ -70,7 +70,6 @@ def test_repeated_steps_are_one_line_unless_all_are_wanted():
     assert list_brief(merged) == ["1. a", "2-4. b (3 times)", *lines[4:]]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("words", "fragments"),
     [

@@ -41,7 +41,6 @@ def save_path(folder, *arguments):
     return next(filter(None, (json.loads(line).get("counterexample") for line in done.stdout.splitlines())))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("search", "word", "advice"),
     [
@@ -72,7 +71,6 @@ def test_a_replay_that_differs_says_which_side_is_expected(tmp_path):
     assert "next: the file, your model or kubeproof has changed" in text
 
 
-@pytest.mark.long
 def test_the_recording_of_an_elector_has_its_cause_and_fix(tmp_path):
     path = ROOT / "docs/findings/electors-python-partition.ndjson"
     text = tell(tmp_path, "check", path)[2]
@@ -112,7 +110,6 @@ def test_the_examples_can_be_written_again(tmp_path):
     assert (tmp_path / "examples/raft.log").read_bytes() == (EXAMPLES / "raft.log").read_bytes()
 
 
-@pytest.mark.long
 def test_manifests_calls_a_hazard_a_hazard(tmp_path):
     (tmp_path / "web.yaml").write_text(WORKLOAD.replace("NAME", "web"))
     explore = "manifests", "web.yaml", "--jobs", 1, "--no-suggestions", "--event"
@@ -125,7 +122,6 @@ def test_manifests_calls_a_hazard_a_hazard(tmp_path):
     assert text.count("two_leaders") == 2, "it stands in the heading, and once with its sentence"
 
 
-@pytest.mark.long
 def test_verify_names_the_workload_and_prints_every_patch(tmp_path):
     (tmp_path / "all.yaml").write_text(WORKLOAD.replace("NAME", "web") + WORKLOAD.replace("NAME", "api"))
     (tmp_path / "kubeproof.toml").write_text('manifests = { files = ".", events = "upgrade" }')

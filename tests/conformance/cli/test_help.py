@@ -74,7 +74,6 @@ def list_reported_ids():
                         yield value
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("list_ids", [list_declared_ids, list_reported_ids])
 def test_every_id_is_explained(list_ids):
     entries = [entry for entry in manual.read_entries() if entry.kind not in ("guard", "setting") and entry.cells]
@@ -141,7 +140,6 @@ def test_a_specification_selects_among_namesakes():
     assert json.loads(run("help membership election_safety --json"))["page"] == "specifications/membership.md"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("topic", ["durable-stat", "DURABLE_STATE"])
 def test_a_typo_gets_a_suggestion(topic):
     with pytest.raises(InvalidInput, match="did you mean durable_state"):
@@ -233,13 +231,11 @@ def test_bash_completes_only_the_word_after_the_equals_sign():
     assert complete("bash", "explore --group = q") == ["quick"]
 
 
-@pytest.mark.long
 def test_a_new_process_completes_files():
     variables = os.environ | {"_KUBEPROOF_COMPLETE": "bash_complete", "COMP_WORDS": "kubeproof check a", "COMP_CWORD": "2"}
     assert subprocess.check_output([Path(sys.executable).with_name("kubeproof")], env=variables, text=True) == "file,a\n"
 
 
-@pytest.mark.long
 def test_help_loads_no_engine():
     program = """
 import sys

@@ -49,7 +49,6 @@ def test_a_limit_is_less_than_a_violation_and_more_than_nothing() -> None:
     assert run("check", GOOD, "absent", "--memory-limit", "1").returncode == 2
 
 
-@pytest.mark.long
 def test_each_kind_of_bad_file_has_its_line(tmp_path: Path) -> None:
     bad = {
         "empty": b"",
@@ -90,7 +89,6 @@ def test_json_tells_the_input_as_it_is_and_escapes_it() -> None:
     assert "\x1b[31m" in json.loads(done.stdout)["message"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("form", ["--json", None])
 def test_a_terminal_without_the_input_s_characters(form: str | None) -> None:
     done = subprocess.run(
@@ -104,7 +102,6 @@ def test_a_terminal_without_the_input_s_characters(form: str | None) -> None:
     assert (done.returncode, done.stderr) == (1, b"")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("form", ["--json", None])
 def test_a_name_that_is_no_text(form: str | None) -> None:
     done = subprocess.run(
@@ -115,14 +112,12 @@ def test_a_name_that_is_no_text(form: str | None) -> None:
     assert b"Traceback" not in done.stderr
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("data", [GOOD.read_bytes(), gzip.compress(GOOD.read_bytes())], ids=["plain", "gzip"])
 def test_standard_input(data: bytes) -> None:
     done = subprocess.run([PROGRAM, "check", "-", "--json"], input=data, capture_output=True, timeout=TIMEOUT_S, check=False)
     assert json.loads(done.stdout)["verdict"] == "holds"
 
 
-@pytest.mark.long
 def test_standard_input_that_says_nothing_is_left_at_the_limit() -> None:
     reader, writer = os.pipe()
     done = subprocess.run(
@@ -133,7 +128,6 @@ def test_standard_input_that_says_nothing_is_left_at_the_limit() -> None:
     assert done.returncode == 2
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("closed", "code"), [("<&-", 3), (">&-", 0)])
 def test_closed_streams(closed: str, code: int) -> None:
     subject = "-" if closed == "<&-" else str(GOOD)

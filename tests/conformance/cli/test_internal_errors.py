@@ -40,7 +40,6 @@ def read_named_line(message):
     return (ROOT / file).read_text().splitlines()[int(line) - 1]
 
 
-@pytest.mark.long
 def test_an_internal_error_is_one_line_with_its_location(tmp_path):
     done = run_crashing(tmp_path, "show", debug="0")
     assert done.returncode == 4
@@ -49,7 +48,6 @@ def test_an_internal_error_is_one_line_with_its_location(tmp_path):
     assert f"{DEBUG}=1" in line
 
 
-@pytest.mark.long
 def test_the_traceback_does_not_disturb_json(tmp_path):
     done = run_crashing(tmp_path, "check", "--json", debug="1")
     assert done.returncode == 4
@@ -57,7 +55,6 @@ def test_the_traceback_does_not_disturb_json(tmp_path):
     assert done.stderr.startswith("Traceback")
 
 
-@pytest.mark.long
 def test_an_unexpected_internal_error_fails_a_test_with_its_traceback(tmp_path):
     with pytest.raises(pytest.fail.Exception, match="in crash"):
         run_crashing(tmp_path, "show", debug="1", text="unexpected")
@@ -88,7 +85,6 @@ def test_an_error_in_a_worker_keeps_its_location_and_traceback(run, make_error):
     assert "max(verdicts" in read_named_line(report_internal_error(raised.value))
 
 
-@pytest.mark.long
 def test_a_served_cluster_fails_in_the_end_if_a_component_has_crashed(monkeypatch):
     def crash(*_):
         monkeypatch.undo()

@@ -21,7 +21,6 @@ from tests.conformance.cli.test_repositories import write
 from tests.conformance.manifests import builders as b
 from tests.conformance.systems.kubernetes.inputs.test_gitops import make_application
 
-pytestmark = pytest.mark.long
 FIRST = tomllib.loads(read_block("docs/invariants.md", "[invariants.pinned]"))["invariants"]
 TEN = tomllib.loads(read_block("docs/invariants.md", "[invariants.two_zones]"))["invariants"]
 RECREATE = {"type": "Recreate"}

@@ -40,7 +40,6 @@ def killed(folder: Path, *arguments: str) -> Path:
     return files[0]
 
 
-@pytest.mark.long
 def test_a_proof_goes_on(tmp_path: Path) -> None:
     arguments = "prove", "lease", "--jobs", "1"
     kept = killed(tmp_path, *arguments)
@@ -51,7 +50,6 @@ def test_a_proof_goes_on(tmp_path: Path) -> None:
         assert not kept.exists()
 
 
-@pytest.mark.long
 def test_verify_goes_on(tmp_path: Path) -> None:
     for name in ("a", "b", "c"):
         shutil.copy(ROOT / "traces/good-plain.ndjson", tmp_path / f"{name}.ndjson")
@@ -66,7 +64,6 @@ def test_verify_goes_on(tmp_path: Path) -> None:
     assert not kept.exists()
 
 
-@pytest.mark.long
 def test_what_a_limit_has_left_is_kept(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     calls = []

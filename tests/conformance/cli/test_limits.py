@@ -30,9 +30,6 @@ from kubeproof.conformance.systems.raft.interaction import run_file
 from tests import commands
 from tests.conformance.check.test_mutations import RECORDINGS, SCENARIO, sample
 
-pytestmark = pytest.mark.long
-
-
 ROOT = Path(__file__).parents[3]
 MIB = 1 << 20
 EVENT = '{"type":"ADDED","object":{"kind":"Pod","metadata":{"name":"a","uid":"u","resourceVersion":"7"},"x":%s}}\n'

@@ -34,7 +34,6 @@ def invoke(line):
     return done.return_value, [json.loads(each) for each in done.stdout.splitlines()]
 
 
-@pytest.mark.long
 def test_a_result_for_each_event_of_standard_input(tmp_path):
     arguments = ["manifests", "-", "--nodes", "2", "--event", "install", "--event", "rollout", "--out", "runs", "--json"]
     done = commands.run(arguments, tmp_path, stdin=WEB + STUCK)
@@ -48,7 +47,6 @@ def test_the_spare_node_lets_a_rollout_end():
     assert not kubeproof.manifests("stuck.yaml", events=["rollout"], **SMALL)[0].holds
 
 
-@pytest.mark.long
 def test_the_change_from_the_deployed_version():
     Path("large.yaml").write_text(WEB + "        resources: {requests: {cpu: 5}}\n")
     options = "--nodes 1 --node-size cpu=4 --jobs 1 --no-suggestions"
@@ -107,7 +105,6 @@ def test_only_the_accepted_violations_pass():
             kubeproof.manifests("web.yaml")
 
 
-@pytest.mark.long
 def test_verify_explores_each_entry():
     Path("both.yaml").write_text(BOTH)
     Path("kubeproof.toml").write_text("""

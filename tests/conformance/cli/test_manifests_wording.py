@@ -87,7 +87,6 @@ def test_a_setting_is_spelled_as_an_option_or_as_a_key(setting, option, key):
     assert spell_option(*setting, is_configured=True) == f"{key} under `manifests`"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("flags", [[], ["-v"]])
 def test_verify_advises_no_option_that_it_lacks(tmp_path, flags):
     service = "{apiVersion: v1, kind: Service, metadata: {name: api}, spec: {selector: {app: api}, ports: [{port: 80}]}}"
@@ -120,7 +119,6 @@ def test_schedule_names_the_pending_pod_and_no_devices():
     assert "the scheduler says: 0/1 nodes are available: 1 Insufficient cpu. preemption: 0/1 " in text
 
 
-@pytest.mark.long
 def test_an_event_has_not_passed_if_only_its_rendering_has(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("api.yaml").write_text(Path(API).read_text())
@@ -167,7 +165,6 @@ def test_an_accepted_violation_precedes_what_holds_and_has_its_reason_once(insta
     assert format_manifests_result(result)[-1].strip() == "accepted: available: Service api has no ready pod (known)"
 
 
-@pytest.mark.long
 def test_a_passed_failover_names_its_fault_once(tmp_path):
     for name in ("cluster.yaml", "chart.yaml"):
         (tmp_path / name).write_text((EXAMPLES / name).read_text())
@@ -188,7 +185,6 @@ def test_an_error_without_steps_has_a_fix(tmp_path):
     assert "  - that no pod stays Pending (pods_placed): Job migrate must be fixed first" in lines
 
 
-@pytest.mark.long
 def test_the_example_of_the_readme_fits_a_screen():
     done = run(["manifests", str(EXAMPLES / "chart.yaml"), "--nodes", "3", "--event", "rollout", "--jobs", "1"])
     assert len(done.stdout.splitlines()) <= 24
@@ -271,7 +267,6 @@ def test_an_owner_in_the_current_folder_is_named_without_it():
     assert name_application("HelmRelease web (.)") == "HelmRelease web"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("policy", ["Fail", "Ignore"])
 def test_an_uncounted_outage_names_the_webhook_that_fails_closed(tmp_path, policy):
     webhook = {

@@ -11,7 +11,6 @@ from tests.conformance.manifests.applications import SETTINGS, claim
 from tests.conformance.manifests.test_changing import plain, service, web
 from tests.conformance.systems.kubernetes.inputs.test_gitops import make_kustomization, needs_kustomize
 
-pytestmark = pytest.mark.long
 FOUND = 1, "drain_ends", 1
 NUMBER = {"name": "PORT", "value": 80}
 WEB = yaml.safe_dump(web())
@@ -76,6 +75,7 @@ def test_an_error_is_old_only_in_the_same_field_of_the_same_object(name):
     assert check()[0] == code
 
 
+@pytest.mark.long
 @needs_helm
 @needs_kustomize
 @pytest.mark.parametrize("name", list_cases(FILES, "document", "template", "generator"))

@@ -31,7 +31,6 @@ def kubeproof(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]
     return commands.run(arguments, folder)
 
 
-@pytest.mark.long
 def test_a_new_repository(tmp_path: Path) -> None:
     assert "found nothing to check yet" in kubeproof(tmp_path, "init").stdout
     assert kubeproof(tmp_path, "verify").returncode == 3
@@ -47,7 +46,6 @@ def test_a_new_repository(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.long
 def test_an_existing_pyproject_is_kept(tmp_path: Path) -> None:
     (tmp_path / "traces").mkdir()
     (tmp_path / "pyproject.toml").write_text('[project]\nname = "mine"')
@@ -58,7 +56,6 @@ def test_an_existing_pyproject_is_kept(tmp_path: Path) -> None:
     assert "traces/*.ndjson: no file matches this pattern; add such files" in done.stdout
 
 
-@pytest.mark.long
 def test_evidence_is_kept(tmp_path: Path) -> None:
     (tmp_path / "mine.py").write_text(MODEL)
     shutil.copy(ROOT / "traces/bad-vote-not-stored.ndjson", tmp_path / "bad.ndjson")
@@ -74,7 +71,6 @@ def test_evidence_is_kept(tmp_path: Path) -> None:
     assert "replay: kubeproof check bad.ndjson" in kubeproof(tmp_path, "verify").stdout
 
 
-@pytest.mark.long
 def test_failures_follow_a_line_for_each_group(tmp_path: Path) -> None:
     for name in ("bad-vote-not-stored", "good-plain"):
         shutil.copy(ROOT / f"traces/{name}.ndjson", tmp_path)
@@ -95,7 +91,6 @@ def test_failures_follow_a_line_for_each_group(tmp_path: Path) -> None:
     assert "HOLDS     good-plain.ndjson" in kubeproof(tmp_path, "verify", "--verbose").stdout
 
 
-@pytest.mark.long
 def test_a_missed_violation_is_a_failure(tmp_path: Path) -> None:
     (tmp_path / "own.yaml").write_text("system: two-phase-commit\nexpected: violated\nsize: {managers: 1}\n")
     (tmp_path / "kubeproof.toml").write_text('explore = ["own.yaml"]\n')
@@ -106,7 +101,6 @@ def test_a_missed_violation_is_a_failure(tmp_path: Path) -> None:
     assert "expected a violation of a property, found none" in done.stdout
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seconds", ["0", "1e-06"])
 def test_the_time_limit_is_for_everything(tmp_path: Path, seconds: str) -> None:
     (tmp_path / "pyproject.toml").write_text('[tool.kubeproof]\nexplore = ["two-phase-commit", "raft-crash"]\n')

@@ -28,7 +28,6 @@ from tests.conformance.systems.kubernetes.inputs.test_gitops import (
     make_kustomization,
 )
 
-pytestmark = pytest.mark.long
 ALONE = WEB.replace("replicas: 2", "replicas: 1")
 
 
@@ -264,6 +263,7 @@ def test_the_finding_is_at_the_cause_and_not_at_the_new_image():
     assert "minAvailable: 2" in text.splitlines()[line - 1]
 
 
+@pytest.mark.long
 @needs_helm
 def test_each_side_has_its_own_values():
     entry = 'files = "charts/web/Chart.yaml", values = "%s"'
@@ -419,6 +419,7 @@ def test_a_project_refuses_a_namespace_once_for_all_its_objects():
     assert invoke("verify --base HEAD")[0] == 2
 
 
+@pytest.mark.long
 @needs_helm
 def test_the_template_of_another_object_is_not_blamed():
     def render(name, replicas):

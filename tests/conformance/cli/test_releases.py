@@ -95,7 +95,6 @@ def test_a_hazard_of_one_release_replays(run, results):
     assert "Kubernetes 1.34" in output
 
 
-@pytest.mark.long
 def test_manifests_have_the_verdict_of_their_release(results):
     [old] = results(ROLLOUT)
     assert (old["verdict"], old["release"]) == ("holds", "1.36")
@@ -111,7 +110,6 @@ def test_a_gated_field_is_unknown_before_its_release_and_named_in_it(run):
     assert "ignored evictionResponders" in run(f"{ROLLOUT} --release 1.37")[1]
 
 
-@pytest.mark.long
 def test_the_nearest_release_counts(results):
     Path("own.yaml").write_text("system: failover\nrelease: 1.35")
     Path("kubeproof.toml").write_text(
@@ -168,7 +166,6 @@ def test_recorded_responses_are_compared_with_their_own_release(results, version
     assert [results(f"check api.ndjson {option}")[0]["release"] for option in ("", "--release 1.35")] == [release, "1.35"]
 
 
-@pytest.mark.long
 def test_a_simulation_replays_in_its_release(results):
     [result] = results("simulate cluster --masters 2 --nodes 2 --faults restart --release 1.34 --out run.ndjson")
     [replayed] = results("replay run.ndjson")
@@ -176,7 +173,6 @@ def test_a_simulation_replays_in_its_release(results):
     assert "terminatingReplicas" not in Path("run.ndjson").read_text()
 
 
-@pytest.mark.long
 def test_a_served_run_is_checked_in_its_release(results):
     with kubeproof.serve("db.yaml", nodes=1, release=1.34, out="run.ndjson"):
         pass

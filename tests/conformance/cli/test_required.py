@@ -52,7 +52,6 @@ def test_a_property_that_reached_a_limit_is_not_checked() -> None:
     assert [require_properties(result, [name]).verdict for name in "abc"] == ["holds", "unknown", "unknown"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("command", "name"),
     [
@@ -102,7 +101,6 @@ def test_a_violation_stays_one() -> None:
     assert results("check", str(ROOT / "traces/bad-vote-not-stored.ndjson"), "--require", "other")[0] == 1
 
 
-@pytest.mark.long
 def test_verify_applies_requirements_to_resumed_results(tmp_path: Path, lacking: str) -> None:
     (tmp_path / "pyproject.toml").write_text(f'[tool.kubeproof]\ncheck = ["watch.ndjson"]\nrequire = ["{lacking}"]\n')
     first, again = (results("verify", folder=tmp_path) for _ in range(2))
@@ -166,7 +164,6 @@ def test_sarif_has_uris_and_described_rules(tmp_path: Path) -> None:
     assert all(rule[name]["text"] for name in ("shortDescription", "fullDescription", "help"))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("name", "code", "said"), [("election_safety", 0, "2 passed"), ("", 1, "1 failed"), ("typo", 1, "typo")])
 def test_the_plugin_requires(tmp_path: Path, lacking: str, name: str, code: int, said: str) -> None:
     (tmp_path / "pyproject.toml").write_text(f'[tool.kubeproof]\nrequire = ["{name or lacking}"]\n')

@@ -17,7 +17,6 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.models.end_to_end import EXCEPTIONS
 from tests import commands
 
-pytestmark = pytest.mark.long
 ROOT = Path(__file__).parents[3]
 
 

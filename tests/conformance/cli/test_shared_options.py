@@ -125,7 +125,6 @@ def test_a_setting_has_one_value(words):
         cli.main(words.split(), standalone_mode=False)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("words", "field"),
     [
@@ -143,7 +142,6 @@ def test_descriptions_and_lists_are_json_too(words, field):
     assert all(json.loads(line)[field] for line in lines)
 
 
-@pytest.mark.long
 def test_report_takes_the_options_of_check(tmp_path):
     assert list_flags("report") ^ list_flags("check") == {"--out", "--audit-policy"}
     page = tmp_path / "page.html"
@@ -168,7 +166,6 @@ def test_pairs_stands_for_two_faults(words, faults):
     assert command.main(words, standalone_mode=False) == faults
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "words", ["simulate raft --seeds 4", "bugs api-stale-list api-idle-watch api-lost-update api-quota-leak"]
 )

@@ -29,7 +29,6 @@ FOREIGN = {
 }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: example.split()[0])
 def test_a_command_loads_only_its_own_modules(example, tmp_path):
     name, *words = (word.format(root=ROOT) for word in example.split())
@@ -43,7 +42,6 @@ def test_a_command_loads_only_its_own_modules(example, tmp_path):
     assert not loaded & (NEVER | FOREIGN[name])
 
 
-@pytest.mark.long
 def test_garbage_is_collected_after_the_start():
     program = """
 import gc
@@ -92,7 +90,6 @@ def test_a_page_needs_no_cache(render, monkeypatch):
     assert [render("a"), render("a")] == [("a", True)] * 2
 
 
-@pytest.mark.long
 def test_a_search_of_the_control_plane_loads_no_raft(tmp_path):
     words = ["explore", "failover", "--set", "workload=replicaset", "fault=none", "deletions=0"]
     done = subprocess.run([sys.executable, "-c", LIST_MODULES, *words], cwd=tmp_path, capture_output=True, text=True, check=True)

@@ -47,7 +47,6 @@ def run(line):
     return done.output + str(done.exception or "")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("command", COMMANDS)
 def test_each_command_names_the_reader_of_each_other_file(command):
     for path, reader in FILES.items():
@@ -102,7 +101,6 @@ def test_kinds_are_recognised_by_content(tmp_path, text, kind):
     assert wrong_files.recognise(str(tmp_path / "input"), Limits()) == kind
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("line", "text", "expected"),
     [

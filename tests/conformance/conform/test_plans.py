@@ -46,7 +46,6 @@ def test_each_controller_of_the_reference_is_run_by_a_plan():
     assert {name for path in plans for name in read_plan(str(path)).replaces} >= {*ACCOUNTS, "node-ipam-controller"}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("plan", "reasons"),
     [

@@ -36,7 +36,6 @@ def list_creators(record):
     return [write.replica for write in record.writes if write.key.resource == "pods" and not write.old]
 
 
-@pytest.mark.long
 def test_the_reference_elects_a_leader_and_stands_in_for_the_built_in_controller():
     _, record, _ = run(SCALING)
     assert record.elects_leader
@@ -44,7 +43,6 @@ def test_the_reference_elects_a_leader_and_stands_in_for_the_built_in_controller
     assert not record.stale_lists
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("fault", "creators"),
     [
@@ -74,7 +72,6 @@ def test_a_crash_of_the_reference_is_raised_instead_of_compared(monkeypatch, par
         run.__wrapped__(SCALING)
 
 
-@pytest.mark.long
 def test_a_stale_restart_needs_lists_of_any_version():
     fault = Fault("stale-restart", 1, resource="pods")
     assert run(SCALING, fault)[1].reached == (None,)
@@ -101,7 +98,6 @@ def plant_another_image(record):
     return record._replace(journal=journal)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("kind", ["kill-before", "kill-after", "reject", "lose-response", "lag", "pause"])
 def test_the_writes_of_the_reference_are_explained_under_each_fault(kind):
     record, differences = explain(run(SCALING, Fault(kind, 1, CREATION))[1])
@@ -119,7 +115,6 @@ def test_a_wrong_write_is_a_violation_with_its_field():
     assert finding.objects == (finding.evidence[0].write.key,)
 
 
-@pytest.mark.long
 def test_a_fault_does_not_excuse_a_wrong_write():
     wrong, _ = explain(plant_another_image(run(SCALING, Fault("kill-before", 1, CREATION))[1]))
     assert EXPLAINED in find_violated_rules(wrong)
@@ -173,7 +168,6 @@ def test_a_component_is_compared_with_its_own_release_unless_one_is_selected(sel
     assert choose_release(selected and Release(selected), version) == release
 
 
-@pytest.mark.long
 def test_the_clock_does_not_jump_for_a_container_that_never_ends(monkeypatch):
     cluster = pytest.importorskip("kubeproof.conformance.operators.harness.cluster")
     jumps = []
@@ -186,7 +180,6 @@ def test_the_clock_does_not_jump_for_a_container_that_never_ends(monkeypatch):
     assert sum(jumps) < 10
 
 
-@pytest.mark.long
 def test_the_late_write_of_a_paused_leader_continues_its_sync():
     job = {"template": {"spec": {"restartPolicy": "Never", "containers": [{"name": "c", "image": "pause"}]}}}
     spec = {"schedule": "@every 2s", "concurrencyPolicy": "Forbid", "jobTemplate": {"spec": job}}
@@ -197,7 +190,6 @@ def test_the_late_write_of_a_paused_leader_continues_its_sync():
     assert EXPLAINED not in find_violated_rules(explain(record)[0])
 
 
-@pytest.mark.long
 def test_the_cache_of_a_former_leader_is_found_without_a_long_search(monkeypatch):
     monkeypatch.setattr(Budget, "pay", lambda *_, **__: False)
     plan = json.loads(SCALING) | {"steps": [patch("ReplicaSet", "web", replicas=3)]}
@@ -207,7 +199,6 @@ def test_the_cache_of_a_former_leader_is_found_without_a_long_search(monkeypatch
     assert explain(plant_another_image(record))[1]
 
 
-@pytest.mark.long
 def test_a_rejected_claim_belongs_to_the_sync_of_its_stateful_set():
     claim = {"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": 1}}}}
     steps = [{"create": workload("StatefulSet", "db", volumeClaimTemplates=[claim])}]

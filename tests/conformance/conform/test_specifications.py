@@ -13,8 +13,6 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import at, is_delet
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
 from tests.conformance.conform.reference_runs import patch, pod, run, workload
 
-pytestmark = pytest.mark.long
-
 NEW_TEMPLATE = {"spec": {"containers": [{"name": "c", "image": "app:2"}]}}
 STORAGE = {"accessModes": ["ReadWriteOnce"], "storageClassName": ""}
 VOLUME = {"capacity": {"storage": "1Gi"}, "hostPath": {"path": "/data"}, **STORAGE}

@@ -37,7 +37,6 @@ def read_steps(folder, steps):
     return read_plan(str(folder / "plan.yaml")).steps
 
 
-@pytest.mark.long
 def test_a_step_without_a_rest_has_no_state_of_its_own(record):
     assert record.states[1] is None
     assert len(list_created(record, "pods", 1, 2)) == 2

@@ -38,8 +38,6 @@ from tests.conformance.conform.store_faults import (
 from tests.conformance.serve.server import PROGRAM
 from tests.conformance.serve.test_etcd_tls import client_certificate
 
-pytestmark = pytest.mark.long
-
 EVERYTHING = etcd.RangeRequest(b"\x00", b"\x00")
 
 

@@ -68,7 +68,6 @@ def test_an_older_api_server_lets_a_job_fail_unannounced(minor, code):
     assert send(merge(JOBS.path("default", "a") + "/status", {"status": status})).code == code
 
 
-@pytest.mark.long
 def test_an_upgrade_follows_a_step_or_a_write_of_the_older_version():
     steps = [{"create": workload("ReplicaSet", "web")}, patch("ReplicaSet", "web", replicas=2)]
     plan = json.dumps({"replaces": "replicaset-controller", "nodes": 1, "steps": steps})
@@ -92,7 +91,6 @@ def test_the_upgrade_that_restarts_stateful_sets_is_found(version, verdict):
     assert (result.verdict, result.details["version"]) == (verdict, f"v{version}"), result.message
 
 
-@pytest.mark.long
 def test_a_plan_whose_webhook_is_skipped_is_unknown(tmp_path):
     webhook = {
         "name": "pods.example.com",

@@ -59,7 +59,6 @@ def eventually(condition):
     wait_until(is_met)
 
 
-@pytest.mark.long
 def test_users_a_restart_and_controllers(folder):
     etcd_port, port = find_free_ports(2)
     url = f"http://127.0.0.1:{etcd_port}"
@@ -117,7 +116,6 @@ def test_an_error_reaches_the_suite_that_discards_the_output(folder):
     assert done.stderr.startswith("kubeproof envtest: kube-apiserver --audit-log-path: this flag is not supported")
 
 
-@pytest.mark.long
 def test_kubectl_is_the_first_on_the_path_that_is_not_ours(folder, tmp_path):
     (tmp_path / "kubectl").write_text('#!/bin/sh\necho "real $*"\n')
     (tmp_path / "kubectl").chmod(0o755)

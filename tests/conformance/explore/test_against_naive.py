@@ -44,7 +44,6 @@ def explored(model: Model, **how: object) -> Exploration:
     return exploration
 
 
-@pytest.mark.long
 @settings(max_examples=200, derandomize=True, deadline=None)
 @given(models(), st.sampled_from(({}, {"threads": 2}, {"exact": True}, {"numbered": True})))
 def test_it_visits_the_same_states(model: Model, how: dict[str, object]) -> None:
@@ -79,7 +78,6 @@ RENAMED = Model(
 )
 
 
-@pytest.mark.long
 @settings(max_examples=100, derandomize=True, deadline=None)
 @given(st.one_of(models(), symmetric_models()).map(with_single_steps), st.integers(1, 2))
 @example(FULL, 1)
@@ -94,7 +92,6 @@ def test_the_loop_for_single_steps_finds_what_the_general_one_does(model: Model,
     assert found.coverage() == wanted.coverage()
 
 
-@pytest.mark.long
 @settings(max_examples=50, derandomize=True, deadline=None)
 @given(models(), st.integers(1, 2))
 def test_shortened_fingerprints_find_the_same_states(model: Model, threads: int) -> None:
@@ -107,7 +104,6 @@ def test_shortened_fingerprints_find_the_same_states(model: Model, threads: int)
     assert (found.levels, found.generated, found.outside, found.ends) == wanted[:4]
 
 
-@pytest.mark.long
 @settings(max_examples=100, derandomize=True, deadline=None)
 @given(models())
 def test_numbered_states_and_edges_are_those_of_the_plain_search(model: Model) -> None:
@@ -126,7 +122,6 @@ def test_numbered_states_and_edges_are_those_of_the_plain_search(model: Model) -
     )
 
 
-@pytest.mark.long
 @settings(max_examples=100, derandomize=True, deadline=None)
 @given(models(), st.lists(st.integers(0, STATES - 1), min_size=3, max_size=3), st.sampled_from((1, 2)))
 def test_it_finds_the_same_violations_by_a_shortest_way(model: Model, forbidden: list[int], threads: int) -> None:
@@ -151,7 +146,6 @@ def test_it_finds_the_same_violations_by_a_shortest_way(model: Model, forbidden:
         assert broken_at is None
 
 
-@pytest.mark.long
 @settings(max_examples=50, derandomize=True, deadline=None)
 @given(models())
 def test_properties_of_one_two_and_all_components_are_asked_everywhere(model: Model) -> None:
@@ -173,7 +167,6 @@ def test_properties_of_one_two_and_all_components_are_asked_everywhere(model: Mo
         assert asked == {repr(each) for state in states for each in choose(state.locals, chosen)}
 
 
-@pytest.mark.long
 @settings(max_examples=50, derandomize=True, deadline=None)
 @given(models(), st.integers(0, STATES - 1))
 def test_a_deadlock_is_a_state_without_successors_that_is_no_end(model: Model, number: int) -> None:
@@ -196,7 +189,6 @@ def test_a_deadlock_is_a_state_without_successors_that_is_no_end(model: Model, n
         assert not deadlocks
 
 
-@pytest.mark.long
 @settings(max_examples=100, derandomize=True, deadline=None)
 @given(symmetric_models(), st.integers(1, 2))
 def test_of_each_orbit_one_state_is_visited(model: Model, threads: int) -> None:
@@ -209,7 +201,6 @@ def test_of_each_orbit_one_state_is_visited(model: Model, threads: int) -> None:
     assert found.depth == len(plain.levels) - 1
 
 
-@pytest.mark.long
 @settings(max_examples=75, derandomize=True, deadline=None)
 @given(symmetric_models(), st.integers(0, 2), st.integers(1, 3))
 def test_reduced_and_unreduced_verdicts_agree(model: Model, number: int, many: int) -> None:

@@ -13,8 +13,6 @@ from kubeproof.conformance.explore import rows as of_rows
 from kubeproof.conformance.explore.columns import NONE, Columns, insert_after, merge
 from kubeproof.conformance.explore.rows import Column
 
-pytestmark = pytest.mark.long
-
 
 @pytest.mark.parametrize("seed", range(3))
 def test_results_are_those_of_plain_calls_also_while_the_tables_grow(seed):

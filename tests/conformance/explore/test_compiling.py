@@ -113,7 +113,6 @@ SYSTEMS = [
 ]
 
 
-@pytest.mark.long
 def test_what_explores_nothing_imports_no_numba(tmp_path: Path) -> None:
     ends = "\nimport sys; assert 'numba' not in sys.modules"
     imports = "".join(f"import kubeproof.{name}\n" for name in SYSTEMS)
@@ -128,7 +127,6 @@ def test_what_explores_nothing_imports_no_numba(tmp_path: Path) -> None:
     assert replayed.returncode == 0, replayed.stderr
 
 
-@pytest.mark.long
 def test_a_small_search_imports_no_numba(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Not even with many threads, for which the table of fingerprints is larger."""
     monkeypatch.setenv("NUMBA_CACHE_DIR", str(tmp_path))

@@ -28,7 +28,6 @@ def names(system: str) -> set[str]:
     }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", sample(SCENARIOS, {"register", "raft-elections", "cluster-endpoints"}))
 def test_all_code_that_steps_run_is_found(name: str) -> None:
     """What Python itself reports of the functions that it calls while the system computes its first steps."""
@@ -61,7 +60,6 @@ def test_installed_packages_count_as_a_whole() -> None:
     assert len(find_dependencies([locate_model_file("failover")])) < 1000
 
 
-@pytest.mark.long
 def test_an_edit_elsewhere_keeps_the_steps(monkeypatch: pytest.MonkeyPatch) -> None:
     def edited(*paths: str) -> str:
         read = Path.read_bytes
@@ -77,7 +75,6 @@ def test_an_edit_elsewhere_keeps_the_steps(monkeypatch: pytest.MonkeyPatch) -> N
     assert saving.compute_cache_key([locate_model_file("raft")], 4) != key
 
 
-@pytest.mark.long
 def test_code_that_was_edited_after_its_import_has_no_steps(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """As in a notebook: the steps are those of the old text, the file has the new one."""
     (tmp_path / "model.py").write_text("import kubeproof.impl.raft")
@@ -88,12 +85,10 @@ def test_code_that_was_edited_after_its_import_has_no_steps(tmp_path: Path, monk
     assert saving.compute_cache_key(code) != saving.compute_cache_key(code)
 
 
-@pytest.mark.long
 def test_data_counts() -> None:
     assert "impl/apiserver/schema/types.json" in names("control-plane")
 
 
-@pytest.mark.long
 def test_few_systems_depend_on_everything() -> None:
     counts = {system: len(names(system)) for system in ("two-phase-commit", "raft", "etcd", "control-plane")}
     assert [*counts.values()] == sorted(counts.values())

@@ -22,8 +22,6 @@ from kubeproof.conformance.workers.team import InThisProcess
 from tests.conformance.explore.random_systems import models, naive, orbits, symmetric_models
 from tests.sampling import sample
 
-pytestmark = pytest.mark.long
-
 
 def distributed(name: str, size: int, limits: Limits | None = None) -> DistributedExploration:
     return DistributedExploration(load(name).model(), limits or Limits(), partial(InThisProcess, size), size)

@@ -8,7 +8,6 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -48,7 +47,6 @@ class Fenced:
         return step._replace(beyond="fence") if step and among(step.state, [self.forbidden]) else step
 
 
-@pytest.mark.long
 @settings(max_examples=60, derandomize=True, deadline=None)
 @given(models() | models().map(with_single_steps), st.integers(0, STATES - 1), st.sampled_from(sorted(SEARCHES)))
 def test_dropped_steps_are_those_of_the_plain_semantics(model: Model, forbidden: int, search: str) -> None:

@@ -20,8 +20,6 @@ from kubeproof.conformance.refinement.once import ContentInterner
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.explore.random_systems import VALUES, Box, Delete, Read
 
-pytestmark = pytest.mark.long
-
 EVERYTHING = [value for make in VALUES.values() for value in make()]
 
 

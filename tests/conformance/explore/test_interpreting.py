@@ -28,8 +28,6 @@ from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.workers.team import InThisProcess
 from tests.conformance.explore.random_systems import STATES, among, models, symmetric_models, value_of, with_single_steps
 
-pytestmark = pytest.mark.long
-
 ANY_MODEL = models() | symmetric_models() | (models() | symmetric_models()).map(with_single_steps)
 
 

@@ -14,8 +14,6 @@ from kubeproof.conformance.explore.asking import Query, StepPool
 from kubeproof.conformance.explore.channel import Channel
 from kubeproof.conformance.explore.system import Model, System
 
-pytestmark = pytest.mark.long
-
 HERE = os.getpid()
 
 

@@ -27,8 +27,6 @@ from kubeproof.conformance.explore.system import Event, Eventually, Model, Recov
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.explore.random_systems import STATES, among, models, naive, orbits, symmetric_models, value_of
 
-pytestmark = pytest.mark.long
-
 Edge = tuple[GlobalState, Hashable, GlobalState]
 
 

@@ -23,8 +23,6 @@ from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.systems.examples.two_phase_commit import ABORT, PREPARE, TwoPhaseCommit
 from tests.timing import expire_after, wait_until
 
-pytestmark = pytest.mark.long
-
 BIG = ("managers=7",)
 STATES = 296_448
 

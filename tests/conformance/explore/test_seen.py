@@ -39,7 +39,6 @@ def fingerprints(count: int, seed: int = 1, least: int = 1) -> Words:
     return np.random.default_rng(seed).integers(least, 2**64, count, np.uint64)
 
 
-@pytest.mark.long
 def test_what_was_added_is_known_after_growing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(seen, "LARGE", 1 << 21)  # so that it grows both ways, and gives memory back
     known = VisitedStates()
@@ -51,7 +50,6 @@ def test_what_was_added_is_known_after_growing(monkeypatch: pytest.MonkeyPatch) 
     assert np.count_nonzero(known.table.words) == len(everything)
 
 
-@pytest.mark.long
 def test_what_was_added_is_known_after_fingerprints_are_shortened(monkeypatch: pytest.MonkeyPatch) -> None:
     """They are all in the last lines of the table, which become as full as any may be."""
     monkeypatch.setattr(seen, "SHORT_FROM", 2 * seen.SLOTS_MIN)
@@ -91,7 +89,6 @@ def test_a_large_table_takes_little_memory_for_each_state() -> None:
     assert size / states < 6.4
 
 
-@pytest.mark.long
 def test_numbers_move_along() -> None:
     known = VisitedStates(numbered=True)
     some = fingerprints(1000)

@@ -22,7 +22,6 @@ def distinct(model: Model) -> int:
     return exploration.statistics.distinct
 
 
-@pytest.mark.long
 @settings(max_examples=30, derandomize=True, deadline=None)
 @given(symmetric_models())
 def test_true_symmetries_are_accepted(model: Model) -> None:

@@ -22,7 +22,6 @@ def is_way(model: Model, way: Way) -> bool:
     return all(after in [reached for _, reached in generate_successors(model, before)] for before, after in pairwise(states))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "seed"),
     [("register-two-servers", 1), ("register-two-servers", 2), ("raft-vote-granted-twice", 1), ("store-lone-tombstone", 2)],
@@ -37,7 +36,6 @@ def test_what_is_found_breaks_the_property_in_its_last_state_only(name: str, see
     assert all(find_violated_invariant(model, state) is None for _, state in found.way[:-1])
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", ["register-two-servers", "raft-vote-granted-twice"])
 def test_it_is_hardly_longer_than_the_shortest(name: str) -> None:
     model = load(name).model()
@@ -47,14 +45,12 @@ def test_it_is_hardly_longer_than_the_shortest(name: str) -> None:
     assert len(way) <= len(found.way) <= len(way) + 2
 
 
-@pytest.mark.long
 def test_the_same_seed_finds_the_same() -> None:
     model = load("raft-vote-granted-twice").model()
     one, same = (Walker(model, 3, Limits()).walk(20_000) for _ in range(2))
     assert one == same
 
 
-@pytest.mark.long
 def test_nothing_is_found_where_nothing_is_and_that_proves_nothing() -> None:
     result = walk("raft-elections", load("raft-elections"), 50, 1, Limits())
     assert (result.verdict, result.property) == (Verdict.UNKNOWN, None)
@@ -69,7 +65,6 @@ def test_a_limit_ends_them() -> None:
     assert (result.verdict, result.message) == (Verdict.UNKNOWN, "time limit of 0 s reached")
 
 
-@pytest.mark.long
 def test_a_violation_is_told_with_its_run() -> None:
     result = walk("raft-vote-granted-twice", load("raft-vote-granted-twice"), 20_000, 1, Limits())
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "election_safety")

@@ -46,7 +46,6 @@ def test_the_bounds_cover_a_real_outage_and_are_permanent_only_with_it(tmp_path,
     assert [str(refusal.entry.step) for refusal in next(list_outcomes(spec.plane, failure.schedule)).refusals] == refused
 
 
-@pytest.mark.long
 @each_run
 def test_the_simulation_ends_as_the_real_run(tmp_path, size, story, seconds, refused):
     spec = read(tmp_path, zones=make_zones(size), endpoint="single", story=story)

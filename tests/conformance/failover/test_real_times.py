@@ -17,8 +17,6 @@ from kubeproof.conformance.run.limits import Limits
 from tests.conformance.failover.clusters import make_workload, read
 from tests.sampling import sample
 
-pytestmark = pytest.mark.long
-
 FOLDER = Path(__file__).parents[3] / "benchmarks/real_failover"
 STORIES = yaml.safe_load((FOLDER / "stories.yaml").read_text())
 RUNS = [json.loads(line) for line in (FOLDER / "times.ndjson").read_text().splitlines()]

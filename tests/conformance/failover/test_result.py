@@ -27,8 +27,6 @@ from tests.conformance.failover.clusters import (
 from tests.sampling import sample
 from tests.timing import expire_after
 
-pytestmark = pytest.mark.long
-
 WEB = "Deployment web"
 APART = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": {"app": "web"}}}
 ANTI_AFFINITY = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [APART]}}

@@ -193,7 +193,6 @@ def test_a_dump_and_its_description_have_the_version_of_each_process(tmp_path, k
         assert result.verdict is (verdict or Verdict.HOLDS)
 
 
-@pytest.mark.long
 def test_the_search_reports_a_skew(tmp_path):
     done = run(["explore", "failover", write(tmp_path, versions={"cp-1": "1.36"}), "--set", "fault=none", "delays=0"], tmp_path)
     assert done.returncode == 1

@@ -80,7 +80,6 @@ def _completed(now: dict[Any, Any], operations: Any) -> tuple[Any, ...]:
     return tuple(done)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seeds", SEEDS)
 @pytest.mark.parametrize("name", TRAFFIC)
 def test_random_histories(name: str, seeds: range) -> None:

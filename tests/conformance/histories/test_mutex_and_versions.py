@@ -54,7 +54,6 @@ def has_order(history: History, is_legal: Callable[[Sequence[Operation]], bool])
     )
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("model", "made", "is_legal"),
     [("mutex", lock_operation, alternates), ("versioned-register", register_operation, counts_updates)],

@@ -238,7 +238,6 @@ def test_a_search_that_is_stopped_decides_nothing():
     assert "not reachable" not in limited.message + cancelled.message
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "name", ["two-phase-commit", "register-two-servers", pytest.param("backup-compaction", marks=pytest.mark.slow)]
 )
@@ -255,7 +254,6 @@ def test_a_search_sees_the_states_of_the_plain_semantics(name):
     assert (found.outcome, found.states) == ("unreachable", len(seen))
 
 
-@pytest.mark.long
 def test_a_saved_path_recurs_with_and_without_a_hazard(start, model_file, tmp_path):
     harmless = take_all(start, *["send"] * 4)
     harmless.save(tmp_path / "harmless.ndjson")
@@ -268,7 +266,6 @@ def test_a_saved_path_recurs_with_and_without_a_hazard(start, model_file, tmp_pa
         assert opened.address == harmless.address
 
 
-@pytest.mark.long
 def test_a_saved_hazard_must_recur(start, model_file, tmp_path):
     take_all(start, "send", "send", "receives 2").save(tmp_path / "hazard.ndjson")
     (tmp_path / "counter.py").write_text(COUNTER.replace("got == frozenset(range(1, len(got) + 1))", "True"))
@@ -317,7 +314,6 @@ def test_raft_has_no_last_term_and_loses_messages():
     assert [message.change for message in dropped.view.messages].count("removed") == 1
 
 
-@pytest.mark.long
 def test_etcd_has_sentences():
     position = kubeproof.step("etcd-crash-three").take("member 1 receives a put").run_on()
     headlines = [step.headline for step in position.steps]
@@ -326,7 +322,6 @@ def test_etcd_has_sentences():
     assert [member.notes for member in position.view.members] == [["store at revision 2"]] * 3
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("name", "violated"), [("failover", "more_pods"), ("raft", None)])
 def test_a_path_that_an_earlier_version_has_saved_happens_again(name, violated):
     """Its numbers depend on the order of moves, which therefore must not change."""
@@ -343,7 +338,6 @@ def select_one_scenario_per_system():
     return [pytest.param(name, marks=pytest.mark.slow if name.startswith(COSTLY) else ()) for name in paths.values()]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", select_one_scenario_per_system())
 def test_each_system_can_be_stepped_saved_and_replayed(name, tmp_path):
     position = kubeproof.step(name)
@@ -358,7 +352,6 @@ def test_each_system_can_be_stepped_saved_and_replayed(name, tmp_path):
     assert kubeproof.replay(tmp_path / "path.ndjson").verdict is Verdict.HOLDS
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", ["raft-crash", "lease-checkpoint", "election-drain"])
 def test_each_path_of_the_search_can_be_taken_by_hand(name):
     start = kubeproof.step(name)

@@ -24,7 +24,6 @@ from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import BY
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
 from tests.commands import run
 
-pytestmark = pytest.mark.long
 SLOW = pytest.mark.slow
 
 

@@ -17,8 +17,6 @@ from tests.blocks import read_block
 from tests.conformance.failover.clusters import make_zones, read
 from tests.sampling import sample
 
-pytestmark = pytest.mark.long
-
 JOIN = ("creates the machine cp-3", "adds etcd-3 as a learner", "starts cp-3")
 
 

@@ -134,7 +134,6 @@ def test_function_key_and_options_ask_for_the_same_campaign(monkeypatch):
     assert campaigns[0][1].command == ("true", "-x")
 
 
-@pytest.mark.long
 def test_conform_store(monkeypatch):
     with serving() as url:
         configure(f'conform.store = {{endpoint = "{url}", only = "counts"}}')
@@ -158,7 +157,6 @@ def test_conform():
     assert tested.tests
 
 
-@pytest.mark.long
 def test_a_bug_is_found_and_replayed():
     [found] = kubeproof.bugs("raft-vote-granted-twice").require()
     assert (found.on, found.off) == ("violated", "holds")
@@ -178,14 +176,12 @@ def test_interaction(output, verdict):
     assert kubeproof.interaction("votes.txt").verdict == verdict
 
 
-@pytest.mark.long
 def test_hazards_are_named_and_one_can_be_forbidden():
     settings = {"workload": "statefulset-claims", "fault": "pause", "when_scaled": "Delete"}
     assert "deleted_claim" in kubeproof.explore("failover", **settings).hazards
     assert kubeproof.explore("failover", forbid="deleted_claim", **settings).property == "deleted_claim"
 
 
-@pytest.mark.long
 def test_init_finds_every_kind_of_input():
     Path("traces").mkdir()
     Path("traces/README.md").write_text("These are traces.")

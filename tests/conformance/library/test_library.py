@@ -50,7 +50,6 @@ def test_only_what_holds_is_true() -> None:
     assert [verdict for verdict in kubeproof.Verdict if Result("input", "check", verdict)] == ["holds"]
 
 
-@pytest.mark.long
 def test_several_results_are_true_only_if_all_hold() -> None:
     results = kubeproof.manifests(ROOT / "docs/tutorial/api.yaml", events=["install", "rollout"], nodes=3, suggestions=False)
     assert isinstance(results, list)
@@ -61,7 +60,6 @@ def test_several_results_are_true_only_if_all_hold() -> None:
         results.require()
 
 
-@pytest.mark.long
 def test_a_property_is_required_of_the_results_that_have_it() -> None:
     results = kubeproof.manifests(ROOT / "docs/tutorial/api.yaml", events=["install", "rollout"], nodes=4)
     assert results.require("rollout_ends")
@@ -85,7 +83,6 @@ def test_explore() -> None:
         kubeproof.explore(lambda: None)
 
 
-@pytest.mark.long
 def test_the_others() -> None:
     assert all(each.holds and each.proved == each.obligations for each in kubeproof.prove("lease").require())
     violated = kubeproof.simulate(seed=1, events=50_000, faults=["crash"], bugs=["vote_not_stored"])
@@ -121,7 +118,6 @@ def test_its_own_failure_counts(tmp_path):
 """
 
 
-@pytest.mark.long
 def test_the_plugin(tmp_path: Path) -> None:
     (tmp_path / "test_mine.py").write_text(TESTS)
     done = subprocess.run(
@@ -139,21 +135,18 @@ def test_the_plugin(tmp_path: Path) -> None:
     assert "assert 1 == 2" in done.stdout
 
 
-@pytest.mark.long
 def test_the_page_about_it() -> None:
     command = [sys.executable, "-m", "pytest", "-q", "docs/tutorial/test_mine.py"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert "3 passed" in done.stdout, done.stdout
 
 
-@pytest.mark.long
 @settings(max_examples=50, deadline=None, suppress_health_check=[HealthCheck.too_slow])  # the machine may be busy
 @given(testing.histories())
 def test_histories_are_linearizable(history: object) -> None:
     assert judge(KeyValue(), history, Limits()).verdict == "holds"
 
 
-@pytest.mark.long
 def test_a_store_that_forgets_is_found() -> None:
     def start(forgets: bool) -> object:
         server = Server.alone()

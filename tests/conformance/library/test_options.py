@@ -140,7 +140,6 @@ SAME = {
 }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", SAME)
 def test_front_ends_and_writers_agree(name):
     words, keys, call = SAME[name]
@@ -156,7 +155,6 @@ def test_front_ends_and_writers_agree(name):
         assert outcome.properties == expected.get("properties", {})
 
 
-@pytest.mark.long
 def test_a_log_and_its_snapshot_are_one_cluster_among_other_traces():
     shutil.copytree(TESTDATA / "trials/house/inputs", ".", dirs_exist_ok=True)
     shutil.copy(ROOT / "traces/good-plain.ndjson", "raft.ndjson")
@@ -188,21 +186,18 @@ def test_the_configuration_has_defaults_for_verify():
     assert kubeproof.verify(time_limit_s=3600)[0].verdict == "violated"
 
 
-@pytest.mark.long
 def test_a_parameter_of_a_custom_model_is_no_option():
     Path("own.py").write_text((ROOT / "docs/tutorial/lock.py").read_text().replace("expires", "exact"))
     assert kubeproof.explore("own.py")
     assert kubeproof.explore("own.py", exact=True).verdict == "violated"
 
 
-@pytest.mark.long
 def test_explore_all_has_an_outcome_for_each_cell():
     outcomes = kubeproof.explore_all("failover", workload="job", time_limit_s=0, jobs=1)
     assert len({outcome.subject for outcome in outcomes}) > 1
     assert {outcome.verdict for outcome in outcomes} == {"unknown"}
 
 
-@pytest.mark.long
 def test_the_release_of_verify_reaches_a_simulated_cluster():
     Path("kubeproof.toml").write_text("time_limit = 0\nsimulate = [{system = 'cluster'}, {system = 'raft'}]")
     cluster, raft = map(json.loads, run(["verify", "--release", "1.34", "--json"]).stdout.splitlines())
@@ -210,7 +205,6 @@ def test_the_release_of_verify_reaches_a_simulated_cluster():
     assert "a higher --time-limit" in run(["verify"]).stdout
 
 
-@pytest.mark.long
 def test_one_specification_of_an_entry_must_have_its_property():
     Path("kubeproof.toml").write_text("prove = {specs = ['mvcc', 'raft'], property = 'election_safety'}")
     configured = kubeproof.verify(jobs=1, time_limit_s=0)
@@ -218,7 +212,6 @@ def test_one_specification_of_an_entry_must_have_its_property():
     assert [outcome.subject for outcome in configured] == [outcome.subject for outcome in called]
 
 
-@pytest.mark.long
 def test_the_table_of_an_entry_uses_the_workers():
     class Counting(InProcess):
         tasks = 0
@@ -265,7 +258,6 @@ def stays_up(n: Node):
 """
 
 
-@pytest.mark.long
 def test_a_specification_without_mutants_is_unknown():
     Path("up.py").write_text(UNGUARDED)
     Path("kubeproof.toml").write_text("prove = {specs = 'up.py', mutants = true}")

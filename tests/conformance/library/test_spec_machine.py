@@ -9,8 +9,6 @@ from kubeproof.conformance.library.lockstep import Deviation
 from kubeproof.conformance.library.spec_machine import run_machine, spec_machine
 from kubeproof.conformance.run.verdict import InvalidInput
 
-pytestmark = pytest.mark.long
-
 FENCING = Path(__file__).parents[3] / "docs/tutorial/fencing.py"
 
 

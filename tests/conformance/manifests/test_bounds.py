@@ -63,7 +63,6 @@ def find_suspects(problem, event):
     return found and {*found.find_suspects()}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(200), range(3)))
 def test_bounds_clear_nothing_that_the_unreduced_search_finds(seed, monkeypatch):
     monkeypatch.setattr(bounds, "REPLICAS_MIN", 2)
@@ -85,7 +84,6 @@ def test_an_ordered_stateful_set_can_wait_for_a_zone_that_it_has_to_refill_first
     assert explore(problem, ["upgrade"], effort=100_000).outcomes[0].properties["pods_placed"] == verdict
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("kind", "rules", "budget", "expected"),
     [
@@ -121,7 +119,6 @@ def test_bounds_tell_an_unavoidable_loss_from_a_greater_one():
     assert find_suspects(Problem(objects, scores="any"), "zone_loss")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("percent", "is_suspect"), [("34%", False), ("33%", True)])
 def test_a_preferred_spread_over_zones_bounds_the_pods_of_a_node(percent, is_suspect):
     workload = b.workload("web", 100, pod=b.spread("web", whenUnsatisfiable="ScheduleAnyway"))

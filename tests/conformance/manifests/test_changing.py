@@ -20,8 +20,6 @@ from tests.conformance.manifests.incidents.shops import results, saved
 from tests.conformance.manifests.test_reductions import NONE, findings
 from tests.sampling import sample
 
-pytestmark = pytest.mark.long
-
 
 @pytest.fixture
 def change(tmp_path):
@@ -146,6 +144,7 @@ def test_a_rejected_update_names_the_fields_and_the_remedy(tmp_path, old, new, s
         kubeproof.manifests(saved(tmp_path, [web(), new], "new.yaml"), deployed=saved(tmp_path, [web(), old]))
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not shutil.which("helm"), reason="helm is not on the PATH")
 def test_a_rejected_update_of_a_chart_is_not_blamed_on_its_values(tmp_path):
     for name, size in (("old", "1Gi"), ("new", "2Gi")):

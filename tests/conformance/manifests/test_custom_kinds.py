@@ -16,8 +16,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.ownership import explain_ow
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.manifests.test_reading import APART, BUDGET, WEB
 
-pytestmark = pytest.mark.long
-
 ROLLOUT = WEB.replace("apps/v1", "argoproj.io/v1alpha1").replace("Deployment", "Rollout")
 STUCK = ROLLOUT + APART % "kubernetes.io/hostname"
 

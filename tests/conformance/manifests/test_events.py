@@ -115,7 +115,6 @@ def broken_pod(fails: bool) -> list[Json]:
     return [*b.nodes(3), web, b.budget("web", minAvailable=1), *pods]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("objects", "event", "name"),
     [
@@ -136,27 +135,23 @@ def test_a_failure_and_its_twin(objects: Callable[[bool], list[Json]], event: st
     assert [outcome(objects(fails), event).properties[name] for fails in (True, False)] == ["violated", "holds"]
 
 
-@pytest.mark.long
 def test_each_possible_victim_is_tried() -> None:
     found = outcome(victims(True), "rollout").counterexamples
     assert {each.subject.name for each in found if each.violation.property == "budget_kept"} == {"a", "b"}
 
 
-@pytest.mark.long
 def test_a_stale_scheduler_breaks_a_spread_constraint() -> None:
     problem = Problem(tuple(stale_scheduler(True)), release=Release.V1_34)
     verdicts = [outcome(problem, event).properties["spread_kept"] for event in ("rollout", "failover")]
     assert verdicts == ["holds", "violated"]
 
 
-@pytest.mark.long
 def test_a_budget_that_is_not_counted_during_a_failover_lets_a_second_pod_go() -> None:
     objects = [*b.nodes(3), b.workload("db", 2, "StatefulSet", pod=b.apart("db")), b.budget("db", maxUnavailable=1)]
     verdicts = [outcome(objects, event).properties["budget_kept"] for event in ("drain+failover", "rollout+drain+failover")]
     assert verdicts == ["holds", "violated"]
 
 
-@pytest.mark.long
 def test_a_stale_successor_updates_a_second_node_of_a_daemon_set() -> None:
     objects = [*b.nodes(3), b.workload("agent", 1, "DaemonSet"), b.budget("agent", minAvailable=2)]
     problem = Problem(tuple(objects), release=MIXED)  # Only the mix lets a controller start with a stale cache.
@@ -181,7 +176,6 @@ def test_given_volumes_keep_pods_on_their_nodes() -> None:
     assert [outcome(*each).properties["pods_placed"] for each in cases] == ["holds", "violated", "violated"]
 
 
-@pytest.mark.long
 def test_the_change_from_a_deployed_version() -> None:
     old = (*b.nodes(2, cpu=2), b.workload("web", 1, cpu=1))
     problems = [Problem((*b.nodes(2, cpu=2), b.workload("web", 1, cpu=cpu)), old) for cpu in (2, 3)]
@@ -213,7 +207,6 @@ def test_invariants_hold_always_or_at_rest() -> None:
     assert [found[each.name] for each in invariants] == ["violated", "holds", "holds"]
 
 
-@pytest.mark.long
 def test_an_unfinished_search_is_unknown_except_for_what_walks_find() -> None:
     problem = Problem((*b.nodes(6), b.workload("web", 16), b.service("web")))
     (found,) = explore(problem, ["upgrade"], effort=12_000, reductions=ALL._replace(bounds=False)).outcomes
@@ -232,7 +225,6 @@ def test_two_billion_replicas_are_unknown_at_once(kind: str) -> None:
     assert found.reasons == (f"the search of {kind} web did not finish ({why})",)
 
 
-@pytest.mark.long
 def test_thousands_of_replicas_are_explored():
     quota = b.namespaced("ResourceQuota", "pods", hard={"pods": "1000000"})
     problem = Problem((*b.nodes(3), quota, b.workload("web", 5_000)))
@@ -285,7 +277,6 @@ def test_a_step_that_is_not_possible_does_not_replay() -> None:
         walk(Problem(tuple(dump(True))), "drain", found.group, [found.steps[0].key], "available", found.subject)
 
 
-@pytest.mark.long
 def test_other_processes_find_the_same() -> None:
     problem = Problem((*dump(True), b.workload("db", 2, "StatefulSet")))
     results = [explore(problem, ["drain"], executor=make_local_executor(count)).outcomes[0] for count in (1, 2)]
@@ -299,7 +290,6 @@ def test_bad_events(text: str) -> None:
         parse_event(text)
 
 
-@pytest.mark.long
 def test_cases_that_were_confirmed_on_the_real_components() -> None:
     for line in (DATA / "EXPECTED.tsv").read_text().splitlines()[1:]:
         file, event, verdict, name, *_ = line.split("\t")

@@ -75,7 +75,6 @@ def test_a_field_makes_only_its_properties_unknown_and_says_where_it_is():
     assert result.details.properties == {"rollout_ends": "unknown", "pods_placed": "holds", "comes_to_rest": "holds"}
 
 
-@pytest.mark.long
 def test_a_field_can_be_accepted_or_inherited():
     assert decide([annotate(GATED, {"kubeproof.io/accept": "unmodelled: it is set"})], event="rollout").verdict == "holds"
     assert decide([GATED], [GATED], "rollout").verdict == "unknown"
@@ -83,7 +82,6 @@ def test_a_field_can_be_accepted_or_inherited():
     assert decide([GATED], [web(replicas=1)], "rollout", only_new=True).verdict == "unknown"
 
 
-@pytest.mark.long
 def test_only_an_unchanged_owner_of_pods_is_inherited():
     old, new = [[web(), plain("Cache", "example.com/v1", spec={"replicas": count})] for count in (1, 2)]
     assert decide(old, old, only_new=True).verdict == "holds"
@@ -228,7 +226,6 @@ def test_each_condition_tells_a_doubtful_use_from_a_harmless_one(row):
     assert not read_versions(build(harmless), deployer=deployer).risks
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("selector", [7, {"matchExpressions": [{"key": "a", "operator": "Is"}]}, {"matchExpressions": [None]}])
 def test_a_malformed_policy_is_no_internal_error(selector):
     empty = plain("NetworkPolicy", "networking.k8s.io/v1", "empty")
@@ -255,7 +252,6 @@ OTHER_KINDS = {
 }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("text", OTHER_KINDS)
 def test_objects_that_the_search_does_not_read_must_apply_and_resolve(text):
     doubtful, harmless, build = OTHER_KINDS[text]
@@ -265,14 +261,12 @@ def test_objects_that_the_search_does_not_read_must_apply_and_resolve(text):
     assert not read_versions([SERVER, service(), *build(harmless)]).risks
 
 
-@pytest.mark.long
 def test_unknown_fields_of_other_kinds_can_be_ignored():
     objects = [SERVER, SETTINGS | {"date": {}}]
     assert read_versions(objects).risks
     assert not read_versions(objects, is_strict=False).risks
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("folder", "kinds"), [("templates", ["Deployment", "Thing"]), ("crds", ["Deployment"])])
 def test_a_chart_may_fall_back_to_an_old_version_but_not_repeat_a_list_or_define_a_kind_late(folder, kinds):
     objects = [

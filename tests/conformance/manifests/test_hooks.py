@@ -31,8 +31,6 @@ from tests.conformance.manifests.test_changing import plain, web
 from tests.conformance.manifests.test_reductions import NONE, findings, random_workload
 from tests.sampling import sample
 
-pytestmark = pytest.mark.long
-
 HELM = Deployer("helm", waits=True)
 BESIDE_WEB = {"affinity": {"podAffinity": {b.REQUIRED: [{"topologyKey": b.HOST, "labelSelector": b.selector("web")}]}}}
 

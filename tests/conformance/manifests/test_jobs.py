@@ -35,24 +35,20 @@ def hook(name, phase, deletion=None):
         (hook(ARGO, "SyncFail"), False),
     ],
 )
-@pytest.mark.long
 def test_a_pod_that_stays_blocks_a_budget_that_needs_a_scale(value, stays):
     assert check([*WEB, value, b.budget("web", maxUnavailable=1)], "drain") == ({"drain_ends"} if stays else set())
 
 
-@pytest.mark.long
 def test_a_number_of_pods_needs_no_scale():
     assert not check([*WEB, cron_job("web"), b.budget("web", minAvailable=1)], "drain")
 
 
-@pytest.mark.long
 def test_a_running_pod_counts_as_healthy():
     objects = [*b.nodes(3, 1), b.workload("web", 1), b.budget("web", minAvailable=1)]
     assert "budget_kept" in check([*objects, cron_job("web")], "drain")
     assert "budget_kept" not in check(objects, "drain")
 
 
-@pytest.mark.long
 def test_a_finished_pod_of_a_dump_blocks_the_budget():
     pods = [b.running(APP, f"web-{number}", f"n{number}") for number in range(2)]
     finished = b.running(job("web"), "task-1", "n2") | {"status": {"phase": "Succeeded"}}
@@ -61,7 +57,6 @@ def test_a_finished_pod_of_a_dump_blocks_the_budget():
     assert not check(objects, "drain")
 
 
-@pytest.mark.long
 def test_the_drain_names_the_cron_job_and_the_fix_excludes_it():
     said, fixes = explain([*WEB, cron_job("web"), b.budget("web", maxUnavailable=1)], "drain", "drain_ends")
     assert "PodDisruptionBudget web also selects the pod task-3 of CronJob task" in said

@@ -30,7 +30,6 @@ def client(replicas):
     return [*b.nodes(3, 1), front, b.workload("back", replicas, pod=b.apart("back")), service("front"), service("back")]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("objects", "event", "expected"),
     [
@@ -65,7 +64,6 @@ def test_deadlocks_and_their_fixes(objects, event, expected):
     assert check(objects, event) == expected
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("objects", "event", "name", "sentence", "fix"),
     [

@@ -64,7 +64,6 @@ def random_dependent_problem(random: Random) -> Problem:
     return Problem((*b.nodes(2, 2), b.priority_class("high", 9), *added, *rest))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(60), (0, 1, 3)))
 def test_reductions_change_no_finding_about_dependencies(seed: int) -> None:
     random, expected = Random(seed), None
@@ -74,7 +73,6 @@ def test_reductions_change_no_finding_about_dependencies(seed: int) -> None:
     assert findings(problem, event, ALL) == expected
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(150), range(1, 5)))
 def test_reductions_change_no_finding(seed: int) -> None:
     random, expected = Random(seed), None
@@ -92,7 +90,6 @@ def share_a_service(objects: list[Json]) -> list[Json]:
     return [*objects, b.namespaced("Service", "ring", selector={"ring": "member"})]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(80), (0, 1, 2, 20)))
 def test_a_shared_service_is_decided_as_in_the_joint_search(seed: int) -> None:
     random, expected = Random(seed), None

@@ -16,8 +16,6 @@ from tests.conformance.manifests.applications import (
 from tests.conformance.manifests.mechanisms import check
 from tests.conformance.manifests.test_changing import plain, service, web
 
-pytestmark = pytest.mark.long
-
 NAMED = {
     "ServiceAccount": lambda name: web(pod={"serviceAccountName": name}),
     "ConfigMap": lambda name: web(envFrom=[{"configMapRef": {"name": name}}]),

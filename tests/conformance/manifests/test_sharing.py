@@ -50,7 +50,6 @@ def make_random_problem(random):
     return share(objects, random.choice([2, 3]), **random.choice(LIMITS))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(150), range(4)))
 def test_the_parts_give_the_findings_of_the_joint_search(seed):
     random, expected = Random(seed), None
@@ -72,7 +71,6 @@ MISTAKES = {
 }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("mistake", MISTAKES)
 def test_the_comparison_finds_a_wrong_argument(mistake, monkeypatch):
     problem, event, owner, name, result = MISTAKES[mistake]
@@ -82,7 +80,6 @@ def test_the_comparison_finds_a_wrong_argument(mistake, monkeypatch):
     assert list_missed(problem, event, found)
 
 
-@pytest.mark.long
 def test_each_workload_may_be_the_one_that_uses_up_the_budget():
     objects = [value for name in "abcdef" for value in (b.workload(name, 2), b.service(name))]
     _, found, _, _ = find(share(objects, 4, minAvailable=10), "upgrade", ALL)

@@ -9,8 +9,6 @@ from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.incidents.shops import explored, results
 from tests.conformance.manifests.test_events import outcome
 
-pytestmark = pytest.mark.long
-
 
 def queue(replicas, *more):
     return (*b.nodes(4), b.workload("web", replicas), b.budget("web", minAvailable=2), *more)
@@ -45,6 +43,7 @@ def test_a_violation_at_the_minimum_replays_and_is_fixed_by_a_higher_one(tmp_pat
     assert results("check", result["counterexample"])[0]["property"] == "drain_ends"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("replicas", "is_said"), [(1, True), (2, True), (3, False)])
 def test_a_workload_that_is_installed_at_the_minimum_is_said_to_be(tmp_path, replicas, is_said):
     objects = [b.workload("web", replicas), b.budget("web", maxUnavailable=0), b.autoscaler("web", 2, 5)]

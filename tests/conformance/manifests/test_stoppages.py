@@ -20,8 +20,6 @@ from kubeproof.impl.release import Release
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.test_events import outcome, stale_scheduler
 
-pytestmark = pytest.mark.long
-
 LABELS = {
     "w": {},
     "s": {f"{ROLE}control-plane": "true", f"{ROLE}etcd": "true"},

@@ -17,8 +17,6 @@ from tests.conformance.manifests.incidents.shops import explored
 from tests.conformance.manifests.mechanisms import cron_job, explain, read, service, violated
 from tests.conformance.manifests.test_events import outcome
 
-pytestmark = pytest.mark.long
-
 PROBE = {"readinessProbe": {"tcpSocket": {"port": 443}}}
 PRE_STOP = {"lifecycle": {"preStop": {"sleep": {"seconds": 5}}}}
 SERVING = {"ports": [{"containerPort": 443}]}

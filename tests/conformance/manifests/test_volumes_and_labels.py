@@ -7,8 +7,6 @@ import pytest
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.mechanisms import check, read
 
-pytestmark = pytest.mark.long
-
 GOOGLE, AZURE, GKE_ZONE = "pd.csi.storage.gke.io", "disk.csi.azure.com", "topology.gke.io/zone"
 APP = b.workload("app", 1, pod={"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]})
 CLAIM = b.namespaced(

@@ -8,8 +8,6 @@ from kubeproof.conformance.manifests.exploration import explore
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.mechanisms import check, explain, read, service, webhook
 
-pytestmark = pytest.mark.long
-
 GATE = [*b.nodes(2, 1), b.workload("gate", 1), service("gate")]
 
 

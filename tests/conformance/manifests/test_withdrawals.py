@@ -70,7 +70,6 @@ def test_only_the_direction_that_gives_less_counts(text):
     assert not compare(build(less), build(more))
 
 
-@pytest.mark.long
 def test_policies_are_compared_by_the_connections_that_they_allow():
     random = Random(0)
 

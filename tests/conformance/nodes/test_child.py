@@ -44,7 +44,6 @@ WAYS = pytest.mark.parametrize(
 
 
 @WAYS
-@pytest.mark.long
 def test_the_same_is_explored_however_it_is_brought_there(tmp_path: Path, how: dict[str, str]) -> None:
     with Child(edited(tmp_path, MENDED | how), 2) as child:
         exploration = Exploration(cluster(child, 2, proposals=1, restarts=1, heartbeats=1, messages=2), Limits())
@@ -53,7 +52,6 @@ def test_the_same_is_explored_however_it_is_brought_there(tmp_path: Path, how: d
     assert exploration.witnessed.keys() == {"elected", "committed"}
 
 
-@pytest.mark.long
 def test_a_bug_is_found_and_can_be_taken_again(tmp_path: Path) -> None:
     with Child(edited(tmp_path, EAGER), 3) as child:
         explored = cluster(child, 3, proposals=1, messages=3)
@@ -65,7 +63,6 @@ def test_a_bug_is_found_and_can_be_taken_again(tmp_path: Path) -> None:
 RESTART = '"follower", [], [0] * self.members, 0\n'
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("text", "instead", "budgets", "property_"),
     [
@@ -99,7 +96,6 @@ def test_histories_are_the_shortest_that_are_known(tmp_path: Path) -> None:
         assert len(_reached(child.step(1, long, Event(CAMPAIGN))).history) == 2
 
 
-@pytest.mark.long
 def test_what_dies_of_a_step_and_says_so_panics(tmp_path: Path) -> None:
     panics = {"return raft.step(**arguments)": 'return {"panic": "no more terms"}'}
     with Child(edited(tmp_path, panics), 3) as child:
@@ -142,7 +138,6 @@ def test_options_are_those_that_it_has(tmp_path: Path) -> None:
         child.initial(1)
 
 
-@pytest.mark.long
 def test_a_counterexample_that_another_process_does_not_make_is_none(tmp_path: Path) -> None:
     """Every process gives another data to entries, so that a fresh one does not do what the first has done."""
     with Child(
@@ -180,7 +175,6 @@ def has_exited(pid: int) -> bool:
         return True
 
 
-@pytest.mark.long
 def test_what_hangs_is_killed(tmp_path: Path) -> None:
     before = set(psutil.Process().children())
     with pytest.raises(InvalidInput, match="did not respond within 1 s"):
@@ -188,7 +182,6 @@ def test_what_hangs_is_killed(tmp_path: Path) -> None:
     assert set(psutil.Process().children()) <= before
 
 
-@pytest.mark.long
 def test_what_hangs_is_killed_even_if_we_are(tmp_path: Path) -> None:
     told = tmp_path / "pid"
     command = f"{written(tmp_path, ENDLESS)} {told}"
@@ -200,7 +193,6 @@ def test_what_hangs_is_killed_even_if_we_are(tmp_path: Path) -> None:
     wait_until(lambda: has_exited(int(told.read_text())))
 
 
-@pytest.mark.long
 @WAYS
 def test_each_process_that_asks_has_a_child_of_its_own_which_ends_with_it(tmp_path: Path, how: dict[str, str]) -> None:
     folder = tmp_path / "pids"
@@ -214,7 +206,6 @@ def test_each_process_that_asks_has_a_child_of_its_own_which_ends_with_it(tmp_pa
     wait_until(lambda: all(map(has_exited, pids)))
 
 
-@pytest.mark.long
 def test_what_is_wrong_in_another_process_is_told_here(tmp_path: Path) -> None:
     dies = f"return raft.step(**arguments) if os.getppid() == {os.getpid()} else sys.exit(3)"
     edits = {"return raft.step(**arguments)": dies, "import sys": "import os\nimport sys"}

@@ -37,7 +37,6 @@ def scenario(tmp_path: Path) -> Path:
     return path
 
 
-@pytest.mark.long
 def test_a_counterexample_is_found_and_replayed(tmp_path: Path, scenario: Path) -> None:
     node = edited(tmp_path, ANYBODY)
     code, found = kubeproof(tmp_path, "explore", scenario, "--node", node)
@@ -49,7 +48,6 @@ def test_a_counterexample_is_found_and_replayed(tmp_path: Path, scenario: Path) 
     assert "or --node with a command, got " in str(refused["message"])
 
 
-@pytest.mark.long
 def test_a_program_that_was_changed_is_asked_again(tmp_path: Path, scenario: Path) -> None:
     found = []
     for edits in (ANYBODY, {"last[0] >= self.last()[0]": "last >= self.last()"}):
@@ -58,7 +56,6 @@ def test_a_program_that_was_changed_is_asked_again(tmp_path: Path, scenario: Pat
     assert found == ["violated", "holds"]
 
 
-@pytest.mark.long
 def test_what_holds_only_because_states_are_lost_does_not(tmp_path: Path, scenario: Path) -> None:
     restores = 'vars(raft).update(arguments.get("state", {}))'
     loses = {
@@ -70,7 +67,6 @@ def test_what_holds_only_because_states_are_lost_does_not(tmp_path: Path, scenar
     assert "my raft takes another path in a fresh process: step " in str(refused["message"])
 
 
-@pytest.mark.long
 def test_a_scenario_starts_no_program(tmp_path: Path, scenario: Path) -> None:
     started = tmp_path / "started"
     scenario.write_text(f"{SCENARIO}node: touch {started}\n")
@@ -79,7 +75,6 @@ def test_a_scenario_starts_no_program(tmp_path: Path, scenario: Path) -> None:
     assert not started.exists()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("node", ["false", "cat", "sh -c 'read x; cat /dev/zero'"])
 def test_what_is_no_node_is_invalid(tmp_path: Path, scenario: Path, node: str) -> None:
     code, refused = kubeproof(tmp_path, "explore", scenario, "--node", node)

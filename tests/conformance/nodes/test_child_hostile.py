@@ -16,8 +16,6 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.nodes.programs import cluster, edited, written
 from tests.timing import TIMEOUT_S
 
-pytestmark = pytest.mark.long
-
 HELLO = 'return {"version": 1, "name": "my raft", "restores": True}'
 STEP = "return raft.step(**arguments)"
 OBSERVE = "return raft.observe()"

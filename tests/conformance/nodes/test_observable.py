@@ -54,7 +54,6 @@ def fields_of(result: Result) -> list[list[str]]:
     return [each["fields"] for each in differences]
 
 
-@pytest.mark.long
 def test_what_cannot_be_observed_does_not_count(tmp_path: Path) -> None:
     node = written(tmp_path, DISGUISED)
     result = compare_observable("raft-replication", SMALL, node, Limits())
@@ -63,7 +62,6 @@ def test_what_cannot_be_observed_does_not_count(tmp_path: Path) -> None:
     assert result.details["local_transitions"] == itself.details["local_transitions"] > 20
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("text", "instead", "fields"),
     [
@@ -78,7 +76,6 @@ def test_a_planted_difference_is_found(tmp_path: Path, text: str, instead: str, 
     assert (result.verdict, result.property, fields_of(result)) == (Verdict.VIOLATED, "agreement", [fields])
 
 
-@pytest.mark.long
 def test_a_difference_in_the_first_state_is_shown(tmp_path: Path) -> None:
     node = written(tmp_path, DISGUISED.replace('"role":', '"term": 7, "role":'))
     result = compare_observable("raft-elections", SMALL, node, Limits())

@@ -24,7 +24,6 @@ def as_nodes(name: str, *settings: str) -> Scenario:
     return load(name, settings, REFERENCE)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "name", ["raft-replication", *(pytest.param(each, marks=pytest.mark.slow) for each in ("raft-elections", "raft-pre-vote"))]
 )
@@ -61,7 +60,6 @@ def sent(setup: Setup) -> set[Message]:
     return {each.body for step in steps for each in step.sends if isinstance(each.body, Message)}
 
 
-@pytest.mark.long
 def test_whatever_is_sent_can_be_read_back() -> None:
     setups = (
         Setup(terms=1, proposals=1, heartbeats=1, compactions=1, drops=1, candidates=1, messages=2, elected=True),

@@ -39,8 +39,6 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import InProcess
 from kubeproof.conformance.workers.processes import Processes
 
-pytestmark = pytest.mark.long
-
 runner = pytest.importorskip("kubeproof.conformance.operators.harness.runner")
 PLAN = "# mine\nsteps:\n- create: {apiVersion: v1, kind: Namespace, metadata: {name: a}}\n"
 KILL = "kill-after 1 create configmaps default/a #1"

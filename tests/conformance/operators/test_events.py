@@ -179,7 +179,6 @@ def test_a_correct_operator_withstands_the_events(tmp_path: Path) -> None:
     assert (result.verdict, len(result.coverage)) == ("holds", 7), result
 
 
-@pytest.mark.long
 def test_requests_fail_for_seconds_and_then_succeed() -> None:
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}, "spec": {"containers": [{"name": "a", "image": "a"}]}}
     operator = widgets.operator(steps=[Step("create", pod, rests=False), widgets.CREATE], nodes=1)
@@ -190,7 +189,6 @@ def test_requests_fail_for_seconds_and_then_succeed() -> None:
     assert {*positions[:-1]} <= {*record.reached}, "the pod is not bound meanwhile; the last line may be read later"
 
 
-@pytest.mark.long
 def test_controllers_retry_once_the_webhook_is_back() -> None:
     hook = {"name": "pods.demo.example", "admissionReviewVersions": ["v1"], "sideEffects": "None"}
     hook["clientConfig"] = {"service": {"namespace": "default", "name": "operator"}}
@@ -207,7 +205,6 @@ def test_controllers_retry_once_the_webhook_is_back() -> None:
     assert "pods" in {key.resource for key in record.states[-1]}
 
 
-@pytest.mark.long
 def test_a_flaw_of_the_namespace_controller_is_not_blamed_on_the_operator() -> None:
     namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}}
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a", "namespace": "shop"}}

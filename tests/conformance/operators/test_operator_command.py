@@ -49,7 +49,6 @@ def test_planted_bugs(plan: Path, bug: str, only: str | None, effect: str | None
     assert [effect in each.effect for each in result.groups if effect] == [True] * bool(effect), result
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("bug", "verdict"), [("first-only", "violated"), pytest.param("none", "holds", marks=pytest.mark.slow)])
 def test_an_operator_must_finish_what_its_older_version_has_begun(plan: Path, bug: str, verdict: str) -> None:
     older = [*widgets.COMMAND, "none"]
@@ -64,7 +63,6 @@ def command_lines(text: str) -> list[list[str]]:
     return [line for line in lines if any(text in word for word in line)]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("number", [pytest.param(signal.SIGINT, marks=pytest.mark.slow), signal.SIGKILL])
 def test_no_process_outlives_the_command(plan: Path, number: int) -> None:
     """The command, its workers, their guards and the operators all have the folder in their command lines."""
@@ -79,14 +77,12 @@ def test_no_process_outlives_the_command(plan: Path, number: int) -> None:
     assert [*plan.parent.glob("kubeproof-*")] == []
 
 
-@pytest.mark.long
 def test_a_typo_in_a_patch_is_named() -> None:
     typo = Step("patch", {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "default", "lables": {"a": 'b"'}}})
     ending = widgets.run(widgets.operator(steps=[typo], nodes=1), judge=widgets.Counts([0])).ending
     assert ending.message.endswith('was rejected: strict decoding error: unknown field "metadata.lables"')
 
 
-@pytest.mark.long
 def test_an_actor_of_a_cluster_runs_several_tests_and_returns_no_private_file(tmp_path: Path) -> None:
     work = pickle.loads(pickle.dumps(tester.Tester(widgets.operator(nodes=1), (), frozenset(), has_pairs=False)))
     actor = cluster._TaskActor(work, cluster.WorkerEnvironment(str(tmp_path), str(tmp_path), hash_program(cluster.SOURCES)))
@@ -95,7 +91,6 @@ def test_an_actor_of_a_cluster_runs_several_tests_and_returns_no_private_file(tm
     assert [(outcome.record.ending.step, files) for outcome, files in results] == [(0, {})] * 2
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("bug", "violated"), [("first-only", "same_state"), pytest.param("none", None, marks=pytest.mark.slow)])
 def test_an_accepted_exit_hides_nothing_that_follows_the_restart(
     plan: Path, monkeypatch: pytest.MonkeyPatch, bug: str, violated: str | None

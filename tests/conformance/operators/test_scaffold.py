@@ -197,7 +197,6 @@ def test_what_the_samples_refer_to_exists(project):
     assert "Namespace app" in map(str, plan.setup)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_gitops", [False, True])
 def test_a_repository_that_deploys_a_cluster_is_not_taken_for_an_operator(tmp_path, is_gitops):
     write_project(tmp_path)

@@ -15,8 +15,6 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.models.logic import fair_runs, reachable
 from tests import commands
 
-pytestmark = pytest.mark.long
-
 HEAD = """from kubeproof.spec import *
 class Node(Element): "A process."
 s = Specification("s", "A test.", (Node, Real))

@@ -19,8 +19,6 @@ from kubeproof.models.logic.unbounded import Answer, Status
 from tests.conformance.proofs.test_custom import COUNTER, HEAD, LOCK, QUEUE, verdicts
 from tests.timing import expire_after
 
-pytestmark = pytest.mark.long
-
 INDUCTIVE = LOCK + "@s.invariant\ndef asks(n: Node, m: Node):\n    return (b(n) >> a(n)) & ((a(n) & a(m)) >> (n == m))\n"
 LIVE = QUEUE.replace("b(n) >> a(n)", "iff(a(n), b(n))")
 

@@ -110,7 +110,6 @@ def test_a_damaged_or_unwritable_cache_is_a_miss(cache):
     assert all(prove_small())
 
 
-@pytest.mark.long
 def test_a_command_that_runs_a_users_file_keeps_nothing(cache, tmp_path):
     (tmp_path / "mine.py").write_text(f"from kubeproof.models.{SMALL} import {SMALL}\n")
     assert f" {SMALL} capacity_is_kept" in run(["prove", "mine.py", SMALL, "--property", "capacity_is_kept"], tmp_path).stdout
@@ -157,7 +156,6 @@ print([name for name in catalogue.NAMES if list_parts(specs[name]) != defined[na
 """
 
 
-@pytest.mark.long
 def test_no_module_changes_the_specification_of_another():
     """The key of a specification lacks the modules that import it."""
     assert subprocess.check_output([sys.executable, "-c", IMPORT_ALL], text=True) == "[]\n"
@@ -170,7 +168,6 @@ def prove_in_copy(package):
     return [*map(json.loads, done.stdout.splitlines())]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(4), [0]))
 def test_no_edit_gets_a_stale_result(seed, tmp_path):
     random = Random(seed)

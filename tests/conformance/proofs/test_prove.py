@@ -97,7 +97,6 @@ def test_a_true_property_whose_proof_fails_is_unknown(lock: Specification, monke
     assert lines[2:4] == [first.message, "before:"]
 
 
-@pytest.mark.long
 def test_a_wrong_guard_violates_only_the_properties_that_a_run_breaks(monkeypatch: pytest.MonkeyPatch) -> None:
     spec = catalogue.load("job")
     monkeypatch.setattr("kubeproof.conformance.proofs.refutation.SEARCH_S", 0.1)  # A script has the run.
@@ -220,7 +219,6 @@ def test_without_cvc5_one_line_says_how_to_get_it(monkeypatch: pytest.MonkeyPatc
 # ---- the command line
 
 
-@pytest.mark.long
 def test_the_command() -> None:
     done = run("prove", "conditional_binding", "nothing", "--json", "--jobs", 2)
     answers = [json.loads(line) for line in done.stdout.splitlines()]
@@ -233,7 +231,6 @@ def test_the_command() -> None:
     )
 
 
-@pytest.mark.long
 def test_explained() -> None:
     done = run("prove", "raft", "--property", "log_matching", "--explain")
     assert done.returncode == 0, done.stdout + done.stderr
@@ -242,14 +239,12 @@ def test_explained() -> None:
     assert "all its assumptions: durable_log, fixed_membership" in done.stdout
 
 
-@pytest.mark.long
 def test_wrong_calls() -> None:
     assert run("prove", "--mutants", "--property", "x").returncode == 3
     assert "no such specification" in run("spec", "nothing").stderr
 
 
 @pytest.mark.parametrize("name", catalogue.NAMES)
-@pytest.mark.long
 def test_described(name: str) -> None:
     spec = catalogue.load(name)
     page = "\n".join(describe_specification(spec))

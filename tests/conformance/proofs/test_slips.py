@@ -103,7 +103,6 @@ def test_an_imported_file_is_checked_too(tmp_path, slip):
         load(tmp_path, "from protocol import s")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", catalogue.NAMES)
 def test_a_copy_of_a_shipped_specification_has_no_slip(tmp_path, name):
     source = Path(importlib.import_module(f"kubeproof.models.{name}").__file__).read_text()

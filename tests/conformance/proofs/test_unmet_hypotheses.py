@@ -38,7 +38,6 @@ def test_the_manual_marks_exactly_these_properties(name: str) -> None:
         assert (WARNING in shown[0]) == bool(list_unmet(spec, target)), target.name
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("flags", [[], ["--explain"], ["-v"]], ids=["default", "explain", "verbose"])
 def test_prove_warns_in_the_terminal_and_in_its_files(tmp_path, flags: list[str]) -> None:
     page = tmp_path / "proof.html"
@@ -57,7 +56,6 @@ def test_prove_warns_in_the_terminal_and_in_its_files(tmp_path, flags: list[str]
     assert '"opening is-holds"' not in page.read_text()
 
 
-@pytest.mark.long
 def test_verify_warns(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "kubeproof.toml").write_text('[[prove]]\nspecs = ["conditional_binding"]\n')
     monkeypatch.chdir(tmp_path)
@@ -69,7 +67,6 @@ def test_verify_warns(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert "passed: conditional_binding one_of_two: Two schedulers request the same resources" in done.stdout
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("command", "is_marked"),
     [
@@ -105,7 +102,6 @@ def test_a_specification_opens_with_its_claims_and_their_warnings() -> None:
     assert lines[4:9] == ["What it claims", claim, f"    {PROPOSAL}", "", "How the model compares with the real Kubernetes"]
 
 
-@pytest.mark.long
 def test_the_outline_names_the_unmet_hypotheses() -> None:
     outline = json.loads(run(["spec", "conditional_binding", "--json"]).stdout)
     assert outline["properties"]["capacity_is_kept"]["unmet"] == ["versioned_bindings"]

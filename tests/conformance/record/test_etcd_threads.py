@@ -3,8 +3,6 @@
 import subprocess
 import sys
 
-import pytest
-
 from tests.timing import TIMEOUT_S
 
 CLIENTS = """
@@ -22,6 +20,5 @@ with ThreadPoolExecutor(32) as threads:
 """
 
 
-@pytest.mark.long
 def test_concurrent_first_requests_do_not_crash_the_process():
     assert subprocess.run([sys.executable, "-c", CLIENTS], timeout=TIMEOUT_S, check=False).returncode == 0

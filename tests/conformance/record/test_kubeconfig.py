@@ -151,7 +151,6 @@ def test_a_plugin_gets_arguments_variables_and_the_cluster(tmp_path):
         ("Always", False, "standard input is not a terminal"),
     ],
 )
-@pytest.mark.long
 def test_a_plugin_reads_only_from_a_terminal(tmp_path, mode, has_terminal, printed):
     script = "read token; " + printing(token="TOKEN").replace("TOKEN", "'${token:-none}'")
     path = kubeconfig(tmp_path, plugin(tmp_path, script, interactiveMode=mode), a=SERVER)

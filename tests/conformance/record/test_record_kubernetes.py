@@ -23,8 +23,6 @@ from tests.conformance.record.api_server import kubeconfig
 from tests.conformance.serve.server import PROGRAM, Server, served
 from tests.timing import TIMEOUT_S, wait_until
 
-pytestmark = pytest.mark.long
-
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
 

@@ -20,8 +20,6 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from tests import commands
 from tests.conformance.record.api_server import Exchange, Step, api_server, event, kubeconfig, pod
 
-pytestmark = pytest.mark.long
-
 CONTAINER = {"name": "c", "image": "web:1", "env": [{"name": "PASSWORD", "value": "secret"}], "args": ["secret"]}
 WEB = pod("web", 5, containers=[CONTAINER])
 WEB["metadata"]["annotations"] = {"kubectl.kubernetes.io/last-applied-configuration": "secret"}

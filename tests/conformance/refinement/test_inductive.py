@@ -69,7 +69,6 @@ def small(name: str) -> tuple[Model, tuple[Transition, ...]]:
     return explored(*SMALL[name])
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", sample(SMALL, {*SMALL} - {"backup", "election", "membership"}))
 def test_invariants_hold_in_every_state(name: str) -> None:
     mapping = load_first_mapping(name)
@@ -78,7 +77,6 @@ def test_invariants_hold_in_every_state(name: str) -> None:
     assert (held.states > 100, held.invariants) == (True, len(states))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", BIG)
 @pytest.mark.parametrize("seed", sample(range(3), [0]))
 def test_invariants_hold_along_random_runs(name: str, seed: int) -> None:
@@ -96,7 +94,6 @@ def with_invariant(name: str, formula: Formula) -> RefinementMap:
     return RAFT._replace(specification=replace(spec.raft, properties=spec.raft.properties | {name: wrong}))
 
 
-@pytest.mark.long
 def test_a_false_invariant_is_found_out() -> None:
     nobody_leads = forall(spec.Node, spec.Term, lambda n, t: ~spec.leader(n, t))
     with pytest.raises(Disproved, match="nobody_leads"):

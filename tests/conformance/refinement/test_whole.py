@@ -70,7 +70,6 @@ def test_a_mistake_in_a_mapping_gets_its_line(model, old, new, says):
         explore(model, old, new)
 
 
-@pytest.mark.long
 def test_the_configuration_names_a_mapping_and_a_scenario_cannot(model):
     folder = model.parent
     (folder / "program.py").write_text("open('ran', 'w')\n")

@@ -22,7 +22,6 @@ def test_marks_survive_indentation_and_what_is_omitted_is_counted():
     assert format_omitted({"note": 0}) == []
 
 
-@pytest.mark.long
 @given(st.lists(st.text("ab-", min_size=1, max_size=15), min_size=1, max_size=20), st.integers(20, 60))
 def test_prose_is_wrapped_as_by_textwrap(words, width):
     text = "  " + " ".join(words)

@@ -32,8 +32,6 @@ from kubeproof.models.end_to_end import EXCEPTIONS
 from tests.conformance.conform.elector.simulated import TIMERS, run_planted
 from tests.conformance.manifests.incidents import shops
 
-pytestmark = pytest.mark.long
-
 ROOT = Path(__file__).parents[3]
 EXAMPLES = ROOT / "conformance/cli/examples"
 HOSTILE = "</script><script>window.hostile = 1</script><img src=x onerror='window.hostile = 1'>"
@@ -74,6 +72,7 @@ def open_page(tab):
         tab.remove_listener(event, listener)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("scheme", "width"), SCHEMES)
 def test_a_violated_run(open_page: Callable, tmp_path: Path, scheme: str, width: int) -> None:
     result = check_file(str(ROOT / "traces/bad-vote-not-stored.ndjson"), None, Limits())
@@ -99,6 +98,7 @@ def recorded(path: Path, *events: Event) -> Path:
     return path
 
 
+@pytest.mark.long
 def test_text_stays_text(open_page: Callable, tmp_path: Path) -> None:
     event = Event(action=HOSTILE, actor=HOSTILE, args={HOSTILE: HOSTILE}, state={"role": HOSTILE})
     details = {
@@ -114,6 +114,7 @@ def test_text_stays_text(open_page: Callable, tmp_path: Path) -> None:
     assert errors == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("scheme", "width"), SCHEMES)
 def test_long_names_make_no_page_wider(open_page: Callable, tmp_path: Path, scheme: str, width: int) -> None:
     name = "cp-1_" + 9 * "8a271228"
@@ -131,6 +132,7 @@ def test_long_names_make_no_page_wider(open_page: Callable, tmp_path: Path, sche
     assert errors == []
 
 
+@pytest.mark.long
 def test_the_operation_that_fits_nowhere_is_in_sight(open_page: Callable, tmp_path: Path) -> None:
     core = [{"process": str(time), "operation": f"write({time})", "call": time, "end": time, "line": time} for time in range(40)]
     result = Result("history", "check", Verdict.VIOLATED, "linearizable", details={"core": core, "line": 39})
@@ -147,6 +149,7 @@ STEPS = """() => {
 }"""
 
 
+@pytest.mark.long
 def test_ten_thousand_events_stay_usable(open_page: Callable, tmp_path: Path) -> None:
     events = [Event(action="apply", actor=str(number % 7), state={"term": number}) for number in range(10_000)]
     result = Result(str(recorded(tmp_path / "run", *events)), "check", Verdict.HOLDS, details={"format": "run"})
@@ -213,6 +216,7 @@ def test_a_page_without_a_browser() -> None:
     assert "http" not in page.replace("http://www.w3.org/2000/svg", "")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("scheme", "width"), SCHEMES[1:])
 def test_an_incident_is_drawn_step_by_step(open_page: Callable, tmp_path: Path, scheme: str, width: int) -> None:
     path = tmp_path / "page.html"
@@ -230,6 +234,7 @@ def test_an_incident_is_drawn_step_by_step(open_page: Callable, tmp_path: Path, 
     assert open_page(path)[0].locator(".node").count() == 3
 
 
+@pytest.mark.long
 def test_the_texts_of_an_incident_stay_text(open_page: Callable, tmp_path: Path) -> None:
     pod = {"workload": HOSTILE, "node": HOSTILE, "phase": "ready", "revision": 0, "message": HOSTILE}
     step = {"sentence": HOSTILE, "nodes": {HOSTILE: {"zone": HOSTILE, "phase": "ready"}}, "pods": {HOSTILE: pod}}
@@ -244,6 +249,7 @@ def test_the_texts_of_an_incident_stay_text(open_page: Callable, tmp_path: Path)
     assert not errors
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("scheme", "width"), SCHEMES[::2])
 def test_an_incident_on_a_time_axis(open_page: Callable, tmp_path: Path, scheme: str, width: int) -> None:
     (logs := tmp_path / "logs").mkdir()
@@ -263,6 +269,7 @@ def test_an_incident_on_a_time_axis(open_page: Callable, tmp_path: Path, scheme:
     assert (errors, page.evaluate("window.hostile")) == ([], None)
 
 
+@pytest.mark.long
 def test_the_header_names_the_hazards(open_page: Callable, tmp_path: Path) -> None:
     run = recorded(tmp_path / "run", Event(action="step", actor="a", args={"sentence": "a is paused", "sends": []}))
     reached = {"id": "two_leaders", "sentence": "", "steps": ["a is paused"], "prevention": "", "replay": "", "run": str(run)}
@@ -276,6 +283,7 @@ def test_the_header_names_the_hazards(open_page: Callable, tmp_path: Path) -> No
     assert errors == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("wrapped", [str, lambda line: json.dumps({"log": f"{line}\n", "stream": "stdout"})])
 def test_facts_have_a_diagram(open_page: Callable, tmp_path: Path, wrapped: Callable[[str], str]) -> None:
     lines = [*(EXAMPLES / "raft.log").read_text().splitlines(), '{"node":"1","fact":"commit"}']
@@ -290,6 +298,7 @@ def test_facts_have_a_diagram(open_page: Callable, tmp_path: Path, wrapped: Call
     assert errors == []
 
 
+@pytest.mark.long
 def test_an_incident_reads_in_the_order_of_time(open_page: Callable, tmp_path: Path) -> None:
     CliRunner().invoke(cli, ["report", str(EXAMPLES / "failover"), "--out", str(tmp_path / "page.html")])
     page, errors = open_page(tmp_path / "page.html")
@@ -309,6 +318,7 @@ def test_the_legend_has_only_what_is_drawn(tmp_path: Path) -> None:
     assert ">Orange bands are leaders. Each opens its line.<" in page
 
 
+@pytest.mark.long
 def test_the_table_of_tests_makes_no_page_wider(open_page: Callable, tmp_path: Path) -> None:
     details = {name: [] for name in ("groups", "gaps", "denied", "accepted", "not_reached", "masks", "notes", "hazards")}
     row = dict.fromkeys(("tests", "hold", "hazards", "failed", "compared", "agree"), 1) | {"fault": "stale-restart"}
@@ -330,6 +340,7 @@ def open_command(open_page: Callable, folder: Path, *arguments: object, width: i
     return *open_page(folder / "page.html", width=width), done.stdout
 
 
+@pytest.mark.long
 def test_a_failover_opens_with_its_sentences_and_has_a_state_for_each_step(open_page: Callable, tmp_path: Path) -> None:
     page, errors, printed = open_command(open_page, tmp_path, "explore", "failover-deleted-claim", "--jobs", 1, width=380)
     assert page.inner_text("h2 + .hint") in printed
@@ -351,6 +362,7 @@ def test_a_failover_opens_with_its_sentences_and_has_a_state_for_each_step(open_
     assert errors == []
 
 
+@pytest.mark.long
 def test_a_counterexample_of_raft_has_a_dot_for_each_step_and_the_logs(open_page: Callable, tmp_path: Path) -> None:
     page, errors, printed = open_command(open_page, tmp_path, "explore", "raft-vote-for-shorter-log", "--jobs", 1, "--json")
     assert [page.locator(f".lanes {name}").count() for name in (".event", ".label", ".step")] == [13] * 3
@@ -370,6 +382,7 @@ def test_a_counterexample_of_raft_has_a_dot_for_each_step_and_the_logs(open_page
     assert errors == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("terms", "got"), [([], "an empty log"), ([1], "a log that ends at entry 1")])
 def test_facts_show_the_log_that_lacks_an_entry(open_page: Callable, tmp_path: Path, terms: list[int], got: str) -> None:
     facts = [("abc", {"fact": "start", "voters": [*"abc"]})]
@@ -384,6 +397,7 @@ def test_facts_show_the_log_that_lacks_an_entry(open_page: Callable, tmp_path: P
     assert errors == []
 
 
+@pytest.mark.long
 def test_the_bars_of_outages_agree_with_the_table(open_page: Callable, tmp_path: Path) -> None:
     gaps = [{"start": 0, "end": 10}, {"start": 20, "end": 36}]
     times = {"typical": 16, "worst": 32, "cause": "", "possible": [{"start": 0, "end": 32}], "simulated": gaps}
@@ -424,6 +438,7 @@ def run_elector(traits: str, only: str, out: Path) -> Result:
         return pool.submit(run_planted, traits, only, out=out).result()
 
 
+@pytest.mark.long
 def test_an_elector_has_a_timeline(open_page: Callable, tmp_path: Path) -> None:
     result = run_elector("no-timeout", "^partition-silent$", tmp_path)
     [finding] = result.details.violations
@@ -440,6 +455,7 @@ def test_an_elector_has_a_timeline(open_page: Callable, tmp_path: Path) -> None:
     assert '"kind":"overlap"' in write(tmp_path / "run.html", check_file(finding.run, None, Limits())).read_text()
 
 
+@pytest.mark.long
 def test_an_elector_without_a_finding_has_a_timeline(open_page: Callable, tmp_path: Path) -> None:
     result = run_elector("", "^(crash|renew)$", tmp_path)
     page, errors = open_page(write(tmp_path / "page.html", result), "dark", 380)
@@ -478,6 +494,7 @@ def test_a_cluster_opens_with_the_count_of_its_failures(verdicts: list[str], acc
     assert present(results[0]).summarize_failures(results, results[0].verdict) == sentence
 
 
+@pytest.mark.long
 def test_the_bounds_of_a_search_are_a_table(open_page: Callable, tmp_path: Path) -> None:
     details = {"settings": "fault=pause masters=3 faults=1 lag=4"}
     page, errors = open_page(write(tmp_path / "page.html", Result("a", "exploration", Verdict.HOLDS, details=details)))
@@ -490,6 +507,7 @@ def test_the_bounds_of_a_search_are_a_table(open_page: Callable, tmp_path: Path)
     assert errors == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("message", "shown", "rest"),
     [
@@ -506,6 +524,7 @@ def test_a_page_opens_with_one_sentence(open_page: Callable, tmp_path: Path, mes
     assert errors == []
 
 
+@pytest.mark.long
 def test_a_model_without_a_view_has_a_table_of_what_has_changed(open_page: Callable, tmp_path: Path) -> None:
     page, errors, _ = open_command(open_page, tmp_path, "explore", "election-no-fencing", "--jobs", 1)
     assert page.locator(".tree[data-change] h5").all_inner_texts() == ["resource"]
@@ -526,6 +545,7 @@ def test_a_paused_leader_does_not_act(tmp_path: Path) -> None:
     assert "two leaders" not in lanes
 
 
+@pytest.mark.long
 def test_servers_and_stores_have_a_table_and_a_block_for_each_finding(open_page: Callable, tmp_path: Path) -> None:
     steps = [LaneStep(0, "request", "c", "s", HOSTILE, 2), LaneStep(1, "fault", "", "s", "paused", 3)]
     steps.append(LaneStep(2, "response", "c", "s", "200", 4, HOSTILE))

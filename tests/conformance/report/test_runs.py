@@ -20,7 +20,6 @@ from tests.conformance.proofs.test_custom import COUNTER, HEAD, QUEUE
 from tests.conformance.scenarios.test_replay import ARRIVES, WHEEL
 from tests.recorded import TESTDATA
 
-pytestmark = pytest.mark.long
 pytest.importorskip("jinja2")
 
 ROOT = Path(__file__).parents[3]
@@ -160,6 +159,7 @@ def test_the_leaders_of_an_election_have_their_bands():
     assert {phase.actor for phase in history.phases if phase.kind == "leader"} == {"a", "b"}
 
 
+@pytest.mark.long
 @pytest.mark.skipif(shutil.which("etcd") is None, reason="no etcd is installed")
 def test_a_recording_of_etcd_is_checked():
     assert CliRunner().invoke(cli, ["record", "etcd", "--operations", "20", "--out", "run"]).exit_code == 0

@@ -34,7 +34,6 @@ def list_phases(diagram, lane):
     return [band.kind for band in diagram.bands if band.lane == lane]
 
 
-@pytest.mark.long
 def test_two_leaders_have_a_lane_and_a_band_each(explored):
     diagram = draw_sequence(read_history(explored[0]["two_leaders"]))
     old, new, server = diagram.lanes

@@ -10,8 +10,6 @@ import pytest
 from kubeproof.conformance.run import collector
 from kubeproof.conformance.run.collector import exempt_if_large, pause_collector
 
-pytestmark = pytest.mark.long
-
 
 class Cycle:
     def __init__(self, size):

@@ -84,7 +84,6 @@ def validate(printed):
     return details
 
 
-@pytest.mark.long
 def test_the_stored_schema_is_current():
     Draft202012Validator.check_schema(VALIDATOR.schema)
     assert schemas.STORED_RESULT.read_bytes() == schemas.formatted(schemas.result_schema), "run make docs"
@@ -98,14 +97,12 @@ def test_every_type_and_field_is_described():
     assert [field.name for field in fields if not field.meaning] == []
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("kind", sorted(KINDS.keys() - {"operator", "conform"}))
 def test_the_output_of_a_command_obeys_the_schema(kind):
     types = {type(validate(printed)) for printed in run(*COMMANDS[kind]) if printed["kind"] == kind}
     assert types == set(KINDS[kind] or [Details]) - {BaseDetails}  # That needs a repository: see cli/test_blocking.py.
 
 
-@pytest.mark.long
 def test_a_replayed_violation_of_manifests_obeys_the_schema(tmp_path):
     [explored] = run(manifests.manifests, f"{CHART} --jobs 1 --no-suggestions --out", tmp_path)
     [replayed] = run(replay.replay, "", explored["counterexample"])
@@ -115,7 +112,6 @@ def test_a_replayed_violation_of_manifests_obeys_the_schema(tmp_path):
     assert checked["violations"] == replayed["violations"]
 
 
-@pytest.mark.long
 def test_the_result_of_a_component_obeys_the_schema():
     subject = ComponentUnderTest(COMPONENTS["scheduler"], make_reference_command(("kube-scheduler",)))
     result = check_component("binding", subject, Options(replay="no fault", jobs=1), Limits())
@@ -131,7 +127,6 @@ def test_the_result_of_an_operator_obeys_the_schema():
     assert validate(check_operator(f"{folder}/plan.yaml", command, options, Limits()).as_json()).violations
 
 
-@pytest.mark.long
 def test_the_result_of_a_store_obeys_the_schema():
     from kubeproof.conformance.commands.conform.store.cli import store
     from tests.conformance.conform.test_store import serving
@@ -178,7 +173,6 @@ def test_a_number_of_numpy_becomes_a_plain_one():
     assert type(ExplorationDetails(collision_probability=np.float64(0.5))["collision_probability"]) is float
 
 
-@pytest.mark.long
 def test_a_resumed_result_has_its_type_again(tmp_path, monkeypatch):
     monkeypatch.setattr("kubeproof.conformance.run.unfinished.locate_cache_folder", lambda _: tmp_path)
     result = Result("raft", "exploration", Verdict.HOLDS, details=ExplorationDetails(refines={"raft": RefinementCounts(5)}))
@@ -186,7 +180,6 @@ def test_a_resumed_result_has_its_type_again(tmp_path, monkeypatch):
     assert UnfinishedResults("verify").recall_or_check("raft", pytest.fail).details.refines["raft"].local_steps == 5
 
 
-@pytest.mark.long
 def test_the_source_reads_details_by_attribute():
     """mypy cannot check a key, but has to allow it, since details are a mapping for scripts and tests."""
     files = [file for folder in ("conformance", "tools", "benchmarks") for file in (ROOT / folder).rglob("*.py")]

@@ -112,7 +112,6 @@ def test_no_change_of_an_input_or_an_option_gets_a_stale_result(seed, monkeypatc
         assert [normalize(read_results(arguments)) for _ in range(2)] == [normalize(fresh)] * 2, arguments
 
 
-@pytest.mark.long
 def test_a_kept_counterexample_replays():
     arguments = [*COMMANDS["scenario"], "--forbid", "two_leaders"]
     (first,) = read_results(arguments)
@@ -122,7 +121,6 @@ def test_a_kept_counterexample_replays():
     assert run(second["replay"].split()[1:]).returncode == 0
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", ["scenario", "manifests"])
 def test_an_unknown_result_is_not_kept(name, cache):
     results = read_results([*COMMANDS[name], "--time-limit", "0.001"])
@@ -143,7 +141,6 @@ def test_a_size_that_is_too_large_is_not_tried_again():
     assert (are_kept(second), normalize(second)) == ([True], normalize(first))
 
 
-@pytest.mark.long
 def test_a_change_of_any_source_file_is_a_miss(tmp_path, monkeypatch):
     package = tmp_path / "package"
     for part in kept.SEARCHING_PARTS:

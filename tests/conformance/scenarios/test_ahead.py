@@ -26,7 +26,6 @@ def judge(name: str, _limits: Limits) -> Result:
     return Result(name, "planted", Verdict.HOLDS, message=str(os.getpid()))
 
 
-@pytest.mark.long
 def test_each_subject_has_its_own_result() -> None:
     judged = Ahead("planted", judge, NAMES, Limits, make_local_executor(2))
     first = judged("slow")

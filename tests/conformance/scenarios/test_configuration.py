@@ -44,7 +44,6 @@ def test_an_error_names_the_line_and_the_key(tmp_path, text, problem, newline):
     assert str(raised.value) == f"{tmp_path}/kubeproof.toml:{problem}"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("text", "start"),
     [

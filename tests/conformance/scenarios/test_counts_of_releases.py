@@ -43,7 +43,6 @@ def test_no_count_selects_the_mix_by_naming_no_release():
     assert [name for name in PINNED if re.search(r"states: \d+}", TEXTS[name])] == []
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", [path.stem for path in list_shipped(FULL) if path.stem in PINNED])
 def test_a_full_scenario_comes_out_as_expected_in_the_default_release(name):
     result = explore(name, select_release(DEFAULT_RELEASE), Limits())
@@ -93,7 +92,6 @@ def test_a_script_is_invalid_in_a_release_that_lacks_one_of_its_kinds(name):
         explore(name, ["release=1.35"], Limits())
 
 
-@pytest.mark.long
 def test_a_stale_start_is_a_hazard_outside_the_specification_of_scheduling():
     result = explore("failover-scaling", ["release=1.34"], Limits())
     assert result.verdict is Verdict.HOLDS

@@ -20,8 +20,6 @@ from kubeproof.conformance.scenarios.explore import How, explore, explore_scenar
 from kubeproof.conformance.scenarios.own_model import import_model
 from kubeproof.conformance.scenarios.walk import walk
 
-pytestmark = pytest.mark.long
-
 TEXT = """
 import itertools, os
 from kubeproof.conformance.explore.system import *

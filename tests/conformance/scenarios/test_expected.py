@@ -15,8 +15,6 @@ from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.scenarios.explore import explore
 from tests.commands import run
 
-pytestmark = pytest.mark.long
-
 SOUND, BROKEN = "system: register\nsize: {servers: 1}\n", "system: register\nsize: {servers: 2}\n"
 
 

@@ -48,7 +48,6 @@ def check_goal(model, goal):
     return goals.check_theorems([find_refinement_map(goal.partition(".")[0], model)], search, Limits())[goal]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("scenario", "goal"), [("cluster-scaled-down", KEPT), ("cluster-collector", COLLECTED), ("cluster-returned-node", BOUND)]
 )
@@ -56,7 +55,6 @@ def test_a_goal_holds(scenario, goal):
     assert explore(scenario, (), Limits()).details["properties"][goal] == "holds"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("scenario", "reason"), [("cluster-orphans", VACUOUS), ("cluster-scaled-down", "it needs a garbage collector")]
 )
@@ -70,7 +68,6 @@ def test_a_collector_that_waits_for_deletions_leaves_garbage():
     assert check_goal(model, COLLECTED).lasso
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("cluster", "ignored"), [("freed-node", "pods"), ("added-node", "nodes")])
 def test_a_lost_wake_up_of_the_scheduler_leaves_a_pod_pending(monkeypatch, cluster, ignored):
     monkeypatch.setattr("kubeproof.impl.scheduler.scheduler.matters", lambda change: change.resource != ignored)
@@ -79,7 +76,6 @@ def test_a_lost_wake_up_of_the_scheduler_leaves_a_pod_pending(monkeypatch, clust
     assert "reject_pod.fits_nowhere" in result.details["refines"]["scheduling"]["refused_by"]
 
 
-@pytest.mark.long
 def test_ignored_events_of_pods_lead_to_a_dead_end_that_can_be_replayed():
     result = explore_cluster("rejected-pod", "pod_events_ignored")
     assert (result.verdict, result.property) == (Verdict.VIOLATED, KEPT)
@@ -95,7 +91,6 @@ def test_ignored_events_of_pods_lead_to_a_dead_end_that_can_be_replayed():
     assert replay(str(path), Limits()).details["field"] == "property"
 
 
-@pytest.mark.long
 def test_a_dropped_requeue_misses_the_goal(monkeypatch):
     monkeypatch.setattr(WorkQueue, "add_failed", lambda *_: None)
     result = explore_cluster("rejected-pod")
@@ -103,7 +98,6 @@ def test_a_dropped_requeue_misses_the_goal(monkeypatch):
     assert "done.nothing_to_do" in result.details["refines"]["replica_set"]["refused_by"]
 
 
-@pytest.mark.long
 def test_retries_without_progress_are_a_fair_loop(monkeypatch):
     def fail(*_):
         yield from ()
@@ -145,7 +139,6 @@ def test_a_misspelt_goal_is_invalid(field):
         explore_election(**{field: ["election.a_candidate_lead"]})
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("plain_states_max", [0, pytest.param(1000, marks=pytest.mark.slow)], ids=["compiled", "plain"])
 def test_a_read_that_restarts_the_wait_leaves_the_election_without_a_leader(monkeypatch, plain_states_max):
     monkeypatch.setattr(goals, "PLAIN_STATES_MAX", plain_states_max)
@@ -159,7 +152,6 @@ def test_a_read_that_restarts_the_wait_leaves_the_election_without_a_leader(monk
     assert replay(result.details["counterexample"], Limits()).verdict is Verdict.HOLDS
 
 
-@pytest.mark.long
 def test_a_bound_that_only_the_plain_graph_knows_is_no_violation(monkeypatch):
     monkeypatch.setattr(goals, "PLAIN_STATES_MAX", 0)
     monkeypatch.setattr("kubeproof.conformance.systems.election.refinement.UNNEEDED", UNNEEDED | {"supplies"})
@@ -168,7 +160,6 @@ def test_a_bound_that_only_the_plain_graph_knows_is_no_violation(monkeypatch):
     assert result.details["not_judged"][LEADS] == "the bound writes ends a run before it reaches the goal"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("scenario", ["election-failover", "cluster-collector", "two-phase-commit", "raft-clocks"])
 def test_the_compiled_graph_has_the_edges_of_the_plain_one(scenario):
     def summarize(graph):
@@ -190,7 +181,6 @@ def test_the_compiled_graph_has_the_edges_of_the_plain_one(scenario):
     assert summarize(ExploredGraph(number_states(model, Limits(), None))) == summarize(StateGraph(model, Limits()))
 
 
-@pytest.mark.long
 def test_a_scheduler_that_overlooks_a_node_leaves_a_pod_pending_after_a_failover(monkeypatch):
     settings = {"workload": "replicaset", "fault": "crash", "replicas": 2, "delays": 0}
     assert check_goal(load_model_factory("failover")(**settings), BOUND) == Outcome()
@@ -209,12 +199,10 @@ def test_a_scheduler_that_overlooks_a_node_leaves_a_pod_pending_after_a_failover
     assert check_goal(load_model_factory("failover")(**settings), BOUND).lasso
 
 
-@pytest.mark.long
 def test_evictions_that_recur_only_while_a_request_never_arrives_are_no_fair_loop():
     assert check_goal(load_model_factory("failover")(workload="replicaset", fault="node"), KEPT) == Outcome()
 
 
-@pytest.mark.long
 def test_a_stateful_set_that_skips_its_update_does_not_converge_after_a_failover(monkeypatch):
     settings = {"workload": "statefulset", "fault": "crash"}
     assert check_goal(load_model_factory("failover")(**settings), CONVERGE) == Outcome()
@@ -222,19 +210,16 @@ def test_a_stateful_set_that_skips_its_update_does_not_converge_after_a_failover
     assert check_goal(load_model_factory("failover")(**settings), CONVERGE).lasso
 
 
-@pytest.mark.long
 def test_a_stateful_set_that_ignores_the_events_of_pods_does_not_converge(monkeypatch):
     monkeypatch.setattr(import_module("kubeproof.impl.controllers.stateful_set"), "claimer_keys", lambda *_: no_keys)
     assert explore_cluster("deleted-ordinal", refines="stateful_set").property == CONVERGE
 
 
-@pytest.mark.long
 def test_a_script_that_ends_before_its_pods_start_neither_misses_nor_confirms_the_end_of_a_rollout():
     result = explore("scripted-recreating-walk", (), Limits(), How(refines=("surge",)))
     assert (result.verdict, result.details["not_judged"]["surge.rollout_ends"]) == (Verdict.HOLDS, NEVER_CALM)
 
 
-@pytest.mark.long
 def test_the_convergence_of_a_released_stateful_set_with_stale_claims_is_a_hazard():
     how = How(refines=("stateful_set",))
     details = explore("scripted-stale-claim", (), Limits(), how).details
@@ -245,7 +230,6 @@ def test_the_convergence_of_a_released_stateful_set_with_stale_claims_is_a_hazar
     assert explore("scripted-stale-claim", ["fixed=true"], Limits(), how).details["properties"][CONVERGE] == "holds"
 
 
-@pytest.mark.long
 def test_a_controller_without_expectations_does_not_refine_the_specification():
     result = explore_cluster("replica-set-crash", "own_writes_not_awaited")
     assert "expects" in result.details["refines"]["replica_set"]["refused_by"]

@@ -12,8 +12,6 @@ from kubeproof.conformance.systems.kubernetes.scripted import scripts
 from kubeproof.impl.client.controller import no_keys
 from tests.conformance.scenarios.test_goals import check_goal
 
-pytestmark = pytest.mark.long
-
 CONVERGE = "load_balancers.balancers_converge"
 EVICTED = "taint_eviction.lost_pods_are_evicted"
 DELIVERED = "watch.events_are_delivered"

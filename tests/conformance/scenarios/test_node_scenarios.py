@@ -59,7 +59,6 @@ def written(folder: Path, text: str) -> str:
     return str(folder / "own.yaml")
 
 
-@pytest.mark.long
 def test_bugs_and_left_out_properties_of_a_file_count(tmp_path: Path, node: str) -> None:
     found = explore(written(tmp_path, RAFT), (), Limits(), How(node=node))
     assert (found.verdict, found.property, found.details["as_expected"]) == (Verdict.VIOLATED, "commit_index_never_falls", False)
@@ -67,7 +66,6 @@ def test_bugs_and_left_out_properties_of_a_file_count(tmp_path: Path, node: str)
     assert (left_out.verdict, left_out.details["as_expected"]) == (Verdict.HOLDS, True)
 
 
-@pytest.mark.long
 def test_the_expected_outcome_of_a_file_counts(tmp_path: Path, node: str) -> None:
     expected = RAFT.replace("holds", "violated\nproperty: commit_index_never_falls").replace("bugs", "faults")
     assert explore(written(tmp_path, expected), (), Limits(), How(node=node)).details["as_expected"]
@@ -75,7 +73,6 @@ def test_the_expected_outcome_of_a_file_counts(tmp_path: Path, node: str) -> Non
     assert not result.details["as_expected"]
 
 
-@pytest.mark.long
 def test_pinned_counts_of_a_file_count(tmp_path: Path, node: str) -> None:
     pinned = CLUSTER + "distinct: [{size: {}, states: 7}, {size: {proposals: 1}, states: 8}]\n"
     result = explore(written(tmp_path, pinned), (), Limits(), How(node=node))
@@ -102,7 +99,6 @@ def test_what_cannot_apply_to_a_node_is_rejected_by_name(tmp_path: Path, node: s
         explore(written(tmp_path, text), (), Limits(), How(node=node))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("text", "settings"),
     [
@@ -132,7 +128,6 @@ def test_options_of_a_node_need_one(name: str, setting: str, problem: str) -> No
         explore(name, (setting,), Limits())
 
 
-@pytest.mark.long
 def test_counted_heartbeats_do_not_make_a_sound_node_stuck(tmp_path: Path, node: str) -> None:
     """`can_commit` presumes that heartbeats are sent, so they are not bounded where it is checked."""
     path = written(tmp_path, CLUSTER.replace("heartbeats: 2", "heartbeats: 1") + "options: {recovery: true}\n")
@@ -143,7 +138,6 @@ def test_counted_heartbeats_do_not_make_a_sound_node_stuck(tmp_path: Path, node:
     assert replay(run, Limits(), f"{node} STUCK").verdict is Verdict.HOLDS
 
 
-@pytest.mark.long
 def test_a_cluster_of_the_reference_does_all_that_the_file_allows(tmp_path: Path) -> None:
     """The reference offers only events that its options allow."""
     result = explore(

@@ -23,8 +23,6 @@ from tests.blocks import read_block
 from tests.commands import run
 from tests.timing import TIMEOUT_S
 
-pytestmark = pytest.mark.long
-
 ROOT = Path(__file__).parents[3]
 LOCK = ROOT / "docs" / "tutorial" / "lock.py"
 TEXT = LOCK.read_text()

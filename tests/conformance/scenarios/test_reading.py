@@ -100,7 +100,6 @@ def test_what_yaml_would_silently_change_is_an_error(tmp_path: Path, text: str, 
         (OWN.encode() + b"# caf\xe9\n", ": expected YAML: "),
     ],
 )
-@pytest.mark.long
 def test_hostile_files_are_rejected(tmp_path: Path, text: str | bytes, problem: str) -> None:
     path = written(tmp_path, text)
     with pytest.raises(InvalidInput) as rejected:

@@ -31,8 +31,6 @@ from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 from tests.recorded import EXTERNAL, TESTDATA, skip_without
 from tests.timing import expire_after
 
-pytestmark = pytest.mark.long
-
 ROOT = Path(__file__).parents[3]
 STORED = TESTDATA / "stored"
 GOOD = ROOT / "traces" / "good-plain.ndjson"
@@ -86,6 +84,7 @@ def counterexample(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callabl
         yield cache(lambda name: Path(str(explore(name, (), Limits()).details["counterexample"])))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", [*OF_EACH_SYSTEM, *(pytest.param(name, marks=pytest.mark.slow) for name in OTHERS)])
 def test_counterexamples_happen_again(counterexample: Callable[[str], Path], name: str) -> None:
     if why := find_skip_reason(load(name)):
@@ -102,6 +101,7 @@ def test_counterexamples_happen_again(counterexample: Callable[[str], Path], nam
     ]
 
 
+@pytest.mark.long
 def test_counterexamples_happen_again_in_another_process(counterexample: Callable[[str], Path]) -> None:
     program = Path(sys.executable).with_name("kubeproof")
     for hash_seed in ("0", "4242"):
@@ -400,6 +400,7 @@ def test_a_simulation_that_a_limit_stops_does_not_differ(tmp_path: Path) -> None
     assert 0 < int(str(result.details["events"])) < 6000
 
 
+@pytest.mark.long
 def test_hostile_runs_get_a_verdict(tmp_path: Path, counterexample: Callable[[str], Path]) -> None:
     draw = random.Random(7)
     sources = [LINES[:60], (ROOT / "traces" / "bad-vote-not-stored.ndjson").read_bytes().splitlines()]

@@ -113,7 +113,6 @@ NOT_REFINING = {
 """What holds, and is held against no specification, with the reason."""
 
 
-@pytest.mark.long
 def test_whatever_holds_refines_a_specification_that_speaks_of_it() -> None:
     holding = {path.stem: load(path.stem) for group in (QUICK, FULL) for path in list_shipped(group)}
     holding = {name: scenario for name, scenario in holding.items() if scenario.expected is Verdict.HOLDS}

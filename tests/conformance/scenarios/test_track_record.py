@@ -24,7 +24,6 @@ def _evidence_goes_elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
 
 
-@pytest.mark.long
 def test_what_ships_says_whose_bug_it_is() -> None:
     for id_, scenario in bugs.load_bugs().items():
         assert bugs.get_bug_reference(scenario), id_
@@ -32,7 +31,6 @@ def test_what_ships_says_whose_bug_it_is() -> None:
         assert scenario.bug.effect, id_
 
 
-@pytest.mark.long
 def test_the_reference_is_where_the_bug_is_declared() -> None:
     assert bugs.get_bug_reference(bugs.load_bugs()["store-lone-tombstone"]) == "etcd#19179"
 
@@ -61,13 +59,11 @@ WITHOUT_A_ROW = {
 """Switches that no row turns on, with the reason."""
 
 
-@pytest.mark.long
 def test_all_other_switches_have_a_row() -> None:
     in_rows = {name for scenario in bugs.load_bugs().values() for name in scenario.bugs}
     assert load_known_bugs().keys() - in_rows == WITHOUT_A_ROW.keys()
 
 
-@pytest.mark.long
 def test_a_bug_is_found_and_its_control_is_silent() -> None:
     result = bugs.check_bug(TWICE, Limits())
     assert (result.verdict, result.kind, result.property, result.message) == (Verdict.HOLDS, "bug", "election_safety", "")
@@ -139,19 +135,16 @@ NOT_REFUSED = {
 """Bugs of which no specification is asked, with the reason."""
 
 
-@pytest.mark.long
 def test_all_other_bugs_take_steps_that_a_specification_refuses() -> None:
     """No specification has a map for the control plane."""
     others = {id_: each for id_, each in bugs.load_bugs().items() if each.system != "control-plane"}
     assert {id_ for id_, each in others.items() if not (each.bug and each.bug.refused_by)} == set(NOT_REFUSED)
 
 
-@pytest.mark.long
 def test_each_specification_with_a_mapping_rejects_a_documented_bug() -> None:
     assert MAPS.keys() - {spec for each in bugs.load_bugs().values() for spec in each.bug.refused_by} == set()
 
 
-@pytest.mark.long
 def test_a_limit_while_its_steps_are_judged_is_unknown(monkeypatch: pytest.MonkeyPatch) -> None:
     judged: list[Refinement] = []
 
@@ -169,7 +162,6 @@ def test_a_limit_while_its_steps_are_judged_is_unknown(monkeypatch: pytest.Monke
     )
 
 
-@pytest.mark.long
 def test_a_bug_that_is_refused_for_another_reason_is_no_pass() -> None:
     twice = bugs.load_bugs()[TWICE]
     assert twice.bug is not None
@@ -197,7 +189,6 @@ def test_a_bug_that_is_not_found_is_no_pass() -> None:
     assert result.message.startswith("the bug should violate reads_a_write, but the search has missed the bug")
 
 
-@pytest.mark.long
 def test_another_property_than_expected_is_no_pass() -> None:
     twice = bugs.load_bugs()[TWICE]
     result = bugs.check_bug_scenario(TWICE, msgspec.structs.replace(twice, property="log_matching"), Limits())
@@ -205,7 +196,6 @@ def test_another_property_than_expected_is_no_pass() -> None:
     assert "the bug should violate log_matching, but election_safety is violated" in result.message
 
 
-@pytest.mark.long
 def test_a_control_that_proves_nothing_is_no_pass() -> None:
     """Nobody is elected in a control that must see a leader."""
     twice = bugs.load_bugs()[TWICE]

@@ -27,7 +27,6 @@ def verdicts(folder: Path) -> list[tuple[str, Verdict]]:
     return [(Path(result.subject).name, result.verdict) for result in replay(folder)]
 
 
-@pytest.mark.long
 def test_a_reference_that_disagrees_is_reported_with_the_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "etcd").mkdir()
     shutil.copy(REAL / "etcd/a04-txn.ndjson.gz", tmp_path / "etcd")
@@ -36,7 +35,6 @@ def test_a_reference_that_disagrees_is_reported_with_the_file(tmp_path: Path, mo
     assert verdicts(tmp_path) == [("a04-txn.ndjson.gz", Verdict.VIOLATED)]
 
 
-@pytest.mark.long
 def test_a_raft_that_votes_for_a_shorter_log_differs_from_the_library(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "raft").mkdir()
     shutil.copy(REAL / "raft/asynchronous.ndjson.gz", tmp_path / "raft")

@@ -176,7 +176,6 @@ def test_workloads_of_one_file_share_the_nodes(placed):
     assert placed([], workload(spec=pod("web", "400m")["spec"]), pod("other", "600m")).verdict is Verdict.HOLDS
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("replicas", "verdict"), [(2, "holds"), (3, "violated")])
 def test_a_quota_counts_every_replica(placed, replicas, verdict):
     quota = new("ResourceQuota", "few", spec={"hard": {"pods": "3"}})
@@ -204,7 +203,6 @@ def test_an_autoscaler_sets_the_replicas(placed):
     )
 
 
-@pytest.mark.long
 def test_endless_replicas_end_with_the_capacity(placed):
     assert "(1 of 2000000000 new replicas were placed)" in placed([], workload(replicas=2_000_000_000)).message
 

@@ -251,7 +251,6 @@ def test_what_the_files_lack_is_named(tmp_path):
     assert result.details.notes[0].startswith("the files have no persistentvolumeclaims and no persistentvolumes; if the cluster")
 
 
-@pytest.mark.long
 def test_pods_of_recorded_clusters():
     assert GIVEN
     for path in GIVEN[::10]:

@@ -18,7 +18,6 @@ pytest.importorskip("cryptography")
 RBAC, MAPS = "/apis/rbac.authorization.k8s.io/v1", "/api/v1/namespaces/default/configmaps"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("options", "command"), [((), "check"), (("--masters", "1"), "replay")])
 def test_roles_are_enforced_and_the_run_holds(tmp_path: Path, options: tuple[str, ...], command: str) -> None:
     run = tmp_path / "run"
@@ -47,7 +46,6 @@ def test_roles_are_enforced_and_the_run_holds(tmp_path: Path, options: tuple[str
     assert subprocess.run([PROGRAM, command, run], capture_output=True, check=False).returncode == 0
 
 
-@pytest.mark.long
 def test_each_own_warning_is_logged_once(tmp_path: Path) -> None:
     with served(tmp_path, "--api-only") as server, server.client() as client:
         server.headers["Impersonate-User"] = "ann"

@@ -39,8 +39,6 @@ from kubeproof.impl.store import Server
 from kubeproof.impl.store.requests import PutRequest, RangeRequest
 from tests.conformance.serve.server import Cluster
 
-pytestmark = pytest.mark.long
-
 NOW = "2026-01-01T00:00:00Z"
 PODS, SECRETS = "/api/v1/namespaces/default/pods", "/api/v1/namespaces/default/secrets"
 APPS, ADMISSION = "/apis/apps/v1/namespaces/default", "/apis/admissionregistration.k8s.io/v1"

@@ -37,7 +37,6 @@ def test_another_gate_is_invalid():
         pass
 
 
-@pytest.mark.long
 def test_the_server_validates_candidates_and_elects_one():
     with kubeproof.serve(nodes=0, feature_gates=GATE) as started, (cluster := Cluster(started.kubeconfig)).client() as client:
         for change, field in INVALID:

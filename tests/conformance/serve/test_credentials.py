@@ -12,9 +12,6 @@ from kubeproof.conformance.serve.journal import FILE
 from tests.conformance.serve.server import Server, served
 from tests.timing import wait_until
 
-pytestmark = pytest.mark.long
-
-
 MAPS = "/api/v1/namespaces/default/configmaps"
 ACCOUNTS = "/api/v1/namespaces/default/serviceaccounts"
 

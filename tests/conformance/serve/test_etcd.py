@@ -92,7 +92,6 @@ def served(*options: str) -> Iterator[tuple[str, Client]]:
         assert (process.returncode, errors) == (0, "")
 
 
-@pytest.mark.long
 def test_keys_watches_leases_and_status(tmp_path: Path) -> None:
     run = tmp_path / "run"
     with served("--out", str(run)) as (_, client):
@@ -136,7 +135,6 @@ def _then_wait(requests: Iterator[Any]) -> Iterator[Any]:
     Event().wait(TIMEOUT_S)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("bugs", "keys", "verdict"), [((), [b"a"], "holds"), (("--bug", "tombstone_compacted"), [b"b"], "violated")]
 )
@@ -156,7 +154,6 @@ def test_clients_see_a_bug_of_the_store(bugs: tuple[str, ...], keys: list[bytes]
     assert check_file(run, None, Limits()).verdict.value == verdict
 
 
-@pytest.mark.long
 def test_a_lease_that_expires_is_no_violation(tmp_path: Path) -> None:
     run = str(tmp_path / "run")
     with served("--out", run) as (_, client):
@@ -168,7 +165,6 @@ def test_a_lease_that_expires_is_no_violation(tmp_path: Path) -> None:
     assert check_file(run, None, Limits()).verdict.value == "holds"
 
 
-@pytest.mark.long
 def test_a_panic_ends_the_store() -> None:
     """etcd#13554."""
     command = [PROGRAM, "serve", "--etcd", "--bug", "unknown_sort_target_accepted"]
@@ -216,7 +212,6 @@ def test_etcdctl() -> None:
         assert "3.6.14" in etcdctl("endpoint", "status")
 
 
-@pytest.mark.long
 def test_members_of_a_cluster(tmp_path: Path) -> None:
     """What is written at one member is read and watched at another."""
     run = tmp_path / "run"

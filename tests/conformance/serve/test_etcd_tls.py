@@ -54,7 +54,6 @@ def writes(channel: Any) -> bool:
             return False
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("options", "accepted"),
     [

@@ -11,8 +11,6 @@ import pytest
 from kubeproof.conformance.serve.http import BODY_MAX
 from tests.conformance.serve.server import Server, served
 
-pytestmark = pytest.mark.long
-
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
 

@@ -34,7 +34,6 @@ def objects(server: Alone) -> Any:
     return server.handle(Request("GET", MAPS)).body["items"]
 
 
-@pytest.mark.long
 def test_a_kill_at_any_moment(tmp_path: Path) -> None:
     """The file is cut where a killed server may have stopped writing."""
     journal, server = opened(tmp_path)

@@ -18,7 +18,6 @@ pytest.importorskip("cryptography")
 MAPS = "/api/v1/namespaces/default/configmaps"
 
 
-@pytest.mark.long
 def test_each_master_has_an_address(tmp_path: Path) -> None:
     run = tmp_path / "run"
     with served(tmp_path, "--masters", "3", "--nodes", "1", "--out", str(run)) as server:

@@ -39,7 +39,6 @@ main()
 """The program with a grace period so long that it hangs if it waits for a client."""
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 def test_a_signal_ends_watches_and_idle_connections(number: signal.Signals, tmp_path: Path) -> None:
     program = sys.executable, "-c", PATIENT
@@ -53,7 +52,6 @@ def test_a_signal_ends_watches_and_idle_connections(number: signal.Signals, tmp_
         assert server.process.wait(timeout=TIMEOUT_S) == 0
 
 
-@pytest.mark.long
 def test_a_port_that_is_taken() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
@@ -63,7 +61,6 @@ def test_a_port_that_is_taken() -> None:
         )
 
 
-@pytest.mark.long
 def test_a_kubeconfig_of_somebody_else_is_kept(tmp_path: Path) -> None:
     path = tmp_path / "config"
     path.write_text("apiVersion: v1\n")
@@ -72,7 +69,6 @@ def test_a_kubeconfig_of_somebody_else_is_kept(tmp_path: Path) -> None:
     assert "was not written by kubeproof serve" in errors
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("module", ["cryptography", "httptools", "uvicorn"])
 def test_without_the_extra(module: str) -> None:
     program = f"import sys; sys.modules[{module!r}] = None\nfrom kubeproof.conformance.cli.main import main; main()"

@@ -31,7 +31,6 @@ def create_until_killed(server: Server, created: list[str]) -> None:
             created.append(name)
 
 
-@pytest.mark.long
 def test_killed_server_keeps_what_it_has_answered(tmp_path: Path) -> None:
     data = ("--data", str(tmp_path / "data"), "--nodes", "1")
     created: list[str] = []
@@ -51,7 +50,6 @@ def test_killed_server_keeps_what_it_has_answered(tmp_path: Path) -> None:
         assert len(present - {*created}) <= 1, "only the last request may have an unknown outcome"
 
 
-@pytest.mark.long
 def test_run_of_a_server(tmp_path: Path) -> None:
     """All that clients and components have done is in the Run, and `kubeproof check` judges it."""
     run = tmp_path / "run"

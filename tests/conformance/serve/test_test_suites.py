@@ -22,8 +22,6 @@ from kubeproof.conformance.serve.manifests import read_manifests
 from tests.conformance.serve import server
 from tests.timing import TIMEOUT_S
 
-pytestmark = pytest.mark.long
-
 DEFINITION = """
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -218,6 +216,7 @@ def test_logs_and_rejected_commands(cluster: Cluster, path: str, code: int, text
     assert (response.status, body if code == 200 else json.loads(body)["message"]) == (code, text)
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not shutil.which("kubectl"), reason="needs kubectl")
 @pytest.mark.parametrize("websockets", ["true", "false"])
 @pytest.mark.parametrize(

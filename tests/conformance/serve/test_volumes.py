@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-import pytest
-
 from kubeproof.impl.cloud.provisioner import DRIVER, ZONE
 from tests.conformance.serve.cluster import MERGE, PODS, Cluster
 
@@ -30,7 +28,6 @@ def zones(cluster: Cluster) -> list[str]:
     return sorted(each["matchExpressions"][0]["values"][0] for each in terms)
 
 
-@pytest.mark.long
 def test_the_life_of_a_disk() -> None:
     cluster = Cluster()
     claim(cluster)
@@ -50,7 +47,6 @@ def test_the_life_of_a_disk() -> None:
     assert cluster.items(VOLUMES) == cluster.items(ATTACHMENTS) == []
 
 
-@pytest.mark.long
 def test_a_class_of_a_user_spreads_disks_over_its_zones_and_retains_them() -> None:
     cluster, allowed = Cluster(), [{"matchLabelExpressions": [{"key": ZONE, "values": ["zone-b", "zone-c"]}]}]
     own = {"provisioner": DRIVER, "reclaimPolicy": "Retain", "allowedTopologies": allowed}

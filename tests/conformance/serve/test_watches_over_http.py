@@ -73,7 +73,6 @@ def test_a_watch_has_events_as_they_happen_and_a_bookmark_before_its_end(monkeyp
     assert check_file(str(path), None, Limits()).verdict is Verdict.HOLDS
 
 
-@pytest.mark.long
 def test_a_watch_over_a_websocket_has_a_message_for_each_event(tmp_path: Path) -> None:
     with served(tmp_path, "--api-only") as server, server.client() as client:
 

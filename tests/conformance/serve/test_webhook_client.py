@@ -18,8 +18,6 @@ from kubeproof.conformance.serve.webhook_client import RESPONSE_MAX, WebhookClie
 from kubeproof.impl.apiserver.webhook_calls import Call
 from tests.conformance.serve.mock_webhook import mock_webhook
 
-pytestmark = pytest.mark.long
-
 FAR = "192.0.2.1"
 NAMES = {"localhost": ["127.0.0.1"], "far.example": [FAR], "both.example": [FAR, "127.0.0.1"], "near.example": ["127.0.0.1"]}
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"

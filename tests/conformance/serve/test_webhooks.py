@@ -21,8 +21,6 @@ from tests.conformance.serve.server import served
 from tests.impl.apiserver.admission.hooks import ALLOWED, REGISTRATION, add, convert, rule, timer, timers, webhook
 from tests.impl.apiserver.client import MAPS, in_default
 
-pytestmark = pytest.mark.long
-
 POD = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": [{"name": "a", "image": "a"}]}}
 REPLICAS = {"metadata": {"name": "a"}, "spec": {"selector": {"matchLabels": {"a": "b"}}, "template": POD}}
 

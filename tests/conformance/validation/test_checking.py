@@ -216,7 +216,6 @@ def test_a_rigid_value_cannot_change():
 ENDLESS = [{**TWO, "hidden": ["count_up"]}, {"action": "take", "state": {"total": -1}}]
 
 
-@pytest.mark.long
 def test_hidden_steps_without_an_end_are_unknown_unless_they_have_a_gap(monkeypatch):
     monkeypatch.setattr(deciding, "ROUNDS", 1)
     decision, message, _ = check(specs.careless, ENDLESS)
@@ -278,7 +277,6 @@ def count_lines_run(spec, lines):
     return next(turns)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", ["store", "log"])
 def test_work_is_linear_when_sorts_grow(name):
     spec = getattr(trace_validation, f"declare_{name}")()
@@ -296,7 +294,6 @@ def test_the_python_function_reads_compressed_logs_of_several_nodes(tmp_path):
     assert "did you mean raft" in kubeproof.check(tmp_path / "a.gz", spec="rafd").message
 
 
-@pytest.mark.long
 def test_the_command_writes_json_and_a_page(tmp_path):
     node = "<script>alert(1)</script>"
     (tmp_path / "trace").write_bytes(encode([step("arrive", node), step("arrive", node)]))
@@ -310,14 +307,12 @@ def test_the_command_writes_json_and_a_page(tmp_path):
     assert node not in page
 
 
-@pytest.mark.long
 def test_a_hint_about_the_option_appears_only_without_it(tmp_path):
     (tmp_path / "trace").write_bytes(encode([TWO, step("arive", "a")]))
     assert "try `kubeproof check trace --spec" in commands.run(["check", "trace"], tmp_path).stderr
     assert not commands.run(["check", "trace", "--spec", f"{SPECS}:barrier"], tmp_path).stderr
 
 
-@pytest.mark.long
 def test_traces_of_other_specifications(monkeypatch):
     folder = TESTDATA / "trials" / "own-specs"
     monkeypatch.chdir(folder)

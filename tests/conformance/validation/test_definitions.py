@@ -266,7 +266,6 @@ def test_the_shortcut_finds_the_same_majorities_as_trying_all_subsets():
         assert {node for node, _ in some} == {node for node, _ in expected}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("voters", "verdict"), [("ab", "violated"), ("abc", "holds")])
 def test_a_leader_of_lease_reads_needs_a_majority(voters, verdict):
     sorts = {"node": [*"abcde"], "term": [0, 1], "heartbeat": ["h"], "passage": ["p"]}

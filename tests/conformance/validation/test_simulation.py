@@ -38,7 +38,6 @@ def test_the_seed_decides_the_file(tmp_path):
     assert (tmp_path / "a").read_text() == (tmp_path / "b").read_text() != (tmp_path / "c").read_text()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("suffix", [".ndjson", ".itf.json"])
 @pytest.mark.parametrize("name", sample(catalogue.NAMES, ["election", "api", "job", "availability"]))
 def test_check_accepts_a_simulated_run(tmp_path, name, suffix):
@@ -62,14 +61,12 @@ def test_a_run_without_a_step_checks_nothing(tmp_path):
     assert kubeproof.simulate(spec=stuck, settings={"token": 1}).verdict is kubeproof.Verdict.UNKNOWN
 
 
-@pytest.mark.long
 def test_each_seed_has_its_file(tmp_path):
     done = commands.run(["simulate", "--spec", FENCING, "--seeds", "2", "--out", str(tmp_path / "run-{seed}.itf.json")])
     assert done.returncode == 0
     assert [len(json.loads(path.read_text())["states"]) for path in sorted(tmp_path.iterdir())] == [101, 101]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("arguments", "says"),
     [

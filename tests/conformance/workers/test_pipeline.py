@@ -9,8 +9,6 @@ from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.pipeline import BATCH, fork_consumer
 
-pytestmark = pytest.mark.long
-
 
 class Collector:
     def __init__(self, on_seven=lambda: None):

@@ -14,8 +14,6 @@ from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.processes import BACKLOG_PER_PROCESS, Processes, make_local_executor, map_in_order
 from tests import commands
 
-pytestmark = pytest.mark.long
-
 
 def test_every_task_has_a_result() -> None:
     calls = []

@@ -51,7 +51,6 @@ def test_versions_of_a_group_begin_with_the_preferred_one() -> None:
     assert versions == ["v10", "v2", "v1", "v2beta2", "v2beta1", "v1alpha1", "next"]
 
 
-@pytest.mark.long
 def test_openapi_documents_are_complete() -> None:
     """Each reference leads to a schema, and each kind has one of its own."""
     client = Client()
@@ -108,7 +107,6 @@ def test_openapi_v2_omits_what_would_make_kubectl_refuse_valid_objects() -> None
     assert {each.decode() for each in re.findall(rb'"\$ref":"#/definitions/([^"]+)"', document)} <= definitions.keys()
 
 
-@pytest.mark.long
 def test_openapi_v2_has_the_same_definitions_in_protobuf() -> None:
     client = Client()
     _, data = client.send("GET", "/openapi/v2", None, {"Accept": "application/com.github.proto-openapi.spec.v2@v1.0+protobuf"})

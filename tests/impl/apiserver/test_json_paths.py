@@ -44,7 +44,6 @@ def test_columns_end_before_a_path_that_cannot_be_parsed(path: str) -> None:
     assert [each.name for each in layout(columns)] == ["Name", ".a"]
 
 
-@pytest.mark.long
 def test_a_path_cannot_multiply_values_without_end() -> None:
     _, column = layout([{"name": "A", "type": "string", "jsonPath": ".a" + "[0,0]" * 50}])
     assert column.cell({"a": json.loads("[" * 50 + "1" + "]" * 50)}, "") is None

@@ -27,7 +27,6 @@ def test_canonical_form(text, form):
     assert canonical(text) == form
 
 
-@pytest.mark.long
 @given(st.integers(-(10**9), 10**9), st.integers(0, 999), st.sampled_from(sorted(FACTORS)))
 def test_canonical_form_keeps_the_amount(whole, thousandths, suffix):
     text = f"{whole}.{thousandths:03}{suffix}"

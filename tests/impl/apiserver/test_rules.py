@@ -226,7 +226,6 @@ def test_values_that_break_a_new_rule_may_stay_while_they_are_unchanged() -> Non
     assert sorted(widgets.blamed({"a": 4, "all": [5, 1]})) == ["spec.a", "spec.all[0]"]
 
 
-@pytest.mark.long
 def test_a_rule_stops_at_the_cost_at_which_kubernetes_stops_it() -> None:
     widgets = Widgets(ruled(ruled(listed(NUMBER, 3000), "self.all(x, x in self)"), "size(self) < 998"))
     [cause] = widgets.written([*range(998)])
@@ -234,7 +233,6 @@ def test_a_rule_stops_at_the_cost_at_which_kubernetes_stops_it() -> None:
     assert widgets.written([*range(997)]) == []
 
 
-@pytest.mark.long
 def test_the_rules_of_an_object_share_a_budget() -> None:
     lists = listed(ruled(listed(TEXT, 700), "self.all(x, x in self)"), 19)
     [cause] = Widgets(fields(a=lists, b=lists)).written({name: [["x"] * 700] * 19 for name in "ab"})
@@ -250,7 +248,6 @@ def test_a_server_without_libraries_says_what_it_skips() -> None:
     assert ["skipped the rules" in each for each in widgets.warnings] == [True]
 
 
-@pytest.mark.long
 def test_libraries_are_imported_on_first_use() -> None:
     libraries = "kubeproof.conformance.systems.kubernetes.host.libraries"
     code = f"import sys, {libraries}, kubeproof.impl.apiserver.alone; print(*sys.modules)"

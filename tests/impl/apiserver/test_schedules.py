@@ -37,7 +37,6 @@ def test_a_day_that_never_comes() -> None:
     assert parse("0 0 30 2 *").after(0, UTC) is parse("0 0 30 2 *").latest(0, 2e9, UTC) is None
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("zone", ["America/Havana", "Australia/Lord_Howe", "America/Nuuk"])
 def test_no_time_is_missed_when_clocks_change(zone: str) -> None:
     random, place = Random(1), ZoneInfo(zone)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
@@ -54,7 +53,6 @@ def happen(world: World, event: tuple[object, ...]) -> None:
             world.wait(seconds)
 
 
-@pytest.mark.long
 @settings(max_examples=20, deadline=None)
 @given(st.lists(EVENTS, max_size=12))
 @example([("create", "a", "LoadBalancer"), ("cloud", set(), 3), ("start",), ("delete", "a")])

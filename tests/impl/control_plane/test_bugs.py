@@ -107,7 +107,6 @@ SITUATIONS = {
 }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("bug", SITUATIONS)
 def test_a_situation_shows_a_bug(bug: str) -> None:
     assert SITUATIONS[bug]()

@@ -40,7 +40,6 @@ def test_a_failover_waits_for_the_ping_of_the_crashed_leader_whose_candidate_is_
     assert len(read(cluster, LEASE_CANDIDATES.everywhere)["items"]) == 2
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("regrant", [False, True])
 def test_a_lost_first_update_leaves_no_leader_without_the_fix(regrant):
     cluster = start_coordinated(regrant=regrant)
@@ -69,7 +68,6 @@ def test_a_leader_whose_clock_is_behind_gets_a_rival():
     assert wait(cluster, lambda: sum(each.leads for each in cluster.components) == 2, limit_s=60) < 60
 
 
-@pytest.mark.long
 def test_an_older_candidate_replaces_the_leader_after_the_controller_has_failed_over():
     cluster = start_coordinated()
     number = next(number for number, each in enumerate(cluster.election_controllers) if each.leads)

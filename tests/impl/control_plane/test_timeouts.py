@@ -66,7 +66,6 @@ def test_a_node_whose_clock_goes_back_is_given_up():
     assert 40 <= wait(cluster, is_unknown) <= 61
 
 
-@pytest.mark.long
 def test_one_node_can_get_its_taint_before_its_zone_stops():
     counts = set()
     for seed in range(1, 4):

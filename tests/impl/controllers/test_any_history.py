@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -20,7 +19,6 @@ NUMBERS = st.integers(0, 4)
 ACTIONS = st.tuples(st.sampled_from(("create", "ready", "unready", "delete", "crash", "see nothing")), st.integers(0, 5))
 
 
-@pytest.mark.long
 @settings(max_examples=15, deadline=None)
 @given(st.lists(ACTIONS, max_size=15))
 def test_endpoints_are_the_pods(history: list[tuple[str, int]]) -> None:
@@ -50,7 +48,6 @@ def test_endpoints_are_the_pods(history: list[tuple[str, int]]) -> None:
     assert max(map(len, slices)) <= 2
 
 
-@pytest.mark.long
 @settings(max_examples=15, deadline=None)
 @given(
     st.lists(st.tuples(st.integers(0, 4), st.booleans()), min_size=5, max_size=5),

@@ -35,7 +35,6 @@ def test_a_repeated_failure_is_counted(bench: Bench, kind: str) -> None:
     assert event["count"] > 1
 
 
-@pytest.mark.long
 def test_a_flood_is_dropped(bench: Bench) -> None:
     bench.create("ReplicaSet", "web", spec=workload(replicas=BURST + 5))
     assert len(bench.events("ReplicaSet")) == BURST

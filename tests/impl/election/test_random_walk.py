@@ -127,7 +127,6 @@ def test_a_pause_breaks_it() -> None:
     assert any(finds_two_leaders(Walk(seed, pause=0.05)) for seed in range(9))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "settings",
     [
@@ -140,7 +139,6 @@ def test_the_options_are_needed(settings: dict[str, Any]) -> None:
     assert any(finds_two_leaders(Walk(seed, **settings)) for seed in range(9))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("only_own", [True, False])
 def test_who_releases_whose_lease_even_with_pauses(only_own: bool) -> None:
     released = 0

@@ -38,7 +38,6 @@ def test_a_request_comes_back(entry: InternalRaftRequest) -> None:
     assert decode_request(encode(entry)) == entry
 
 
-@pytest.mark.long
 @given(VALUES)
 def test_a_value_comes_back_with_its_kind(value: object) -> None:
     assert repr(decode(encode(value))) == repr(value)
@@ -63,7 +62,6 @@ def test_what_is_read_is_what_is_written(entry: InternalRaftRequest, data: st.Da
     assert encode(value) == edited
 
 
-@pytest.mark.long
 @given(st.binary(max_size=40))
 def test_anything_is_read_or_refused(data: bytes) -> None:
     try:

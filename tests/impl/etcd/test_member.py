@@ -81,7 +81,6 @@ def content(member: Member) -> object:
     return hash_kv(member.server.kv.store), [lease.id for lease in member.server.kv.lessor.leases()]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("snapshot_count", [2, 10_000])
 @pytest.mark.parametrize("commit_after", [None, 5, 12])
 def test_a_crash_at_any_step_loses_nothing_that_was_answered(snapshot_count: int, commit_after: int | None) -> None:
@@ -230,7 +229,6 @@ ACTIONS = st.lists(
 )
 
 
-@pytest.mark.long
 @settings(suppress_health_check=[HealthCheck.too_slow], deadline=None, max_examples=40)
 @given(ACTIONS)
 def test_a_state_is_all_there_is(actions: list[str]) -> None:

@@ -129,7 +129,6 @@ def test_a_removed_member_stops_and_does_not_come_back() -> None:
     assert cluster.members[1].server.cluster.conf_state() == ConfState((1, 2))
 
 
-@pytest.mark.long
 def test_a_leader_that_is_removed_leaves_a_cluster_that_goes_on() -> None:
     cluster = Cluster(3)
     assert isinstance(cluster.ask(1, MemberRemoveRequest(1)), MembersResponse)

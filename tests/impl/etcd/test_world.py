@@ -25,7 +25,6 @@ def lived(seed: int, size: int = 3, options: MemberOptions = OPTIONS) -> WorldCl
     return cluster
 
 
-@pytest.mark.long
 @settings(max_examples=5, deadline=None)
 @given(st.integers(0, 2**32), st.sampled_from((1, 3)))
 def test_members_are_equal_and_have_what_was_acknowledged(seed: int, size: int) -> None:
@@ -36,7 +35,6 @@ def test_members_are_equal_and_have_what_was_acknowledged(seed: int, size: int) 
     assert cluster.stale_reads == []
 
 
-@pytest.mark.long
 def test_the_same_seed_is_the_same_world() -> None:
     one, other = lived(7), lived(7)
     assert min(len(one.acknowledged), one.reads) > 5  # in one of 100 worlds the members are down most of the time
@@ -44,7 +42,6 @@ def test_the_same_seed_is_the_same_world() -> None:
     assert one.acknowledged == other.acknowledged
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("snapshots", [True])
 def test_members_take_snapshots_of_each_other(snapshots: bool) -> None:
     """Otherwise this would say nothing of them."""
@@ -64,7 +61,6 @@ def found(options: MemberOptions, size: int) -> bool:
     return False
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("size", "server"),
     [

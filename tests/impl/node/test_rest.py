@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -38,7 +37,6 @@ def happen(world: World, machine: Machine, event: tuple[object, ...]) -> None:
             world.wait(float(str(seconds)))
 
 
-@pytest.mark.long
 @settings(max_examples=15, deadline=None)
 @given(st.lists(EVENTS, max_size=12))
 def test_containers_follow_the_api(events: list[tuple[object, ...]]) -> None:

@@ -27,7 +27,6 @@ def rejections(plugin, state):
     return {(place, plugin.name): (each.code, sorted(each.reasons)) for place, each in found.items() if each}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("theme", THEMES)
 @settings(max_examples=20, deadline=None)
 @given(r=st.randoms(use_true_random=False))

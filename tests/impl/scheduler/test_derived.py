@@ -19,7 +19,6 @@ def decided(pod, snapshot):
     return decision.rejected, {name: dict(zip(feasible, each, strict=True)) for name, each in decision.scores.items()}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("theme", [each for each in THEMES if each != "volumes"])
 @settings(max_examples=10, deadline=None)
 @given(r=st.randoms(use_true_random=False))

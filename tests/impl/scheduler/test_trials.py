@@ -23,7 +23,6 @@ def prepared(pod, snapshot):
     return state
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("theme", ["pod affinity", "topology spread"])
 @settings(max_examples=20, deadline=None)
 @given(r=st.randoms(use_true_random=False))

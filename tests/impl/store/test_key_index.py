@@ -62,7 +62,6 @@ def test_version_counts_within_a_generation() -> None:
     assert (index.created, index.version) == (9, 2)
 
 
-@pytest.mark.long
 @settings(max_examples=200, deadline=None, derandomize=True)
 @given(st.lists(st.sampled_from(["put", "delete", "skip"]), max_size=14), st.integers(0, 16), st.integers(0, 16))
 def test_any_history(steps: list[str], compacted: int, at_revision: int) -> None:

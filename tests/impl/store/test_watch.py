@@ -310,7 +310,6 @@ def test_notifications() -> None:
 # ---- many
 
 
-@pytest.mark.long
 def test_many_watchers_on_one_key() -> None:
     """The work for a change grows with who is told of it, not with who is there."""
     client = Client()

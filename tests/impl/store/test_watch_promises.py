@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -46,7 +45,6 @@ ACTION = st.one_of(
 ACTIONS = st.tuples(st.tuples(*WATCHED), st.lists(ACTION, max_size=40)).map(lambda parts: [*parts[0], *parts[1]])
 
 
-@pytest.mark.long
 @settings(max_examples=150, deadline=None)
 @given(ACTIONS, st.integers(1, 3), st.integers(1, 3))
 def test_promises(actions: list[Action], channel_limit: int, batch_revisions: int) -> None:

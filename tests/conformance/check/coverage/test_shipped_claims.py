@@ -3,8 +3,6 @@
 import gzip
 import re
 
-import pytest
-
 from kubeproof.conformance.check.check import detect_format
 from kubeproof.conformance.check.coverage.claims import FOLDER, list_recorded, load_claims
 from kubeproof.conformance.commands.verify.checks import list_validations
@@ -19,19 +17,16 @@ def test_each_file_of_claims_is_about_a_specification():
     assert {path.stem for path in FOLDER.glob("*.yaml")} <= {*catalogue.NAMES}
 
 
-@pytest.mark.long
 def test_all_that_the_table_counts_is_checked():
     assert list_recorded() == [name for name in catalogue.NAMES if load_claims(catalogue.load(name)).recordings]
 
 
-@pytest.mark.long
 def test_verify_checks_a_sample_when_it_is_quick():
     job = list_validations(is_quick=True)["validate/job"](Limits())
     assert job.verdict is Verdict.HOLDS
     assert job.message == "9 of 9 actions occur, 1 of 15 guards reject an edit"
 
 
-@pytest.mark.long
 def test_each_recording_is_used_and_is_of_a_real_format():
     claims = [load_claims(catalogue.load(name)) for name in list_recorded()]
     used = {(FOLDER / file).resolve() for each in claims for recording in each.recordings for file in recording.files}

@@ -143,7 +143,6 @@ def test_a_planted_bug_is_found_and_shrunk(server, guarantee, tmp_path):
     assert check(example["run"])[guarantee] == "violated"
 
 
-@pytest.mark.long
 def test_a_planted_bug_and_failing_writers_are_found(server, monkeypatch, tmp_path):
     """To be brief, it tries one selector, and ends the load after some requests instead of a timeout."""
 

@@ -24,8 +24,6 @@ from tests.conformance.conform.elector.simulated import Starved, run_campaign, r
 from tests.sampling import sample
 from tests.timing import expire_after
 
-pytestmark = pytest.mark.long
-
 CLIENT_GO = dataclasses.replace(DEFAULT, release_on_cancel=True, cancel_before_release=False)
 MISTAKES = {
     "no-timeout": ("partition-silent", "no_deadline", "gives_up_in_time"),

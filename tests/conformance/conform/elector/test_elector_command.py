@@ -83,7 +83,6 @@ def test_wrong_options_are_rejected(arguments, message):
     assert message in done.stderr
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -99,7 +98,6 @@ def test_a_command_that_is_no_driver_is_invalid(arguments, message):
     assert message in result["message"]
 
 
-@pytest.mark.long
 def test_the_function_saves_runs_that_check_and_replay_read(tmp_path):
     tested = kubeproof.conform_elector([*PLANTED, "impatient"], only="^takeover$", out=tmp_path / "runs")
     path = str(tmp_path / "runs/takeover.ndjson")

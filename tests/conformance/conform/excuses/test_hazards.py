@@ -24,8 +24,6 @@ from tests.conformance.conform.excuses.cases_of_hazards import CASES, fail_for_a
 from tests.conformance.conform.excuses.hazard_runs import load_plan, replay
 from tests.conformance.conform.excuses.recording import Recording
 
-pytestmark = pytest.mark.long
-
 ALL = (*HAZARDS, *chain(*HAZARDS_BY_PLAN.values(), *HAZARDS_BY_SCRIPT.values()))
 MANAGER = COMPONENTS["controller-manager"]
 LONG = "budget", "job", "replicaset", "scripted-churn"

@@ -152,7 +152,6 @@ def test_a_known_bug_hides_no_later_violation(examples):
     check()
 
 
-@pytest.mark.long
 def test_a_change_that_overtakes_the_report_of_the_scheduler_is_recognised():
     race = Fault("next-step", 2, Point(2, "patch", "pods/status", "*", 1))
     with closing(Runner(ComponentUnderTest(COMPONENTS["scheduler"], (REFERENCE,)), Options(release=Release.V1_34))) as runner:

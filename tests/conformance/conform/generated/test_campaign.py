@@ -53,7 +53,6 @@ def planted():
         function.__code__ = code
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("family", FAMILIES)
 def test_the_reference_takes_each_step_and_has_only_known_bugs(runner, family):
     run = runner.run(GeneratedPlan(1, 1, family, load_families()[family].nodes[0]), 20)
@@ -64,35 +63,30 @@ def test_the_reference_takes_each_step_and_has_only_known_bugs(runner, family):
     subprocess.run(["sh", "-n"], input="\n".join(list_commands(run)), text=True, check=True)
 
 
-@pytest.mark.long
 def test_a_seed_decides_the_plan_and_its_file_runs(runner):
     first, again, other = (format_plan(runner.run(GeneratedPlan(1, seed, "garbage", 1), 1).plan) for seed in (1, 1, 2))
     assert first == again != other
     assert len(reference_runs.run(first)[1].states) == STEPS + 1
 
 
-@pytest.mark.long
 def test_a_campaign_has_plans_and_then_faults():
     result = check_generated(MANAGER, Generation(3, families=("replica-set",)), Options(jobs=1), Limits())
     assert result.verdict is Verdict.HOLDS, result.message
     assert (result.details.tests, sum(result.details.coverage.values()), result.details.plans) == (4, 1, [])
 
 
-@pytest.mark.long
 def test_everyday_events_are_among_the_faults(runner):
     run = runner.run(build_plan("replica-set", 1, {"create ReplicaSet web": reference_runs.workload("ReplicaSet", "web")}), 1)
     kinds = {fault.kind for fault, _ in list_opportunities(run.operator, run.record)}
     assert {"edit-child", "delete-child", "unavailable", "forbidden"} <= kinds
 
 
-@pytest.mark.long
 def test_with_an_older_program_each_plan_has_an_upgrade():
     """The reference also stands in for the older program."""
     result = check_generated(MANAGER, ONE_QUOTA, Options(jobs=1, upgrade_from=("true",)), Limits())
     assert (result.verdict, result.details.coverage) == (Verdict.HOLDS, {"upgrade": 1})
 
 
-@pytest.mark.long
 def test_a_planted_bug_becomes_a_short_plan_and_a_report(planted, tmp_path):
     result = check_generated(MANAGER, planted, Options(out=str(tmp_path)), Limits())
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "replicas_are_reached")
@@ -107,19 +101,16 @@ def test_a_planted_bug_becomes_a_short_plan_and_a_report(planted, tmp_path):
     assert all(map(is_output, [file, file.with_suffix(".md")]))
 
 
-@pytest.mark.long
 def test_what_the_baseline_does_too_neither_fails_nor_holds(planted):
     result = check_generated(MANAGER, planted._replace(baseline=(REFERENCE,)), Options(), Limits())
     assert result.verdict is Verdict.HOLDS
     assert result.details.not_judged["replicas_are_reached"] == "the baseline violates it too"
 
 
-@pytest.mark.long
 def test_a_limit_rules_out_holds():
     assert check_generated(MANAGER, ONE_QUOTA, Options(), expire_after(checks=1)).verdict is Verdict.UNKNOWN
 
 
-@pytest.mark.long
 def test_a_campaign_without_a_plan_that_applies_is_unknown():
     assert check_generated(MANAGER, Generation(1, families=("device-claims",)), Options(), Limits()).verdict is Verdict.UNKNOWN
 
@@ -132,7 +123,6 @@ def test_a_rare_write_gets_its_fault_as_early_as_a_common_one():
     assert sorted(numbers) == [*range(len(sorts))]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("words", "problem"),
     [
@@ -150,7 +140,6 @@ def test_bad_input_is_invalid(words, problem):
     assert problem in done.stdout + done.stderr
 
 
-@pytest.mark.long
 def test_a_stateful_set_may_recreate_its_revision_until_its_pods_are_removed(runner):
     creation = {"create StatefulSet web": reference_runs.workload("StatefulSet", "web", replicas=3)}
     run = runner.run(build_plan("stateful-set", 1, creation, {"delete StatefulSet web": {"propagationPolicy": "Foreground"}}), 1)

@@ -35,7 +35,6 @@ def test_each_rule_has_a_mistake():
     assert {rule.id for rule in load_all_rules().values() if CONFORM in rule.needs} - vars(devices).keys() == ROWS.keys()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("rule", ROWS)
 def test_the_rule_holds_and_finds_its_mistake(runner, rule):
     plan = build_plan(*ROWS[rule]["plan"])

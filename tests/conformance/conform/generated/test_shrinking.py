@@ -23,7 +23,6 @@ def is_parallel_rollout(plan):
     return "Parallel" in str(plan.moves[0]) and any(move.name == "roll-out" for move in plan.moves)
 
 
-@pytest.mark.long
 def test_steps_fields_and_nodes_shrink_in_few_runs():
     plan = max(filter(is_parallel_rollout, map(make_plan, range(10))), key=lambda plan: len(str(plan.moves[0])))
     runs = []

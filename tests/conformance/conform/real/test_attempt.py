@@ -29,7 +29,6 @@ def take(client, folder, lines):
         return CHECKS[counterexample.violated](attempt.run())
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("hazard", "settings", "finding"),
     [
@@ -42,7 +41,6 @@ def test_a_hazard_is_decided_on_the_stored_objects(client, tmp_path, hazard, set
     assert take(client, tmp_path, find_lines(hazard, *settings)[:-1]) is None
 
 
-@pytest.mark.long
 def test_a_rejected_write_refutes_its_step(client, tmp_path):
     with pytest.raises(Refuted, match=r"step 5: .* is rejected with 409"):
         take(client, tmp_path, bind_one_pod_twice(find_overcommitment()))
@@ -55,7 +53,6 @@ def test_a_write_that_should_fail_refutes_its_step(client, tmp_path):
         take(client, tmp_path, lines)
 
 
-@pytest.mark.long
 def test_another_outcome_refutes_its_step(client, tmp_path):
     lines = find_overcommitment()
     lines[-1]["args"]["requests"][0]["object"]["spec"]["nodeName"] = "node-1"
@@ -63,7 +60,6 @@ def test_another_outcome_refutes_its_step(client, tmp_path):
         take(client, tmp_path, lines)
 
 
-@pytest.mark.long
 def test_containers_need_a_pod_on_their_node(client, tmp_path):
     lines = find_overcommitment()
     lines[-1]["args"]["containers"] = [{"pod": "web-1", "uid": "Pod:1", "node": "node-1"}]
@@ -76,7 +72,6 @@ def hold(method, path, body):
     return HeldWrite(method, path, content_type, json.dumps(body).encode(), find_target(method, path), "scheduler", 0, None)
 
 
-@pytest.mark.long
 def test_bookkeeping_passes_other_writes_fail_and_a_timeout_refutes_nothing(client, tmp_path, monkeypatch):
     steps = read_counterexample(write_run(tmp_path / "run.ndjson", find_overcommitment()), Limits()).steps
     client.clear()

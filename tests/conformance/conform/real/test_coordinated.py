@@ -48,7 +48,6 @@ def test_only_the_times_of_an_election_are_shifted():
     assert json.loads(shift_times(json.dumps({"spec": spec}).encode(), -20)) == {"spec": spec | {"renewTime": earlier}}
 
 
-@pytest.mark.long
 def test_a_run_must_reach_its_hazard(tmp_path):
     run = search(tmp_path, "deposed_leader", "--set", f"component={CONTROLLER_MANAGER}", "faults=1")
     counterexample = read_counterexample(str(run), Limits())

@@ -9,8 +9,6 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.conform.real.runs import find_lines, find_overcommitment, write_run
 
-pytestmark = pytest.mark.long
-
 
 def read(folder, lines):
     return read_counterexample(write_run(folder / "run.ndjson", lines), Limits())

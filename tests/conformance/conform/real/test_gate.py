@@ -33,7 +33,6 @@ def create_node(client, name):
     return client.send("POST", NODES, {"metadata": {"name": name}})
 
 
-@pytest.mark.long
 def test_a_write_waits_for_its_response_and_reaches_no_server(client, gated):
     gate, component = gated
     with ThreadPoolExecutor() as threads:
@@ -45,7 +44,6 @@ def test_a_write_waits_for_its_response_and_reaches_no_server(client, gated):
     assert client.find(f"{NODES}/a") is None
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("streams_its_list", [False, True])
 def test_events_go_singly_up_to_the_revision_of_a_frozen_collection(client, gated, streams_its_list):
     gate, component = gated

@@ -24,8 +24,6 @@ from tests.sampling import sample
 from tests.timing import expire_after
 from tools import surveys
 
-pytestmark = pytest.mark.long
-
 
 def write_cluster(folder, failures, *objects):
     write_objects(folder / "app.yaml", *objects)

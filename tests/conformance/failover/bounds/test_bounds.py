@@ -22,8 +22,6 @@ from kubeproof.impl.sim.world import World
 from tests.conformance.failover.clusters import KEEPING, MANAGER, SCHEDULER, check, make_workload, make_zones, read, tolerate
 from tests.sampling import sample
 
-pytestmark = pytest.mark.long
-
 
 def generate_cluster(random):
     check = {

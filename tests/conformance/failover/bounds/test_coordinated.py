@@ -83,7 +83,6 @@ def test_the_advice_for_a_permanent_outage_is_to_turn_the_gate_off(tmp_path):
     assert result.details.excesses[0].fix == f"turn off the feature gate CoordinatedLeaderElection of {SCHEDULER}"
 
 
-@pytest.mark.long
 def test_the_command_of_each_hazard_reproduces_it(tmp_path):
     [result] = check(tmp_path, flags=FLAGS, story=[CRASH])
     assert {hazard.workload for hazard in result.details.hazards} == {SCHEDULER}
@@ -139,7 +138,6 @@ def test_a_holder_survives_a_lost_write_if_it_retries_within_the_grant(renew, re
     assert ("may never end" in timed.message) == is_permanent
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(24), [0]))
 def test_simulations_stay_within_the_bounds(tmp_path, seed):
     random = Random(seed)

@@ -18,8 +18,6 @@ from tests.conformance.failover.bounds.test_uneven_planes import draw_endpoint
 from tests.conformance.failover.clusters import MANAGER, read
 from tests.sampling import sample
 
-pytestmark = pytest.mark.long
-
 SHIPPED = ("kubeadm", "kubeadm-upgrade", "cluster-api", "cluster-api-surge-0", "k3s", "rke2", "talos", "one-to-three")
 OVERTIME_S = 15
 

@@ -57,7 +57,6 @@ def test_a_row_says_whether_etcd_keeps_its_leader_and_leases_are_renewed(tmp_pat
     assert rows == [of_all, of_one]
 
 
-@pytest.mark.long
 def test_a_simulation_witnesses_an_excess_where_there_is_no_bound(tmp_path):
     keys = {"zones": make_zones(1), "require": {"leader": "20s"}}
     [result] = check(tmp_path, seeds=1, failures=["slow-disk 5s"], **keys)
@@ -81,7 +80,6 @@ def test_bad_input_is_rejected(tmp_path, keys, problem):
         read(tmp_path, **keys)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(50), range(3)))
 def test_no_simulation_of_a_latency_contradicts_the_bounds(tmp_path, seed):
     random = Random(seed)
@@ -95,7 +93,6 @@ def test_no_simulation_of_a_latency_contradicts_the_bounds(tmp_path, seed):
     assert list_contradictions(read(tmp_path, story=story, **keys), seed) == [], (keys, story)
 
 
-@pytest.mark.long
 def test_a_bound_of_one_round_trip_is_found(tmp_path, monkeypatch):
     monkeypatch.setattr(slowness, "ROUND_TRIPS", 1)
     story = [{"slow-link": ["cp-1", "cp-2", "cp-3"], "latency": 1.5, "for": 5}]
@@ -128,7 +125,6 @@ def test_only_what_a_real_scheduler_and_api_server_do_is_called_certain(tmp_path
     assert (renews is True, renews is False) == (is_ready, exits)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("run", [run for run in RUNS if run["fault"] == "isolate"], ids="{0[seconds]}-{0[pre-vote]}".format)
 def test_a_returning_follower_deposes_the_leader_only_without_pre_vote(tmp_path, run):
     story = [{"isolate": "etcd on cp-3", "for": run["seconds"]}]
@@ -151,7 +147,6 @@ def test_a_returning_member_is_tried_by_default_without_pre_vote(tmp_path, keys,
     assert ("--pre-vote=true" in text) == is_tried
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(25), [0]))
 def test_no_simulation_without_pre_vote_exceeds_its_bound(tmp_path, seed):
     random = Random(seed)

@@ -26,8 +26,6 @@ from kubeproof.impl.control_plane.cluster import API_SERVER
 from tests.conformance.failover.clusters import change, make_zones, read
 from tests.sampling import sample
 
-pytestmark = pytest.mark.long
-
 NODES = ("cp-1", "cp-2", "cp-3")
 NEVER_S = 130
 """With these timers, the slowest recovery is a dead connection, then a restart, then a takeover."""

@@ -15,8 +15,6 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from tests import commands
 from tests.conformance.failover.clusters import BALANCER, KEEPING, check, make_workload, make_zones, read, write
 
-pytestmark = pytest.mark.long
-
 CREATE = {"create": "new"}
 JOIN = [CREATE, {"run": "kubeadm-join on new"}]
 PORT_CHECK = BALANCER | {"check": {"path": "tcp", "every": 1, "failures": 2}}

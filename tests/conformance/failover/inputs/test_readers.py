@@ -74,7 +74,6 @@ def dump(*others, flags=None, statuses=None, without=()):
     return json.dumps([*[value for value in objects if value["metadata"]["name"] not in without], *others], indent=1)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("text", "verdict"),
     [
@@ -373,7 +372,6 @@ def test_what_is_not_understood_is_a_gap(text, gap):
     assert SECRET not in found
 
 
-@pytest.mark.long
 def test_init_names_these_files():
     Path("haproxy.cfg").write_text(HAPROXY)
     Path("config.yaml").write_text(files.K3S)
@@ -427,7 +425,6 @@ def test_a_file_alone_is_recognised_and_described(name):
     assert wrong_files.recognise("a", Limits()) is wrong_files.PLANE_PART
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", files.ALL)
 def test_no_output_has_a_secret(name):
     options = ["--seeds=0", "--json", "--report=page", "--junit=junit", "--sarif=sarif"]

@@ -93,7 +93,6 @@ def test_the_outage_behind_each_kind_of_endpoint(tmp_path, endpoint, step, secon
     assert bound_failure(spec, *spec.scripted)["api-writes"].worst.length == pytest.approx(seconds)
 
 
-@pytest.mark.long
 def test_a_stall_of_etcd_removes_an_address_that_follows_a_lease(tmp_path):
     keys = {"story": [{"stall": NODES, "for": 6}], "seeds": 1}
     [leased] = check(tmp_path, endpoint={"kind": "lease", "election": QUICK}, **keys)
@@ -114,13 +113,11 @@ def test_the_proxy_of_k3s_closes_connections(tmp_path, release, seconds):
     assert result.details.times["api-writes"].worst == seconds
 
 
-@pytest.mark.long
 def test_no_balancer_frees_the_clients_of_the_service(tmp_path):
     [result] = check(tmp_path, seeds=1, failures=["silent-machine"], require={"api-writes": 30, "service-writes": 30})
     assert result.details.properties == {"api-writes": "holds", "service-writes": "violated", "leader": "holds"}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("operator", "seconds", "fix"),
     [({"replicas": 1}, 50 + 300 + 15, "further replica"), ({"replicas": 2, "election": {"lease-duration": 137}}, 137, "lease")],
@@ -144,7 +141,6 @@ def test_only_the_named_failure_is_accepted(tmp_path):
     assert format_cell(results[0].details, ["api-writes"]) == "permanent, accepted"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("replicas", "pod", "failure", "words"),
     [

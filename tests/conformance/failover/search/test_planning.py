@@ -11,7 +11,6 @@ from kubeproof.conformance.scenarios.scenario import list_stated, load
 from kubeproof.conformance.systems.kubernetes.invariants import parse_invariant_options
 from tests.conformance.failover.search.files import ZONE, keep_apart, make_autoscaler, make_budget, make_workload, write_objects
 
-pytestmark = pytest.mark.long
 THREE = "zones: {a: {control-plane: 3, workers: 3}}\n"
 WEB = make_workload("Deployment", "web", 4)
 

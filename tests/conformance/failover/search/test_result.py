@@ -15,7 +15,6 @@ from tests import commands
 from tests.conformance.failover.search.files import ZONE, keep_apart, make_budget, make_workload, write_objects
 from tests.sampling import sample
 
-pytestmark = pytest.mark.long
 RECREATE = {"type": "Recreate"}
 LIVE = 'p.metadata.labels.app == "web" && p.metadata.namespace == "prod" && p.status.phase != "Failed"'
 FEW = f'objects("pods").filter(p, {LIVE}).size() <= 1'

@@ -10,8 +10,6 @@ from kubeproof.conformance.run.limits import Limits
 from tests.conformance.failover.bounds.test_coordinated import CRASH, FLAGS, ON, bound
 from tests.conformance.failover.clusters import SCHEDULER, change, read
 
-pytestmark = pytest.mark.long
-
 
 def observe(spec, seed=1, horizon_s=120):
     [failure] = spec.list_failures(1)

@@ -14,8 +14,6 @@ from kubeproof.conformance.failover.simulation.simulation import simulate
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.failover.clusters import BALANCER, MANAGER, make_zones, read
 
-pytestmark = pytest.mark.long
-
 MANNERS = {"lose": Manner.RESET, "silence": Manner.SILENT}
 JOIN = "0 create new, 0 add-learner new, 1 start new, 3 promote new"
 

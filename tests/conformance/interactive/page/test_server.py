@@ -164,7 +164,6 @@ def start(*arguments, browser, stdout=subprocess.PIPE):
         assert process.stderr.read() == ""
 
 
-@pytest.mark.long
 def test_a_saved_path_opens_again_and_only_a_terminal_gets_a_browser(tmp_path):
     opened = tmp_path / "opened"
     with start("explore", "--model", LOCK, "--set", "expires=true", browser=opened) as process:

@@ -12,8 +12,6 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.workers.executor import WorkerLost
 from tests.conformance.manifests.incidents.shops import HOST, budget, saved, service, workload
 
-pytestmark = pytest.mark.long
-
 
 @pytest.fixture
 def check(tmp_path):

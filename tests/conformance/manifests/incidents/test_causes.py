@@ -77,7 +77,6 @@ def compare(tmp_path):
     return compare
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(80), range(4)))
 def test_a_blocked_change_stays_blocked_with_any_unrelated_old_fault(compare, seed):
     random = Random(seed)
@@ -91,7 +90,6 @@ def test_a_blocked_change_stays_blocked_with_any_unrelated_old_fault(compare, se
     assert not compare(base, build("web", own, "shop:2") + neighbour, event)
 
 
-@pytest.mark.long
 def test_without_causes_an_old_fault_would_hide_a_new_one(compare, monkeypatch):
     change = build("web", ["volume"]), build("web", ["volume", "quota"]), "next_rollout"
     assert compare(*change)
@@ -100,20 +98,17 @@ def test_without_causes_an_old_fault_would_hide_a_new_one(compare, monkeypatch):
     assert not compare(*change)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("faults", [("host port", "anti-affinity"), ("two budgets", "strict budget")], ids="+".join)
 def test_repairing_the_first_of_two_causes_does_not_make_the_other_new(compare, faults):
     assert not compare(build("web", faults), build("web", faults[1:]), FAULTS[faults[0]][0])
 
 
-@pytest.mark.long
 def test_a_renamed_budget_and_more_replicas_are_the_same_cause(compare):
     new = build("web", ["strict budget"], replicas=3)
     new[1]["metadata"]["name"] = "renamed"
     assert not compare(build("web", ["strict budget"]), new, "drain")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("added", [[], ["host port"]], ids=len)
 def test_causes_are_told_apart_where_counting_replaces_the_search(compare, added):
     old = build("web", ["anti-affinity"], replicas=12)
@@ -130,7 +125,6 @@ def test_a_rule_that_changes_nothing_is_no_cause():
     assert causes == [Cause(Reason.UNSCHEDULABLE, ("InterPodAffinity",))]
 
 
-@pytest.mark.long
 def test_each_resource_of_a_limit_range_is_a_cause(compare):
     def limit(**most):
         [web] = build("web", [])
@@ -141,13 +135,11 @@ def test_each_resource_of_a_limit_range_is_a_cause(compare):
     assert not compare(limit(cpu="1", memory="1Gi"), limit(memory="1Gi"), "install")
 
 
-@pytest.mark.long
 def test_a_loosened_rule_that_is_still_too_strict_is_no_new_cause(compare):
     old, new = [[b.workload("web", 2, pod=b.apart("web", key) | {"nodeSelector": {b.HOST: "a"}})] for key in (b.ZONE, b.HOST)]
     assert not compare(old, new, "install")
 
 
-@pytest.mark.long
 def test_a_removed_field_is_blamed_before_that_of_another_workload(tmp_path):
     old, new = [build("web", ["volume"], replicas=1) + build("pod", [], replicas=count) for count in (1, 2)]
     old[0]["spec"]["strategy"] = {"type": "Recreate"}

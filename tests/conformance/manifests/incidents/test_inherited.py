@@ -36,7 +36,6 @@ def objects(result):
     return [[each["object"] for each in result[name]] for name in ("violations", "accepted_violations")]
 
 
-@pytest.mark.long
 def test_only_new_violations_fail_and_the_others_are_listed(change):
     old, new = [*stuck("a"), *stuck("b", 2)], [*stuck("a", cpu=1), *stuck("b"), *stuck("c")]
     [result] = change(old, new, "--event", "drain", "--only-new")
@@ -44,7 +43,6 @@ def test_only_new_violations_fail_and_the_others_are_listed(change):
     assert objects(change(old, new, "--event", "drain")[0]) == [["Deployment a", "Deployment b", "Deployment c"], []]
 
 
-@pytest.mark.long
 def test_an_unchanged_workload_is_not_searched_again(change, monkeypatch):
     limit_deployed(monkeypatch)
     [result] = change([*stuck("a"), *stuck("b", 2)], [*stuck("a"), *stuck("b", 2, cpu=1)], "--event", "drain", "--only-new")
@@ -57,7 +55,6 @@ def test_a_new_budget_changes_an_unchanged_workload(change):
     assert objects(result) == [["Deployment a"], []]
 
 
-@pytest.mark.long
 def test_what_is_undecided_in_the_deployed_version_is_neither_new_nor_excused(change, monkeypatch):
     limit_deployed(monkeypatch)
     [result] = change(stuck("a"), stuck("a", cpu=1), "--event", "drain", "--only-new")
@@ -65,7 +62,6 @@ def test_what_is_undecided_in_the_deployed_version_is_neither_new_nor_excused(ch
     assert "may not be new" in result["message"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("name", "verdict"), [("http", "holds"), ("web", "violated")])
 def test_a_known_outage_does_not_excuse_a_broken_port(change, name, verdict):
     old, new = web("1", ports=ports("http")), web("2", ports=ports(name))
@@ -75,7 +71,6 @@ def test_a_known_outage_does_not_excuse_a_broken_port(change, name, verdict):
     assert result["verdict"] == verdict
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("before", "verdict"), [(2, "violated"), (1, "holds")])
 def test_by_default_the_events_after_the_rollout_fail_on_what_is_new(change, before, verdict):
     found = {each["event"]: each["verdict"] for each in change(stuck("a", before), stuck("a"))}

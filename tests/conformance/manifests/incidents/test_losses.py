@@ -22,7 +22,6 @@ LOSSES = {
 
 @pytest.mark.parametrize("event", ["node_loss", "zone_loss"])
 @pytest.mark.parametrize("name", LOSSES)
-@pytest.mark.long
 def test_a_loss_is_a_note_and_never_holds(name, event, tmp_path):
     objects, broken = LOSSES[name]
     [result] = explored(tmp_path, objects, "--event", event)
@@ -35,14 +34,12 @@ def test_a_loss_is_a_note_and_never_holds(name, event, tmp_path):
     assert results("replay", result["counterexample"])[0]["verdict"] != "invalid"
 
 
-@pytest.mark.long
 def test_a_greater_loss_is_a_violation_that_a_spread_fixes(tmp_path):
     [result] = explored(tmp_path, FOUR, "--event", "zone_loss", "--scores", "any")
     assert result["message"].endswith("requires 3 ready pods and has 1")
     assert "over zones" in result["suggestions"][0]["what"]
 
 
-@pytest.mark.long
 def test_two_zones_excuse_nothing_and_a_further_replica_is_no_fix(tmp_path):
     [result] = explored(tmp_path, [workload(replicas=3), budget(maxUnavailable=1)], "--event", "zone_loss", "--zones", 2)
     assert result["verdict"] == "violated"

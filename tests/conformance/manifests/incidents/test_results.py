@@ -28,8 +28,6 @@ from tests.conformance.manifests.incidents.shops import (
     workload,
 )
 
-pytestmark = pytest.mark.long
-
 QUICK = "--jobs", "1", "--nodes", "3", "--no-suggestions"
 
 
@@ -124,7 +122,6 @@ def test_output_of_helm_is_annotated_at_its_template(tmp_path: Path) -> None:
     assert "::error file=templates/web.yaml,line=1," in done.stderr
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("role", "replicas", "verdict"), [("control-plane", 3, "violated"), ("control-plane", 2, "holds"), ("worker", 3, "holds")]
 )

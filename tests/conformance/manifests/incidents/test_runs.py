@@ -19,8 +19,6 @@ from tests.conformance.manifests.incidents.shops import (
     workload,
 )
 
-pytestmark = pytest.mark.long
-
 
 @pytest.fixture(scope="module")
 def recorded(tmp_path_factory: pytest.TempPathFactory) -> str:

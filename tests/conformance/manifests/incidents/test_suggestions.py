@@ -70,7 +70,6 @@ def violations(results: list[Json]) -> set[tuple[str, str, str]]:
     return {(result["event"], each["property"], each["object"]) for result in results for each in result["violations"]}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", CASES)
 def test_the_first_patch_removes_its_violation_and_adds_none(name: str, tmp_path: Path) -> None:
     objects, options, expected = CASES[name]
@@ -83,14 +82,12 @@ def test_the_first_patch_removes_its_violation_and_adds_none(name: str, tmp_path
     assert after <= before - {(result["event"], violation["property"], violation["object"])}
 
 
-@pytest.mark.long
 def test_what_keeps_the_guarantee_comes_first(tmp_path: Path) -> None:
     [result] = explored(tmp_path, STUCK_DRAIN, "--event", "drain")
     assert [each["keeps_guarantee"] for each in result["suggestions"]] == [True, False]
     assert "fewer ready pods" in result["suggestions"][1]["drawback"]
 
 
-@pytest.mark.long
 def test_a_change_that_breaks_another_event_is_completed(tmp_path: Path) -> None:
     """A second replica survives the drain, but then an upgrade can take both."""
     objects = [workload(replicas=1), service()]
@@ -98,7 +95,6 @@ def test_a_change_that_breaks_another_event_is_completed(tmp_path: Path) -> None
     assert result["suggestions"][0]["what"].startswith("run 2 replicas of Deployment web; and add a PodDisruptionBudget")
 
 
-@pytest.mark.long
 def test_harm_to_another_event_is_named_and_excludes_a_change_if_that_event_was_asked_for(tmp_path: Path) -> None:
     """Pods that may leave the domain of a cordoned node do not come back when it is uncordoned."""
     objects = [workload(replicas=3, topologySpreadConstraints=[SPREAD])]
@@ -118,14 +114,12 @@ def test_a_selector_excludes_a_workload_by_no_label_of_a_release():
     assert narrow_selector({}, {"web": {"app": "a"}, "a": {"app": "a"}}, ["web"]) is None
 
 
-@pytest.mark.long
 def test_an_autoscaler_gets_the_smallest_minimum(tmp_path):
     [result] = explored(tmp_path, [workload(replicas=3), AUTOSCALER, budget(minAvailable=1)], "--event", "scale,drain")
     [patch] = yaml.safe_load_all(result["suggestions"][0]["patch"])
     assert patch["spec"] == {"minReplicas": 2}
 
 
-@pytest.mark.long
 def test_a_zonal_volume_gets_a_node_to_move_to(tmp_path):
     objects = [workload(replicas=1, kind="StatefulSet", spec={"volumeClaimTemplates": [CLAIM]})]
     [result] = explored(tmp_path, objects, "--event", "drain")
@@ -140,7 +134,6 @@ def test_a_violation_without_a_fix_says_why(tmp_path):
     assert "no other pod can take over the volume" in result["violations"][0]["why_no_suggestion"]
 
 
-@pytest.mark.long
 def test_equal_violations_are_printed_once(tmp_path):
     objects = [each for name in ("web", "web-2", "api") for each in (workload(name), service(name))]
     file = saved(tmp_path, [*objects, workload("only", 1), budget("only", minAvailable=1)])

@@ -172,7 +172,6 @@ def test_a_chart_is_rendered_with_its_values_and_without_its_tests(tmp_path):
     assert "Pod" not in setup
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("has_service", [False, True])
 def test_a_webhook_needs_its_service(tmp_path, has_service):
     identity = {key: HOOK["clientConfig"]["service"][key] for key in ("namespace", "name")}

@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 
 widgets = pytest.importorskip("tests.conformance.operators.harness.widgets", exc_type=ImportError)
-pytestmark = pytest.mark.long
 
 
 def crash(*_: object, **__: object) -> None:

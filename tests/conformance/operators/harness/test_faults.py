@@ -29,7 +29,6 @@ def written(record: Record) -> list[tuple[int, str, str]]:
     return [(each.replica, each.verb, each.key.name) for each in record.writes if each.actor == OPERATOR]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("fault", "left"),
     [
@@ -48,7 +47,6 @@ def test_an_interrupted_pass_is_never_finished(fault: Fault, left: list[str]) ->
     assert [each.text for each in record.timeline if each.kind == "process"] == ["the operator starts", *restarts]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "fault", [at("lag", "a-*"), at("lose-response", "a-*"), Fault("hold", 1, resource="configmaps", span=2)], ids=str
 )
@@ -58,14 +56,12 @@ def test_a_stale_cache_makes_duplicates(fault: Fault) -> None:
     assert len(written(record)) > (2, 3)[record.ending.step - 1]
 
 
-@pytest.mark.long
 def test_a_violated_invariant_ends_the_record_with_its_write() -> None:
     record = run(operator(), judge=Counts([2], most=1))
     assert (record.ending.reason, record.ending.invariants) == ("invariant", ("few_maps",))
     assert record.writes[-1].key.name == "a-2"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("kind", ["expire", "down"])
 def test_a_deletion_goes_unobserved(kind: FaultKind) -> None:
     record = run(operator("edges", steps=[CREATE, DELETE]), Fault(kind, 2), judge=Counts([2, 0]))
@@ -78,7 +74,6 @@ def test_a_held_deletion_is_observed_later() -> None:
     assert record.ending.reason == "completed"
 
 
-@pytest.mark.long
 def test_two_unobserved_steps_have_one_state() -> None:
     record = run(operator(steps=[CREATE, GROW]), Fault("down", 1, span=2), judge=Counts([2, 3]))
     assert (record.ending.reason, record.states[1]) == ("completed", None)
@@ -93,7 +88,6 @@ def test_a_step_that_needs_the_operator_waits_for_it() -> None:
     assert [len(maps(each)) for each in record.states] == [0, 2, 2]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_allowed", [True, False])
 def test_a_restart_is_stale_only_if_the_client_allows_it(is_allowed: bool) -> None:
     tested = operator("sweeps", *["any-version"] * is_allowed)
@@ -104,7 +98,6 @@ def test_a_restart_is_stale_only_if_the_client_allows_it(is_allowed: bool) -> No
     assert any(each.kind == "stale-restart" for each in list_single_faults(tested, [record])) == is_allowed
 
 
-@pytest.mark.long
 def test_a_kind_is_stale_only_from_the_step_that_first_lists_it() -> None:
     tested = operator("any-version", steps=[CREATE, GROW])
     record = run(tested, judge=Counts([2, 3]))
@@ -114,7 +107,6 @@ def test_a_kind_is_stale_only_from_the_step_that_first_lists_it() -> None:
         assert [each.step for each in faults if each.kind == "stale-restart"] == steps
 
 
-@pytest.mark.long
 def test_a_paused_leader_deletes_the_successor_of_its_object() -> None:
     tested = operator("elect", "sweeps", steps=[CREATE, DELETE, CREATE])
     record = run(tested, at("pause", "a-1", 2, "delete"), judge=Counts([2, 0, 2]))
@@ -123,7 +115,6 @@ def test_a_paused_leader_deletes_the_successor_of_its_object() -> None:
     assert late == [(3, 1, "a-1"), (3, 1, "a-2")]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("lagging", ["", WIDGETS])
 def test_a_former_leader_with_a_lagging_watch_deletes_what_its_successor_has_created(lagging: str) -> None:
     record = run(operator("elect", "sweeps"), Fault("freeze", 1, resource=lagging), judge=Counts([2]))
@@ -142,7 +133,6 @@ def _free_low_port() -> int:
     raise AssertionError("no free port")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("shared", ["port", "flock"])
 def test_a_late_write_arrives_although_two_replicas_cannot_run(shared: str, tmp_path: Path) -> None:
     option = f"port={_free_low_port()}" if shared == "port" else f"flock={tmp_path / 'lock'}"
@@ -152,20 +142,17 @@ def test_a_late_write_arrives_although_two_replicas_cannot_run(shared: str, tmp_
     assert "replica 2 starts" in [each.text for each in record.timeline]
 
 
-@pytest.mark.long
 def test_an_exit_after_an_error() -> None:
     ending = run(operator("panics"), at("reject", "a-1"), judge=Counts([2])).ending
     assert ending.reason == "exit"
     assert ending.message == "the operator exited with code 7; its last output: POST failed: etcdserver: leader changed"
 
 
-@pytest.mark.long
 def test_a_fault_whose_point_does_not_come() -> None:
     record = run(operator(), at("kill-before", "a-3"), judge=Counts([2]))
     assert (record.ending.reason, record.reached) == ("completed", (None,))
 
 
-@pytest.mark.long
 def test_a_second_fault_on_the_recovery_path() -> None:
     tested, first = operator(), at("reject", "a-2")
     with Harness(tested) as harness:
@@ -185,7 +172,6 @@ def test_points_of_invented_names_have_no_name() -> None:
         assert harness.run(OperatorTest((fault,), startup=STARTUP), Counts([2])).reached == (3,)
 
 
-@pytest.mark.long
 def test_the_faults_of_an_operator() -> None:
     tested = operator("elect", steps=[CREATE, DELETE])
     record = run(tested, judge=Counts([2, 0]))
@@ -211,7 +197,6 @@ def test_a_fault_names_its_write(point: Point, text: str) -> None:
     assert describe(Fault("kill-after", point.step, point), {"shops": "Shop"}) == f"the operator is killed after it {text}"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("kinds", [("pause",), pytest.param((), marks=pytest.mark.slow)], ids=["pause", "all"])
 def test_a_correct_operator_survives(kinds: tuple[str, ...]) -> None:
     tested, judge = operator("elect", "any-version", steps=[CREATE] if kinds else [CREATE, GROW]), Counts([2, 3], most=3)

@@ -73,7 +73,6 @@ def pods(state: Any) -> list[Any]:
     return [value for key, value in state.items() if key.resource == "pods"]
 
 
-@pytest.mark.long
 def test_writes_have_their_actors() -> None:
     record = run(operator(steps=[CREATE, GROW._replace(verb="apply"), DELETE]), startup=frozenset())
     assert history(record) == [
@@ -91,14 +90,12 @@ def test_writes_have_their_actors() -> None:
     assert pickle.loads(pickle.dumps(record)) == record
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("wrapper", [(), ("sh", "-c", '"$@"; echo ended', "sh")], ids=["alone", "child of a shell"])
 def test_an_operator_that_computes_is_not_at_rest(wrapper: tuple[str, ...]) -> None:
     record = run(operator(command=(*wrapper, *COMMAND, "compute", "tick")), judge=Counts([2]), patience_s=0)
     assert record.ending.reason == "completed"
 
 
-@pytest.mark.long
 def test_without_the_states_of_threads(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(idleness, "get_probe", SamplingProbe)
     record = run(operator(), at("kill-after", "a-1"), judge=Counts([2]), patience_s=5)
@@ -113,7 +110,6 @@ def test_heartbeats_are_neither_unrest_nor_points() -> None:
     assert (patches[:2], any(patches[1:])) == ([True, False], False)
 
 
-@pytest.mark.long
 def test_a_hot_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(lock_step, "WRITES_MAX", 50)
     ending = run(operator("restless")).ending
@@ -128,7 +124,6 @@ def test_a_slow_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     assert (ending.reason, "objects still change" in ending.message) == ("no-convergence", True)
 
 
-@pytest.mark.long
 def test_orders_of_controllers_differ() -> None:
     with Harness(operator(steps=[Step("create", SERVICE)])) as harness:
         forward, reverse = (
@@ -138,7 +133,6 @@ def test_orders_of_controllers_differ() -> None:
     assert (len(actors[0]), actors[0]) == (2, actors[1][::-1])
 
 
-@pytest.mark.long
 def test_lost_pods_and_nodes_are_replaced() -> None:
     selection = {"metadata": {"labels": LABELS}}
     steps = [Step("create", DEPLOYMENT), Step("lose-pod", selection), Step("lose-node", selection | {"kind": "Pod"})]
@@ -165,7 +159,6 @@ def test_a_rejected_step(step: Step, problem: str) -> None:
     assert (ending.reason, problem in ending.message) == ("step-rejected", True), ending.message
 
 
-@pytest.mark.long
 def test_a_verb_that_only_the_recovery_needs_is_denied() -> None:
     rules = [{"apiGroups": ["", "demo.example"], "resources": ["configmaps", "widgets"], "verbs": ["list", "watch", "create"]}]
     named = {"apiVersion": f"{RBAC}/v1", "metadata": {"name": "own"}}
@@ -187,7 +180,6 @@ def test_an_unknown_service_account() -> None:
         Harness(operator(service_account="own"))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("faults", [(), (Fault("down", 1),)], ids=["up", "down"])
 def test_its_webhook_is_called(faults: tuple[Fault, ...]) -> None:
     record = run(operator("webhook={webhook_port}", setup=[WEBHOOKS]), *faults, judge=Counts([2]))
@@ -196,7 +188,6 @@ def test_its_webhook_is_called(faults: tuple[Fault, ...]) -> None:
     assert any("connection refused" in each.text for each in record.timeline) == bool(faults)
 
 
-@pytest.mark.long
 def test_only_webhooks_that_a_request_needs_in_vain_are_unserved() -> None:
     at_url = HOOK | {"name": "url.demo.example", "clientConfig": {"url": "https://127.0.0.1:1"}, "failurePolicy": "Ignore"}
     unmatched = at_url | {"name": "unmatched.demo.example", "objectSelector": {"matchLabels": LABELS}}
@@ -206,7 +197,6 @@ def test_only_webhooks_that_a_request_needs_in_vain_are_unserved() -> None:
     assert [webhook.name for webhook in record.unserved_webhooks] == [at_url["name"]]
 
 
-@pytest.mark.long
 def test_a_conversion_webhook_that_nothing_serves_is_named() -> None:
     [stored] = DEFINITION["spec"]["versions"]
     webhook = {"clientConfig": {"service": HOOK["clientConfig"]["service"]}, "conversionReviewVersions": ["v1"]}
@@ -217,7 +207,6 @@ def test_a_conversion_webhook_that_nothing_serves_is_named() -> None:
     assert [webhook.name for webhook in record.unserved_webhooks] == [WIDGETS]
 
 
-@pytest.mark.long
 def test_a_webhook_that_it_does_not_serve_is_named() -> None:
     record = run(operator(setup=[WEBHOOKS]), judge=Counts([2]))
     assert (maps(record.states[1]), record.webhook_calls) == (["a-1", "a-2"], 0)

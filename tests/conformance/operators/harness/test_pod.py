@@ -178,7 +178,6 @@ def test_an_operator_that_dials_its_pods(arguments, verdict, tmp_path):
     assert not any("stub of a" in line for group in result.groups for line in group.log + group.writes)
 
 
-@pytest.mark.long
 def test_without_namespaces_it_runs_as_a_plain_process_and_says_what_is_lost(monkeypatch):
     def refuse(**_):
         raise OSError(errno.EPERM, "unshare: Operation not permitted")

@@ -47,13 +47,11 @@ def with_argument(text: str) -> list[psutil.Process]:
     return [each for each in psutil.process_iter(["cmdline"]) if text in (each.info["cmdline"] or ())]
 
 
-@pytest.mark.long
 def test_a_command_that_does_not_exist() -> None:
     with pytest.raises(InvalidInput, match="cannot run the command: No such file"):
         run(operator(command=("./no-such-operator",)))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("script", "message"),
     [
@@ -69,7 +67,6 @@ def test_an_operator_that_does_not_start(script: str, message: str, monkeypatch:
     assert (ending.reason, ending.message.endswith(message)) == ("no-start", True), ending.message
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("script", ["while :; do :; done", "yes"])
 def test_an_operator_that_is_never_idle(script: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(idleness, "CONCURRENT_S", 0)
@@ -79,7 +76,6 @@ def test_an_operator_that_is_never_idle(script: str, monkeypatch: pytest.MonkeyP
     assert len(record.timeline) < 1000
 
 
-@pytest.mark.long
 def test_it_knows_no_other_cluster(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     for name in ("KUBECONFIG", "KUBE_CONFIG", "KUBERNETES_SERVICE_HOST", "KUBERNETES_MASTER", "HOME"):
         monkeypatch.setenv(name, str(tmp_path / "foreign"))
@@ -102,13 +98,11 @@ def test_the_settings_of_go_are_only_defaults(
     assert (found["GOGC"], found["GOMAXPROCS"]) == (expected, "1")
 
 
-@pytest.mark.long
 def test_its_ports_are_recorded() -> None:
     record = run(operator(command=(*COMMAND, "port={port}")), judge=Counts([2]))
     assert ([address for address, _ in record.listeners], record.fixed_ports) == (["127.0.0.1"], ())
 
 
-@pytest.mark.long
 def test_children_and_daemons_end_with_the_test(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr(deployment, "CONNECT_S", 0)
     started = tmp_path / "started"
@@ -116,7 +110,6 @@ def test_children_and_daemons_end_with_the_test(monkeypatch: pytest.MonkeyPatch,
     assert (started.exists(), with_argument(str(started))) == (True, [])
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL], ids=lambda each: each.name)
 def test_nothing_is_left_when_the_harness_is_ended(number: signal.Signals, tmp_path: Path) -> None:
     started = tmp_path / "started"

@@ -31,7 +31,6 @@ def before(kind: FaultKind, step: int, verb: str, resource: str, name: str = "*"
     return Fault(kind, step, Point(step, verb, resource, name, number), span=2 if kind == "next-step" else 1)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("has_bug", [True, False])
 def test_a_failed_read_is_taken_for_absence(has_bug: bool) -> None:
     tested = operator("careful", *["guesses"] * has_bug, steps=[CREATE, GROW])
@@ -41,7 +40,6 @@ def test_a_failed_read_is_taken_for_absence(has_bug: bool) -> None:
     assert (first != second) == has_bug
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("has_bug", [True, False])
 def test_the_next_step_lands_within_a_reconcile(has_bug: bool) -> None:
     tested = operator("careful", *["rereads"] * has_bug, steps=[CREATE, GROW])
@@ -51,7 +49,6 @@ def test_the_next_step_lands_within_a_reconcile(has_bug: bool) -> None:
     assert ("a-3" not in maps(record.states[2])) == has_bug
 
 
-@pytest.mark.long
 def test_a_step_that_comes_too_early_is_taken_in_its_turn() -> None:
     child = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a-1"}, "data": {"a": "b"}}
     tested = operator(steps=[CREATE, Step("patch", child)])
@@ -60,7 +57,6 @@ def test_a_step_that_comes_too_early_is_taken_in_its_turn() -> None:
     assert {write.step for write in record.writes if write.actor == OPERATOR} == {1}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("has_bug", [True, False])
 def test_another_party_causes_a_conflict(has_bug: bool) -> None:
     record = run(operator("careful", *["drops"] * has_bug), before("touch", 1, "update", WIDGETS, "default/a"), judge=Counts([3]))
@@ -68,7 +64,6 @@ def test_another_party_causes_a_conflict(has_bug: bool) -> None:
     assert ("status" not in record.states[1][WIDGET]) == has_bug
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("step", "verb", "reason"), [(0, "list", "completed"), (1, "get", "exit")])
 def test_an_exit_after_a_failed_read_is_allowed_only_at_the_start(step: int, verb: str, reason: str) -> None:
     fault = before("fail-read", step, verb, WIDGETS)
@@ -76,7 +71,6 @@ def test_an_exit_after_a_failed_read_is_allowed_only_at_the_start(step: int, ver
     assert (record.ending.reason, None in record.reached) == (reason, False)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_batch", [True, False])
 def test_held_events_arrive_singly_or_in_one_batch(is_batch: bool) -> None:
     """Only an operator that gets them singly acts on a Widget that is deleted again."""
@@ -86,7 +80,6 @@ def test_held_events_arrive_singly_or_in_one_batch(is_batch: bool) -> None:
     assert any(write.actor == OPERATOR for write in record.writes) != is_batch
 
 
-@pytest.mark.long
 def test_the_races_of_an_operator() -> None:
     tested = operator("careful", steps=[CREATE, GROW])
     with Harness(tested) as harness:
@@ -122,7 +115,6 @@ def test_only_a_timer_makes_a_repeated_request_a_poll() -> None:
     assert not silence.is_poll("GET", "/a")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("has_bug", [True, False])
 def test_a_read_fails_at_a_restart(has_bug: bool) -> None:
     tested = operator("keyed", *["guesses"] * has_bug, steps=[])
@@ -133,7 +125,6 @@ def test_a_read_fails_at_a_restart(has_bug: bool) -> None:
     assert [write.verb for write in record.writes if write.actor == OPERATOR] == ["create", *["update"] * has_bug]
 
 
-@pytest.mark.long
 def test_a_lag_ends_if_the_start_waits_for_an_event() -> None:
     judge = SimpleNamespace(violated=lambda *_: (), expects=lambda *_: True)
     fault = before("lag", 0, "create", "configmaps", "default/key")

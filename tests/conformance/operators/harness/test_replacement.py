@@ -95,7 +95,6 @@ def test_the_rules_about_converged_states_and_their_controllers_exist():
         assert {*names} <= {SCHEDULER, *ALL_ACCOUNTS}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_planted", [False, True])
 def test_the_rules_of_a_controller_check_its_replacement(plan, monkeypatch, is_planted):
     if is_planted:
@@ -109,7 +108,6 @@ def test_the_rules_of_a_controller_check_its_replacement(plan, monkeypatch, is_p
     )
 
 
-@pytest.mark.long
 def test_each_wrong_object_has_a_finding_after_each_step(plan):
     steps = [{"create": make_workload("ReplicaSet") | {"metadata": {"name": name}}} for name in ("a", "b")]
     record = run(plan(["replicaset-controller"], steps, (REFERENCE, "job-controller")))
@@ -118,13 +116,11 @@ def test_each_wrong_object_has_a_finding_after_each_step(plan):
     assert {(finding.code, finding.objects[0].resource) for finding in findings} == {("missing", "replicasets.apps")}
 
 
-@pytest.mark.long
 def test_a_replacement_that_does_nothing_violates_a_rule_about_converged_states(plan):
     operator = plan(["replicaset-controller"], [{"create": make_workload("ReplicaSet")}], (REFERENCE, "job-controller"))
     assert [*find_violated_rules(run(operator))] == ["replicas_are_reached", "replica_sets_report_their_pods"]
 
 
-@pytest.mark.long
 def test_a_mirroring_controller_that_does_nothing_is_noticed(plan):
     subsets = [{"addresses": [{"ip": "192.0.2.1"}], "ports": [{"port": 80}]}]
     steps = [{"create": {"apiVersion": "v1", "kind": "Endpoints", "metadata": {"name": "a"}, "subsets": subsets}}]
@@ -133,7 +129,6 @@ def test_a_mirroring_controller_that_does_nothing_is_noticed(plan):
     assert [*find_violated_rules(run(operator))] == ["endpoints_are_ready_pods"]
 
 
-@pytest.mark.long
 def test_a_stale_cache_justifies_a_write(plan):
     steps = [{"patch": make("ReplicaSet", replicas=1)}, {"lose-pod": {"selector": {"app": "a"}}}]
     operator = plan(["replicaset-controller"], steps, setup=[make_workload("ReplicaSet")])
@@ -142,7 +137,6 @@ def test_a_stale_cache_justifies_a_write(plan):
     assert (pods, find_violated_rules(record)) == (["create", "delete"], {})
 
 
-@pytest.mark.long
 def test_the_violation_of_a_former_leader_is_marked(plan):
     pods = [make("Pod", "v1", name, containers=[CONTAINER | {"resources": {"requests": {"cpu": 3}}}]) for name in "ab"]
     setup = [make("Node", "v1", "node-1", unschedulable=True), *pods]
@@ -152,7 +146,6 @@ def test_the_violation_of_a_former_leader_is_marked(plan):
     assert (bound[:2], find_violated_rules(record)["capacity_is_kept"].evidence[0].involves_former_leader) == ([2, 1], True)
 
 
-@pytest.mark.long
 def test_the_cluster_goes_on_during_an_outage(plan):
     operator = plan(["job-controller"], [{"create": JOB}])
     plain = run(operator)
@@ -167,7 +160,6 @@ def test_the_cluster_goes_on_during_an_outage(plan):
         assert find_violated_rules(record) == {}
 
 
-@pytest.mark.long
 def test_no_time_in_a_pod_is_in_the_future(plan):
     marker = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "now"}}
     record = run(plan(["job-controller"], [{"create": JOB}, {"create": marker}], setup=[make_workload("ReplicaSet")]))
@@ -179,7 +171,6 @@ def test_no_time_in_a_pod_is_in_the_future(plan):
     assert max(map(parse_epoch_seconds, re.findall(r"\d{4}-[\d-]+T[\d:]+Z", text))) <= parse_epoch_seconds(now)
 
 
-@pytest.mark.long
 def test_a_refused_eviction_is_no_failure_and_dependents_can_be_orphaned(plan):
     budget = make("PodDisruptionBudget", "policy/v1", minAvailable=2, selector={"matchLabels": {"app": "a"}})
     orphan = {"delete": make("ReplicaSet") | {"propagationPolicy": "Orphan"}}

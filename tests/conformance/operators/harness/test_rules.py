@@ -18,9 +18,6 @@ from kubeproof.impl.client.requests import create, merge
 from kubeproof.impl.controllers.rollout import Rollout
 from tests.conformance.operators.harness import widgets
 
-pytestmark = pytest.mark.long
-
-
 CORE, APPS, BATCH = (f"/{group}/v1/namespaces/default" for group in ("api", "apis/apps", "apis/batch"))
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 KINDS = {"pods": CORE, "persistentvolumeclaims": CORE, "services": CORE, "jobs.batch": BATCH}

@@ -20,7 +20,6 @@ CREATE_SET = Step("create", SET | {"spec": {"replicas": 0, "selector": {"matchLa
 
 
 @pytest.mark.parametrize("verb", ["patch", "apply"])
-@pytest.mark.long
 def test_steps_write_subresources(verb: Any) -> None:
     labelled = {"metadata": {"name": "a", "labels": {"a": "b"}}}
     scale = Step(verb, SET | {"subresource": "scale", "spec": {"replicas": 1}})
@@ -32,13 +31,11 @@ def test_steps_write_subresources(verb: Any) -> None:
     assert record.states[-1][Key("replicasets.apps", "default", "a")]["spec"]["replicas"] == 1
 
 
-@pytest.mark.long
 def test_a_subresource_must_exist() -> None:
     record = run(operator(steps=[CREATE, Step("patch", WIDGET | STATUS | {"subresource": "status"})]), judge=Counts([2, 2]))
     assert record.ending.message.endswith("Widget has no subresource status; it has none")
 
 
-@pytest.mark.long
 def test_a_step_without_effect_is_noted() -> None:
     steps = [CREATE, CREATE._replace(verb="patch"), Step("patch", WIDGET | STATUS)]
     assert run(operator(steps=steps), judge=Counts([2] * 3)).steps_without_effect == (2,)

@@ -54,7 +54,6 @@ def steps() -> tuple[Transition, ...]:
     return tuple(exploration.taken_steps())
 
 
-@pytest.mark.long
 def test_states_are_whole_servers() -> None:
     states = {step.state for _, _, _, step in steps() if isinstance(step.state, Cluster)}
     assert len(states) > 1000
@@ -62,7 +61,6 @@ def test_states_are_whole_servers() -> None:
         assert Server.restore(Options(), state.server, NOW_MS).export(NOW_MS) == state.server
 
 
-@pytest.mark.long
 def test_a_restore_ends_all_streams_and_nothing_else_of_clients() -> None:
     restores = [(before, step.state) for _, before, _, step in steps() if labels.RESTORED in step.labels]
     assert len(restores) > 300

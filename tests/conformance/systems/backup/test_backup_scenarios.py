@@ -26,7 +26,6 @@ def broken_by(**settings: Any) -> str | None:
     return None
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("writes", [2, 3])
 def test_a_bump_is_large_enough_if_it_is_larger_by_two_than_what_can_be_lost(writes: int) -> None:
     """A backup has one write at least."""
@@ -40,7 +39,6 @@ def test_all_bugs_are_looked_at() -> None:
     assert len(WITH_BUGS) == 7
 
 
-@pytest.mark.long
 def test_every_label_is_borne_somewhere_and_told() -> None:
     borne: Counter[str] = Counter()
     for model in (backup.model(writes=2, bump=3, compactions=1), backup.model(writes=2, bump=3, disconnects=1)):

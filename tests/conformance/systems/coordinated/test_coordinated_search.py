@@ -108,7 +108,6 @@ def test_versions_are_validated():
         search("versions=new")
 
 
-@pytest.mark.long
 def test_files_with_the_gate_get_a_search_of_their_election(tmp_path):
     flags = {name: {"feature-gates": GATE} for name in ("kube-apiserver", SCHEDULER)}
     inputs = UserInputs([write(tmp_path, flags=flags, versions={f"{SCHEDULER} on cp-2": "1.33"})])

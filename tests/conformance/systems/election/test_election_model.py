@@ -169,7 +169,6 @@ def as_far_as_it_matters(state: GlobalState) -> GlobalState:
     return state._replace(locals=tuple(of_candidate(each) if isinstance(each, Candidate) else each for each in state.locals))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("depth", "settings"),
     [
@@ -236,7 +235,6 @@ def component(**settings: Any) -> CandidateComponent:
     return system.candidates[0]
 
 
-@pytest.mark.long
 @given(st.integers(2, 6), st.lists(st.booleans(), max_size=60))
 def test_of_k_ticks_a_slow_clock_skips_at_most_one(k: int, wishes: list[bool]) -> None:
     """In any stretch of time it skips no more than the rate allows, rounded up."""
@@ -313,7 +311,6 @@ def events_of(system: Election, number: int, state: Local) -> Iterator[Event]:
         yield from (TICK, SKIP)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "settings",
     [
@@ -348,7 +345,6 @@ def test_renamed_candidates_take_renamed_steps(settings: dict[str, Any]) -> None
     assert judged > 200
 
 
-@pytest.mark.long
 def test_one_of_each_orbit_is_visited() -> None:
     every, one_of_each = explored(election.model(3)), explored(election.model(3, symmetry=True))
     assert every.statistics.distinct / 6 <= one_of_each.statistics.distinct < every.statistics.distinct / 4

@@ -31,8 +31,6 @@ from tests.conformance.refinement.steps import explored
 from tests.conformance.refinement.weight import require_weight
 from tests.sampling import sample
 
-pytestmark = pytest.mark.long
-
 RELEASES_FIRST = ("election-timing-safe-release", "election-timing-release-no-lease-is-long-enough", "election-release-first")
 """Here a leader that has lost its lease releases it before it ends the guarded context, as client-go does."""
 

@@ -31,7 +31,6 @@ def test_big_scenarios_can_be_made(name: str) -> None:
     assert list(generate_successors(model, make_initial_state(model)))
 
 
-@pytest.mark.long
 def test_every_label_is_borne_somewhere_and_told() -> None:
     borne: Counter[str] = Counter()
     runs: tuple[dict[str, Any], ...] = (
@@ -94,7 +93,6 @@ def test_what_makes_no_sense_is_refused(settings: dict[str, Any], problem: str) 
         election.model(**settings)
 
 
-@pytest.mark.long
 def test_a_counterexample_is_readable() -> None:
     result = explore("election-no-fencing", (), Limits())
     assert result.verdict is Verdict.VIOLATED
@@ -109,7 +107,6 @@ def test_a_counterexample_is_readable() -> None:
     assert "it is accepted, although a later leader has written already" in lines[-1]
 
 
-@pytest.mark.long
 def test_states_are_described_in_short_lines() -> None:
     texts = set()
     runs: tuple[dict[str, Any], ...] = (

@@ -29,7 +29,6 @@ def at_most_one_leads(model: Model) -> bool:
 RATIOS = {0: Fraction(1), 2: Fraction(2), 3: Fraction(3, 2)}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("slow_clocks", sample(RATIOS, [3]))
 @pytest.mark.parametrize(
     ("release_on_cancel", "cancel_before_release"), [(False, False), (True, False), (True, True)], ids=["", "release", "mended"]
@@ -51,7 +50,6 @@ def test_requests_that_are_answered_at_once(
     assert not at_most_one_leads(election.model(lease_duration=safe - 1, slow_clocks=slow_clocks, **settings))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("request_timeout", "slow_clocks", "release", "safe"),
     [
@@ -81,7 +79,6 @@ def test_answers_that_take_time(request_timeout: int, slow_clocks: int, release:
     assert not at_most_one_leads(election.model(lease_duration=safe - 1, **settings))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("lease_duration", [4, 16, 64])
 def test_no_lease_makes_up_for_a_release_that_comes_first(lease_duration: int) -> None:
     """If its answer takes time, another candidate finds the lease free while the work goes on."""
@@ -89,14 +86,12 @@ def test_no_lease_makes_up_for_a_release_that_comes_first(lease_duration: int) -
     assert not at_most_one_leads(election.model(lease_duration=lease_duration, **settings))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("lease_duration", [4, 10])
 def test_no_lease_makes_up_for_a_client_without_a_timeout(lease_duration: int) -> None:
     """No deadline runs while a candidate acquires: it may learn that it leads when its lease has expired."""
     assert not at_most_one_leads(election.model(lease_duration=lease_duration, latency=True))
 
 
-@pytest.mark.long
 def test_a_timeout_of_the_client_shortens_a_release() -> None:
     """There the formula is too strict: a release ends after two requests that fail, not only at its deadline."""
     settings: dict[str, Any] = {"renew_deadline": 3, "request_timeout": 1, "failures": 5, "release_on_cancel": True}

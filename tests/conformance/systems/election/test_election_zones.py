@@ -42,7 +42,6 @@ def states_in(zones: Zones, zone: Zone) -> set[GlobalState]:
     }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "timing", sample([(4, 2, 1), (7, 5, 3), (8, 5, 3)], [(4, 2, 1)]), ids=lambda timing: "-".join(map(str, timing))
 )
@@ -88,7 +87,6 @@ def _compare(settings: dict[str, Any]) -> None:
     assert set().union(*(states_in(zones, zone) for zone in zones.steps)) == states_by_ticks(model)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("renew_deadline", "retry_period"),
     [(40, 10), *(pytest.param(*each, marks=pytest.mark.slow) for each in ((107, 26), (240, 60), (3000, 600)))],
@@ -103,7 +101,6 @@ def test_the_bound_of_timings_as_people_write_them(renew_deadline: int, retry_pe
     assert (unsafe.verdict, unsafe.property) == (Verdict.VIOLATED, "one_guarded_leader")
 
 
-@pytest.mark.long
 def test_a_counterexample_with_symbolic_time_can_be_replayed() -> None:
     result = explore("election-timing-just-below-operators", (), Limits())
     evidence = result.details["evidence"]

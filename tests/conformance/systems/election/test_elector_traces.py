@@ -77,7 +77,6 @@ def draw_traces(draw):
     return make_trace(*events, end_s=time_s + draw(st.integers(1, 6)))
 
 
-@pytest.mark.long
 @settings(max_examples=200, deadline=None, derandomize=True)
 @given(draw_traces())
 def test_the_guards_reject_what_a_naive_oracle_rejects(trace):

@@ -26,8 +26,6 @@ from kubeproof.conformance.systems.election.failover_time import (
 from kubeproof.impl.election.options import Options
 from tests.conformance.systems.election import elector_times
 
-pytestmark = pytest.mark.long
-
 TICK = Fraction(1, 5)
 """With retry periods of whole seconds, the longest sleep of a candidate is a whole number of such ticks."""
 TIMINGS = [(15, 10, 2), (5, 3, 1), (3, 2, 1), (11, 10, 3), (8, 7, 3)]

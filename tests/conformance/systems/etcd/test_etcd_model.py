@@ -29,8 +29,6 @@ from kubeproof.impl.etcd.requests import ClusterMemberAttrSetRequest, InternalRa
 from kubeproof.impl.store import KeyValue
 from kubeproof.impl.store.requests import PutRequest, PutResponse, RangeRequest, RangeResponse, ResponseHeader
 
-pytestmark = pytest.mark.long
-
 PUT = InternalRaftRequest(1, PutRequest(b"a", b"v"))
 CLIENT = ClientComponent(2, (1,), (1,))
 

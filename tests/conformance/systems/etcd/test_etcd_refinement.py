@@ -14,7 +14,6 @@ def find_reasons():
     return {(each.why.action, each.why.reason) for each in refine(RAFT, *explored(cluster)).refused}
 
 
-@pytest.mark.long
 def test_a_vote_that_is_not_synced_is_rejected(monkeypatch):
     assert find_reasons() == set()
     sync = member._DOES[member.Phase.SYNC]

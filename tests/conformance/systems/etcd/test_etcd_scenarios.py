@@ -31,7 +31,6 @@ def test_big_scenarios_can_be_made(name: str) -> None:
     assert list(generate_successors(model, make_initial_state(model)))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("bug", ["read_index_id_reused", "read_index_context_reused"])
 def test_either_half_of_the_bug_alone_shows_nothing(bug: str) -> None:
     """etcd and Raft have each mended their own (etcd#20418, raft#397)."""

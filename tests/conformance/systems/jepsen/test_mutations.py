@@ -19,9 +19,6 @@ from tests.conformance.histories.mutation import Edit, Legal, Lines, edits, outc
 from tests.conformance.histories.wing_gong import is_linearizable
 from tests.recorded import EXTERNAL, skip_without
 
-pytestmark = pytest.mark.long
-
-
 GIVEN = EXTERNAL / "histories"
 TYPES = "invoke", "ok", "fail", "info"
 FUNCTIONS = {"register": ("read", "write", "cas"), "log": ("get", "put", "append"), "transactions": ("txn",)}

@@ -56,7 +56,6 @@ def test_a_job_whose_cached_status_lacks_a_success():
     assert find_reasons("job", "scripted", script="stale-job") == set()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "hide", "guards"),
     [
@@ -79,14 +78,12 @@ def test_a_budget_whose_controller_has_not_observed_a_deletion(run_script):
     assert run_script("disruption", "budget", Delay(["pods"]), *actions) == {"observed_health"}
 
 
-@pytest.mark.long
 def test_a_node_whose_renewals_are_not_observed():
     options = {"script": "late-heartbeats", "delays": True}
     assert find_reasons("nodes", "scripted", **options) == {"prompt_watches"}
     assert find_reasons("nodes", "scripted", **options, fixed=True) == set()
 
 
-@pytest.mark.long
 def test_a_node_whose_cached_renewals_are_ignored(monkeypatch):
     assert find_reasons("nodes", "control-plane", cluster="renewed-lease", bugs=["unseen_renewals_missing"]) == {"prompt_watches"}
     monkeypatch.setattr(node_lifecycle, "_renewal", lambda _lease: "")
@@ -94,7 +91,6 @@ def test_a_node_whose_cached_renewals_are_ignored(monkeypatch):
     assert find_reasons("nodes", "scripted", script="late-heartbeats") == {"evict.grace_period"}
 
 
-@pytest.mark.long
 def test_a_range_that_another_leader_has_assigned(monkeypatch):
     reconcile = node_ipam._reconcile
 
@@ -107,7 +103,6 @@ def test_a_range_that_another_leader_has_assigned(monkeypatch):
     assert find_reasons("cloud", "control-plane", cluster="node-ranges", bugs=bugs) == {"ranges_observed"}
 
 
-@pytest.mark.long
 def test_a_load_balancer_that_is_retried_after_its_finalizer_was_removed(run_script):
     creation = SCRIPTS["balancers"]().actions[0]
     actions = patch(SERVICES, "brief", metadata={"finalizers": None}), Wait(6)

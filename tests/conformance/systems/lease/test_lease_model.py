@@ -21,8 +21,6 @@ from kubeproof.conformance.systems.lease.model.member import NOW_MS, Member, is_
 from kubeproof.impl.etcd.leases import EXPIRY, NO_TERM, Leases, Output
 from kubeproof.impl.store import KeyValue, Server
 
-pytestmark = pytest.mark.long
-
 SETTINGS: dict[str, Any] = {"keepalives": 1, "ticks": 2, "crashes": 1, "members": 1, "revocations": 1}
 
 

@@ -54,7 +54,6 @@ def test_each_rule_has_a_mistake() -> None:
     assert {rule.id for subject in SUBJECTS.values() for rule in subject.rules} == set(ROWS)
 
 
-@pytest.mark.long
 def test_a_counterexample_says_who_did_what_and_replays() -> None:
     with planted("sent_is_durable") as scenario:
         result = explore(scenario, (), Limits())

@@ -30,8 +30,6 @@ from tests.conformance.refinement.inductive import hold_along
 from tests.conformance.refinement.locality import Locality
 from tests.conformance.refinement.weight import require_weight
 
-pytestmark = pytest.mark.long
-
 SIZES = {
     "raft-crash": ("raft-crash", ("proposals=0",)),
     "raft-membership": ("raft-membership", ("proposals=0",)),

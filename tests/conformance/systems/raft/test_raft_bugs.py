@@ -10,8 +10,6 @@ from kubeproof.conformance.systems.raft.model.setup import EXPLORED_APPLICATION_
 from kubeproof.impl.raft.bugs import KNOWN_BUGS
 from kubeproof.models import catalogue
 
-pytestmark = pytest.mark.long
-
 RAFT = [path.stem for path in list_shipped(BUGS) if "system: raft\n" in path.read_text()]
 
 

@@ -42,7 +42,6 @@ def search(setup: Setup) -> set[GlobalState]:
     return seen
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", sample(SETUPS, ("plain", "three", "crash", "transfer", "slow")))
 def test_nothing_is_dropped_that_matters(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     setup = SETUPS[name]

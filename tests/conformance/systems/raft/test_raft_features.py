@@ -17,9 +17,6 @@ from kubeproof.conformance.systems.raft.trace import RaftChecker
 from kubeproof.conformance.systems.raft.trace.raft_events import Event
 from tests.conformance.systems.raft.raft_walks import FEATURES, walk
 
-pytestmark = pytest.mark.long
-
-
 WALKS, STEPS = 2, 70
 
 

@@ -25,7 +25,6 @@ from kubeproof.impl.raft.types import Message, MessageType, StateType
 CAMPAIGN, RESTART = Event("campaign"), Event("restart", costs="crashes")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "model",
     [
@@ -71,7 +70,6 @@ def inside(state: Local) -> bool:
     return isinstance(state, Running) and state.term <= 2 and len(state.log) <= 4
 
 
-@pytest.mark.long
 def test_bounds_and_budgets_are_kept() -> None:
     """Two terms begin with an entry each, and there is one proposal."""
     bounded = Property("inside", "Terms and logs are bounded.", inside)
@@ -81,7 +79,6 @@ def test_bounds_and_budgets_are_kept() -> None:
     assert exploration.witnessed.keys() == {"elected", "committed"}
 
 
-@pytest.mark.long
 def test_a_prepared_beginning_is_one_of_the_implementation() -> None:
     """Member 1 leads, everybody has applied its entry, the client has heard of it, and the way there is recorded, too."""
     setup = Setup(3, reads=1, slow_writes=2, slow_applies=3, candidates=1, elected=True)
@@ -104,7 +101,6 @@ def check(events: list[raft_events.Event]) -> None:
         checker.take(line, event)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("model", "found", "rejected_as"),
     [
@@ -175,7 +171,6 @@ def test_unknown_bugs_and_impossible_sizes_are_refused() -> None:
         raft.model(3, learners=2, spares=1)
 
 
-@pytest.mark.long
 def test_a_panic_is_a_state_of_its_own() -> None:
     model = raft.model(3, terms=2, proposals=1, heartbeats=1, messages=3, bugs=("commit_beyond_matched_prefix",))
     with pytest.raises(Broken) as broken:

@@ -22,7 +22,6 @@ def test_a_vote_is_a_sentence():
     assert "at" not in result.details  # the lines of its Run are events of Raft, not steps
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("first", range(2))
 def test_random_steps_have_sentences_without_notation(first):
     choose = random.Random(first).choice

@@ -110,7 +110,6 @@ def test_every_local_step_is_one_of_the_specification(name: str) -> None:
     assert len(members) > STEPS_MIN.get(name, 500)
 
 
-@pytest.mark.long
 def test_every_scenario_is_judged_or_has_what_raft_leaves_out() -> None:
     left_out = {name: RAFT.leaves_out(model_of(name)) for name in named("quick")}
     assert {name: what for name, what in left_out.items() if what} == {name: [what] for name, what in LEFT_OUT.items()}
@@ -124,7 +123,6 @@ def test_every_action_is_used() -> None:
     assert set(spec.raft.actions) == set(used)
 
 
-@pytest.mark.long
 def test_late_grants_of_a_pre_vote_count() -> None:
     """That is why grants for the present term count in `campaign_after_pre_vote`, and what `no_disruption` allows for."""
 
@@ -142,20 +140,17 @@ def test_late_grants_of_a_pre_vote_count() -> None:
     assert any(map(is_late, taken("late pre-votes")[1]))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", BUGS)
 def test_a_bug_is_a_step_that_no_action_allows(name: str) -> None:
     refused = [each.why for each in judged(name).refused]
     assert BUGS[name] in {(why.action, why.guard or why.symbol) for why in refused}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", HARMLESS)
 def test_a_bug_that_breaks_nothing_here_is_allowed(name: str) -> None:
     assert judged(name).refused == []
 
 
-@pytest.mark.long
 def test_every_bug_is_refused_or_listed() -> None:
     judgeable = [name for name in named("bugs") if not RAFT.leaves_out(model_of(name))]
     assert {name for name in judgeable if "raft" not in load(name).bug.refused_by} == set(HARMLESS)
@@ -178,7 +173,6 @@ SENT = {symbol for symbol in spec.raft.symbols if isinstance(symbol, Relation) a
 RAFT_IS_LOCAL = Locality(OWN, SENT)
 
 
-@pytest.mark.long
 def test_actions_read_and_change_own_tuples_and_what_was_sent() -> None:
     assert list(RAFT_IS_LOCAL.find_breaches(spec.raft)) == []
 
@@ -301,7 +295,6 @@ MESSAGES: dict[MessageType, Set[Symbol]] = {
 """What is told without a reason, and what shows that."""
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("role", "change", "shows"), CHANGES.values(), ids=list(CHANGES))
 def test_a_planted_change_is_shown_by_its_relations_only(
     role: StateType, change: Callable[[Running], Running], shows: Set[Symbol]
@@ -311,7 +304,6 @@ def test_a_planted_change_is_shown_by_its_relations_only(
 
 
 @pytest.mark.parametrize(("kind", "shows"), MESSAGES.items(), ids=[kind.name for kind in MESSAGES])
-@pytest.mark.long
 def test_a_planted_message_is_shown_by_its_relation_only(kind: MessageType, shows: Set[Symbol]) -> None:
     member = state_of(FOLLOWER)
     told = RaftMessage(kind, member.id % 3 + 1, member.id, member.term)
@@ -336,7 +328,6 @@ def test_every_relation_that_changes_carries_weight() -> None:
 # ---- the command
 
 
-@pytest.mark.long
 def test_a_scenario_is_judged_on_demand() -> None:
     result = explore("raft-elections", [], Limits(), How(refines=("raft",)))
     assert result.verdict is Verdict.HOLDS
@@ -359,13 +350,11 @@ def test_what_the_map_does_not_speak_of_is_invalid(scenario: str, name: str, exp
         explore(scenario, [], Limits(), How(refines=(name,)))
 
 
-@pytest.mark.long
 def test_nothing_to_judge_is_no_pass() -> None:
     with pytest.raises(InvalidInput, match="expected steps that the specification raft covers, found none"):
         refine(RAFT, taken("no proposals")[0], [])
 
 
-@pytest.mark.long
 def test_a_step_that_no_action_allows_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
     twice = taken("raft-vote-granted-twice")[1]
     monkeypatch.setattr(Exploration, "taken_steps", lambda _: iter(twice))

@@ -17,8 +17,6 @@ from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.symmetry import Ids, rename
 from tests.conformance.systems.raft.raft_walks import FEATURES, walk
 
-pytestmark = pytest.mark.long
-
 ALIKE = {
     "plain": Setup(3, terms=3, proposals=3, heartbeats=2, messages=6),
     "crash": Setup(3, terms=3, proposals=2, crashes=3, drops=3, messages=6),

@@ -35,8 +35,6 @@ from kubeproof.models.raft import Index, Node, Term, raft
 from tests.conformance.refinement.steps import explored
 from tests.conformance.refinement.weight import require_weight
 
-pytestmark = pytest.mark.long
-
 REFINING: dict[str, tuple[str, ...]] = {
     "as it is": (),
     "reads asked again": ("terms=1", "reads=2", "read_retries=1"),

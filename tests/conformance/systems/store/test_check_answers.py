@@ -359,7 +359,6 @@ def test_nothing_is_asked_of_a_dead_server(tmp_path: Path) -> None:
 # ---- recordings of real servers
 
 
-@pytest.mark.long
 def test_recordings_of_real_servers() -> None:
     rows = [row.split("\t") for row in (GIVEN / "EXPECTED.tsv").read_text().splitlines()]
     rows = [row for row in rows if row[0].startswith(("answers/a", "answers/edited")) and "a16" not in row[0]]

@@ -274,7 +274,6 @@ def test_given_recordings(name: str) -> None:
     assert check_file(str(GIVEN / "answers" / name), None, Limits()).verdict is Verdict.HOLDS
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", SMALL)
 @pytest.mark.parametrize("nth", range(8))
 def test_a_changed_event_is_found_at_its_line(tmp_path: Path, name: str, nth: int) -> None:

@@ -56,7 +56,6 @@ def steps() -> tuple[Transition, ...]:
     return tuple(exploration.taken_steps())
 
 
-@pytest.mark.long
 def test_states_are_whole_servers() -> None:
     states = {step.state for _, _, _, step in steps() if isinstance(step.state, Member)}
     assert len(states) > 300
@@ -64,7 +63,6 @@ def test_states_are_whole_servers() -> None:
         assert Server.restore(Options(), state.server, NOW_MS).export(NOW_MS) == state.server
 
 
-@pytest.mark.long
 def test_a_crash_loses_what_was_not_committed_and_nothing_else() -> None:
     crashes = [(before, step.state) for _, before, _, step in steps() if labels.CRASHED in step.labels]
     assert len(crashes) > 100

@@ -24,7 +24,6 @@ def test_scenarios_name_bugs_that_there_are() -> None:
     assert len(WITH_BUGS) >= 11
 
 
-@pytest.mark.long
 def test_every_label_is_borne_somewhere_and_told() -> None:
     borne: Counter[str] = Counter()
     runs: tuple[dict[str, Any], ...] = (

@@ -33,7 +33,6 @@ PUT = menu.PUT
 # ---- invariants, with all that was ever sent
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "settings"),
     [

@@ -26,7 +26,6 @@ def test_every_bug_of_watches_has_a_scenario() -> None:
     assert len(of_watches) == 7
 
 
-@pytest.mark.long
 def test_every_label_is_borne_somewhere_and_told() -> None:
     borne: Counter[str] = Counter()
     runs: tuple[dict[str, Any], ...] = (

@@ -236,7 +236,6 @@ def test_configurations_that_are_rejected(client, query, change, code):
 CONFIGURATIONS = st.dictionaries(st.sampled_from("abcd"), st.sampled_from("12"))
 
 
-@pytest.mark.long
 @settings(max_examples=30, deadline=None)
 @given(st.lists(st.tuples(st.sampled_from(["one", "two"]), CONFIGURATIONS), min_size=1, max_size=6))
 def test_applying_twice_changes_nothing(steps):
@@ -248,7 +247,6 @@ def test_applying_twice_changes_nothing(steps):
         assert fields.items() <= once.get("data", {}).items()
 
 
-@pytest.mark.long
 @settings(max_examples=30, deadline=None)
 @given(st.lists(st.tuples(st.sampled_from(["one", "two"]), CONFIGURATIONS), min_size=1, max_size=6))
 def test_managers_with_different_fields_never_conflict(steps):

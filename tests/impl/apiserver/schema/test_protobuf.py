@@ -101,7 +101,6 @@ def test_malformed_objects_are_rejected(data):
         parse_protobuf(data, "v1", "Pod")
 
 
-@pytest.mark.long
 @settings(deadline=None, max_examples=150)
 @given(st.integers(0, len(POD)), st.integers(0, len(POD)), st.binary(max_size=3))
 def test_damaged_objects_are_read_or_rejected(start, end, inserted):

@@ -37,7 +37,6 @@ def test_fields(type_, field, expected):
     assert {name: getattr(found, name) for name in expected} == expected
 
 
-@pytest.mark.long
 def test_types_are_read_only_when_needed():
     program = """
 import sys

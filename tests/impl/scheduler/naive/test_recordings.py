@@ -23,7 +23,6 @@ def cases(path):
         return [json.loads(line) for line in lines]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.name)
 def test_recorded_decisions(path):
     for case in cases(path):

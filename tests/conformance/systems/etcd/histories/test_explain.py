@@ -58,7 +58,6 @@ def is_possible(operations: Sequence[Operation], kept: Collection[int]) -> bool:
     return bool(states)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seeds", [range(200), pytest.param(range(200, 20_000), marks=pytest.mark.slow)])
 def test_minimal_cores(seeds: range) -> None:
     sizes = set()

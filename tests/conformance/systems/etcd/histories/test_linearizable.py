@@ -15,7 +15,6 @@ from tests.conformance.systems.etcd.histories.etcd_model import EtcdModel, calle
 from tests.conformance.systems.etcd.histories.random_etcd import changed, history
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seeds", [range(300), pytest.param(range(300, 20_000), marks=pytest.mark.slow)])
 def test_random_histories(seeds: range) -> None:
     verdicts = []

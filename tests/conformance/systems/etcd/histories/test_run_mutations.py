@@ -150,7 +150,6 @@ LEGAL = (
 )
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("each", [2, pytest.param(1_000, marks=pytest.mark.slow)])
 def test_edits(tmp_path: Path, each: int) -> None:
     def verdict_of(lines: Lines) -> str:

@@ -30,7 +30,6 @@ def verdict(plan: Plan) -> tuple[Verdict, str | None]:
     return run_into(plan, Limits(), None)[:2]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("nodes", sample([1, 3, 5], [1]))  # `verify --shipped` simulates three and five.
 def test_promises_are_kept(nodes: int) -> None:
     assert verdict(make_plan(nodes, 3, ["all"])) == (Verdict.HOLDS, None)
@@ -43,7 +42,6 @@ def test_many_clusters_keep_their_promises(first: int) -> None:
     assert failed == []
 
 
-@pytest.mark.long
 def test_a_run_is_repeated_and_checked(tmp_path: Path) -> None:
     """The same plan gives the same bytes, which `kubeproof check` judges in the same way."""
     plan, written, again = make_plan(3, 1, [], ["keys_only_without_lease"]), io.BytesIO(), io.BytesIO()
@@ -67,7 +65,6 @@ def test_wrong_parameters_are_named(given: dict[str, object], place: str) -> Non
         make_plan(**given)  # type: ignore[arg-type]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("row", [pytest.param(each, marks=() if each.bug in QUICK else pytest.mark.slow) for each in FOUND])
 def test_a_bug_is_found(row: Found) -> None:
     """With the bug a property is violated that holds without it."""

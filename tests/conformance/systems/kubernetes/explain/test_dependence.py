@@ -34,8 +34,6 @@ from kubeproof.impl.controllers.job_indexes import parse_indexes
 from tests.conformance.systems.kubernetes.logs.test_explanations import ID, list_statuses, record, select
 from tests.recorded import TESTDATA
 
-pytestmark = pytest.mark.long
-
 
 def check(events):
     return check_log(events, is_eks=False, snapshot=None)

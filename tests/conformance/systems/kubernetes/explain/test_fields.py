@@ -77,7 +77,6 @@ def record_text():
     return json.dumps([event for event in cluster.events if event["responseStatus"]["code"] < 300])
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("write", "field", "value"),
     [
@@ -118,7 +117,6 @@ def test_a_wrong_field_is_proven_and_no_other(prove, write, field, value):
     assert prove(events) == [events.index(event) + 1]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("sender", ["generic-garbage-collector", "job-controller"])
 def test_the_pod_of_a_replica_set_is_not_for_others_to_delete(prove, sender):
     events = json.loads(record_text())
@@ -127,14 +125,12 @@ def test_the_pod_of_a_replica_set_is_not_for_others_to_delete(prove, sender):
     assert prove(events) == [events.index(event) + 1]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("omitted", ["pods/", "pods/status", "replicasets/", "replicasets/status", "services/", "deployments/"])
 def test_a_policy_that_omits_a_resource_makes_no_field_wrong(prove, omitted):
     events = json.loads(record_text())
     assert prove([event for event in events if "{resource}/{subresource}".format(**event["objectRef"]) != omitted]) == []
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("omitted", ["/eviction", "/deployments"])
 @skip_without("trials/lived-in-logs")
 def test_a_snapshot_does_not_stand_in_for_omitted_writes(omitted):
@@ -145,7 +141,6 @@ def test_a_snapshot_does_not_stand_in_for_omitted_writes(omitted):
     assert all(write.doubt for write in result.details.unexplained_writes)
 
 
-@pytest.mark.long
 def test_a_template_that_the_first_write_has_replaced_is_known_only_from_the_status(prove):
     events = record_running()
     select(events, "create", "replicasets")[0]["requestObject"]["spec"]["template"]["spec"]["containers"][0]["image"] = "older"
@@ -177,7 +172,6 @@ def test_the_name_of_a_node_needs_neither_the_node_nor_a_fresh_cache(wanted, is_
     assert (deviation.gap is None) == is_proven
 
 
-@pytest.mark.long
 def test_a_kind_without_bodies_takes_one_entry():
     events = record_running()
     bare = select(events, "update", "endpointslices")

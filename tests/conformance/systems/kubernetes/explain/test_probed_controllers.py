@@ -14,8 +14,6 @@ from kubeproof.impl.client.requests import SECRETS
 from kubeproof.impl.controllers.legacy_tokens import CLEANER
 from tests.conformance.systems.kubernetes.explain.probe_calls import read_calls
 
-pytestmark = pytest.mark.long
-
 
 def list_deviations(calls):
     account = explain_writes(calls, Settings(is_complete=True))

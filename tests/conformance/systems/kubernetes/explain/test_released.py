@@ -12,8 +12,6 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 
-pytestmark = pytest.mark.long
-
 
 @cache
 def check_release(release):

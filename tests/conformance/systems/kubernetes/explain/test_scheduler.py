@@ -94,7 +94,6 @@ def list_explained(seed, write, choices):
     return explained
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seeds", [range(10), pytest.param(range(10, 200), marks=pytest.mark.slow)])
 def test_exactly_the_right_decisions_are_explained(seeds):
     outcomes = set()

@@ -67,7 +67,6 @@ def test_each_controller_of_the_reference_has_a_subject():
     assert {controller.flag_name for controller in controllers} - {""} <= {subject.name for subject in SUBJECTS}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("controller", SCRIPTS)
 def test_the_writes_of_a_script_are_explained_until_one_is_changed(controller):
     calls = record_script(SCRIPTS[controller].split()[0])
@@ -87,7 +86,6 @@ def test_the_writes_of_a_script_are_explained_until_one_is_changed(controller):
         assert call.place in [deviation.place for deviation in explain(controller, changed).deviations], call.path
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("controller", "script"),
     [
@@ -113,7 +111,6 @@ def test_a_controller_that_stops_is_missing_a_write(controller, script):
     assert not any(find_omissions(subject, own[-1].release, Store(calls, COMPLETE), own, 0, calls[-1].ended))
 
 
-@pytest.mark.long
 def test_a_namespace_is_finalized_without_rewording_its_conditions():
     calls = deepcopy(record_script("namespaces"))
     for call in calls:

@@ -76,7 +76,6 @@ def test_an_eviction_needs_a_taint(effect, after_s, verdict):
     assert judge_deletion(log) == verdict
 
 
-@pytest.mark.long
 def test_a_real_eviction_may_lose_its_mark_while_it_waits():
     events = load(Path(__file__).with_name("released") / "throttled-eviction.log.gz")
     erasure = [event for event in select(events, "patch", "pods", "status") if event["objectRef"]["name"] == "web-xll2q"][-1]
@@ -109,7 +108,6 @@ def record_scaling(before_s, after_s):
     return deepcopy(cluster.events)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("before_s", "after_s"), [(4, 20), (20, 3)])
 @pytest.mark.parametrize(
     ("resource", "part", "fields"),
@@ -128,7 +126,6 @@ def test_unseen_pods_do_not_excuse_any_count_near_a_cut(before_s, after_s, resou
     assert list_outcomes(check(events))[events.index(event) + 1] in ("unexplained", "violated")
 
 
-@pytest.mark.long
 def test_no_unseen_replica_set_has_updated_pods():
     events = [event for event in record_running() if event["responseStatus"]["code"] < 300]
     event = select(events, "update", "deployments", "status")[-1]

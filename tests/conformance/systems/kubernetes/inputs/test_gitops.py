@@ -20,8 +20,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import 
 from tests.conformance.cli.test_repositories import CHART, needs_helm, write
 from tests.conformance.manifests.test_reading import BUDGET, WEB
 
-pytestmark = pytest.mark.long
-
 needs_kustomize = pytest.mark.skipif(not (shutil.which("kustomize") or shutil.which("kubectl")), reason="no kustomize")
 URL = "https://example.invalid/team/deploy.git"
 OWN = {"kind": "GitRepository", "name": "flux-system"}
@@ -183,6 +181,7 @@ FOLDERS = {"git": {"repoURL": URL, "directories": [{"path": "apps/*"}, {"path": 
 FILES = {"git": {"repoURL": URL, "files": [{"path": "apps/**/config.json"}]}}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("root", "names"),
     [
@@ -249,6 +248,7 @@ def test_an_application_gets_only_the_neighbours_of_its_pods():
     assert [*map(str, found.neighbours)] == ["PodDisruptionBudget web", "ServiceAccount used"]
 
 
+@pytest.mark.long
 @needs_kustomize
 @pytest.mark.parametrize(
     "root",
@@ -264,6 +264,7 @@ def test_patches_and_namespaces(root):
     assert (value["metadata"]["namespace"], value["spec"]["replicas"]) == ("live", 7)
 
 
+@pytest.mark.long
 @needs_kustomize
 def test_a_file_beside_a_root_is_not_lost():
     write({"web/kustomization.yaml": "resources: [web.yaml]", "web/web.yaml": WEB + make_remote_release("1"), "b.yaml": BUDGET})
@@ -287,6 +288,7 @@ LAYERS = {
 }
 
 
+@pytest.mark.long
 @needs_helm
 @needs_kustomize
 @pytest.mark.parametrize("replicas", LAYERS)
@@ -295,6 +297,7 @@ def test_the_order_of_values(replicas):
     assert read_deployment(found)["spec"]["replicas"] == replicas
 
 
+@pytest.mark.long
 @needs_helm
 def test_a_remote_chart_comes_from_a_folder_or_the_cache():
     write(CHART, ".theirs")
@@ -308,6 +311,7 @@ def test_a_remote_chart_comes_from_a_folder_or_the_cache():
     assert isinstance(follow({"root.yaml": make_remote_release("2.x")})[0].error, Unavailable)
 
 
+@pytest.mark.long
 @needs_helm
 @needs_kustomize
 @pytest.mark.parametrize(

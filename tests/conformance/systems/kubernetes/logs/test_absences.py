@@ -8,7 +8,6 @@ from kubeproof.impl.client.requests import DEPLOYMENTS, LEASES, REPLICA_SETS, RE
 from kubeproof.impl.client.times import micro_timestamp
 from tests.conformance.systems.kubernetes.logs.test_webhooks import check
 
-pytestmark = pytest.mark.long
 MANAGER = "kube-controller-manager"
 
 

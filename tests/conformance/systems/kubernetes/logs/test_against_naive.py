@@ -18,9 +18,6 @@ from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S
 from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 from tests.conformance.systems.kubernetes.logs.naive import ORACLES
 
-pytestmark = pytest.mark.long
-
-
 USERS = "scheduler-1", "scheduler-2", "scheduler-3"
 NODES = "node-1", "node-2"
 PODS = "team/a", "team/b", "team/c"

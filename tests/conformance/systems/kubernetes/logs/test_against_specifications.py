@@ -20,8 +20,6 @@ from tests.commands import run
 from tests.conformance.systems.kubernetes.logs.test_cuts import NAMES, RELEASED, load, read_end
 from tests.recorded import EXTERNAL, TESTDATA, skip_without
 
-pytestmark = pytest.mark.long
-
 AUDIT = FOLDER / "audit"
 WHOLE = [
     AUDIT / f"{name}.log.gz"

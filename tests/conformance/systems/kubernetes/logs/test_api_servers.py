@@ -23,7 +23,6 @@ def find_last(test, **fields):
     return next(line for line in reversed(test.lines) if fields.items() <= line["args"].items())
 
 
-@pytest.mark.long
 def test_a_correct_server_holds_with_comparisons_for_each_guarantee():
     result = check(Races(1, NO_BUGS).play(100).lines)
     assert set(result.properties.values()) == {"holds"}
@@ -50,7 +49,6 @@ def test_the_hazards_are_those_that_the_store_has_seen(seeds):
     assert seen == set(RACES)
 
 
-@pytest.mark.long
 def test_the_loss_of_any_event_is_found():
     lines = Races(1, NO_BUGS).play(40).lines
     events = [index for index, line in enumerate(lines) if line["args"].get("kind") == "EVENT"]

@@ -149,7 +149,6 @@ def test_two_leaders_of_a_term_hold_only_with_two_cluster_ids(tmp_path, wrapper,
     assert ("term 8" in summarize(result)[0]) == (verdict != "holds")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seconds", [0, 1])
 def test_the_work_grows_linearly_with_the_terms(tmp_path_factory, seconds):
     def count_work(terms):
@@ -225,7 +224,6 @@ def test_a_diff_follows_the_names_of_items_and_hides_secrets():
     assert diff_objects({}, {"data": {"key": "c2VjcmV0"}}) == ['+ data.key: "<hidden 1>"']
 
 
-@pytest.mark.long
 def test_an_error_stays_text(tmp_path):
     pytest.importorskip("jinja2")
     result = saved(tmp_path, {"a": [(1, "</script><img>\x07")]}, LEASE_ERRORS["text"])
@@ -235,7 +233,6 @@ def test_an_error_stays_text(tmp_path):
     assert "\x07" not in "".join(CheckPresenter(result, has_timeline=True).format_text())
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("status", "lanes"), [("unexplained", 2), ("missing", 1), ("undecided", 0)])
 def test_an_unexplained_write_is_compared_with_the_reference(tmp_path, status, lanes):
     pytest.importorskip("jinja2")

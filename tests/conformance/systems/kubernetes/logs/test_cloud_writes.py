@@ -105,7 +105,6 @@ def test_a_cloud_controller_is_recognized(user, agent, controller):
     assert identify_cloud_controller(user, agent) == controller
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("has_responses", [True, False])
 def test_the_facts_of_any_provider_are_explained(check, has_responses):
     cluster = CloudCluster()
@@ -119,7 +118,6 @@ def test_the_facts_of_any_provider_are_explained(check, has_responses):
     assert all(result.details.writes[controller].explained for controller in CONTROLLERS)
 
 
-@pytest.mark.long
 def test_a_load_balancer_that_is_implemented_elsewhere_needs_no_status(check):
     cluster = CloudCluster()
     cluster.create(SERVICES, "elsewhere", type="LoadBalancer", ports=[{"port": 80}])
@@ -143,7 +141,6 @@ WRONG = {
 }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", WRONG)
 def test_a_write_that_no_provider_explains_is_a_violation(check, name):
     controller, request = WRONG[name]
@@ -154,7 +151,6 @@ def test_a_write_that_no_provider_explains_is_a_violation(check, name):
     assert [(write.line, write.doubt) for write in result.details.unexplained_writes] == [(len(cluster.events) - 1, None)]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("spec", "labels", "verdict"),
     [
@@ -174,7 +170,6 @@ def test_a_provider_decides_only_some_fields_of_a_new_node(check, spec, labels, 
     assert check(cluster.events).verdict is verdict
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("ready_s", "verdict"), [(5, Verdict.HOLDS), (100, Verdict.UNKNOWN), (1000, Verdict.VIOLATED)])
 def test_a_slow_provider_may_delay_the_deletion_of_a_node(check, ready_s, verdict):
     cluster = CloudCluster()
@@ -185,7 +180,6 @@ def test_a_slow_provider_may_delay_the_deletion_of_a_node(check, ready_s, verdic
     assert check(cluster.events).verdict is verdict
 
 
-@pytest.mark.long
 def test_a_load_balancer_may_take_minutes(check):
     cluster = CloudCluster()
     cluster.audit(delete_by_name(SERVICES.path(NAMESPACE, "web")))
@@ -195,7 +189,6 @@ def test_a_load_balancer_may_take_minutes(check):
     assert (result.verdict, result.details.unexplained_writes) == (Verdict.HOLDS, [])
 
 
-@pytest.mark.long
 def test_a_wait_that_starts_in_an_earlier_segment_is_no_violation(check, monkeypatch):
     monkeypatch.setattr(engine, "SEGMENT_CALLS", 25)
     cluster = CloudCluster()
@@ -208,7 +201,6 @@ def test_a_wait_that_starts_in_an_earlier_segment_is_no_violation(check, monkeyp
     assert "from before a call to the provider" in result.details.unexplained_writes[0].doubt
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", sorted(path.name for path in REAL.glob("*.gz")))
 def test_only_the_added_write_of_a_real_log_is_unexplained(name):
     result = check_file(str(REAL / name), None, Limits())

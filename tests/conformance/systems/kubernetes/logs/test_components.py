@@ -243,7 +243,6 @@ def test_how_a_leader_ends(tmp_path, end, verdict):
     assert saved(tmp_path, handover(*end), klog).verdict is verdict
 
 
-@pytest.mark.long
 def test_an_audit_log_tells_whether_both_have_written(tmp_path):
     (tmp_path / "audit.log").write_text(lines(SOUND))
     acquires, fails = (each.replace("kcm", "kube-scheduler") for each in (ACQUIRES, FAILS))
@@ -281,7 +280,6 @@ def test_every_violation_is_on_the_time_axis(tmp_path):
     )
 
 
-@pytest.mark.long
 def test_a_write_counts_although_another_request_has_returned_its_version(monkeypatch):
     """Of the 100 accepted writes, one deletes a pod that a user has just deleted."""
     # Explaining each write would take most of the time, and the incident does not depend on it.
@@ -304,7 +302,6 @@ def test_lines_without_times(tmp_path):
     assert (result.verdict, "--timestamps" in result.message) == (Verdict.UNKNOWN, True)
 
 
-@pytest.mark.long
 def test_a_trace_after_an_ordinary_log_is_a_trace(tmp_path):
     trace = (Path(__file__).parents[5] / "traces" / "bad-vote-not-stored.ndjson").read_text()
     (tmp_path / "log").write_text(f"{etcd_3_4(BEGIN, '1 became follower at term 1')}\n" * 6000 + trace)

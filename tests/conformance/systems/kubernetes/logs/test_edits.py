@@ -12,9 +12,6 @@ from tests.conformance.systems.kubernetes.logs.cluster_logs import story
 from tests.conformance.systems.kubernetes.logs.edits import checked, edits, encoded, is_detected
 from tests.recorded import TESTDATA
 
-pytestmark = pytest.mark.long
-
-
 GIVEN = TESTDATA / "kubernetes" / "small"
 
 REQUEST = r"(audit|client) \S+ \S+"

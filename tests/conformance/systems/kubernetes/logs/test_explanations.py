@@ -32,8 +32,6 @@ from kubeproof.impl.client.requests import (
 from tests.commands import run
 from tests.recorded import TESTDATA
 
-pytestmark = pytest.mark.long
-
 ID = "writes_are_explained"
 TRIALS = TESTDATA / "trials" / "audit"
 

@@ -212,7 +212,6 @@ def test_subfolders_are_read_and_their_other_files_skipped(tmp_path):
     assert check_file(str(tmp_path), None, Limits()).property == ID
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("run", "verdict"), [("kcm_zombie", "violated"), ("kcm_kill", "holds")])
 @pytest.mark.parametrize("kept", ["", "leases"])
 def test_the_verdict_with_bodies_is_that_without(tmp_path, run, verdict, kept):

@@ -12,7 +12,6 @@ from tests.conformance.systems.kubernetes.explain.test_dependence import check
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 from tests.conformance.systems.kubernetes.logs.test_snapshots import as_transcript, take_snapshot
 
-pytestmark = pytest.mark.long
 KUBELET = "system:node:node"
 OPERATOR = "system:serviceaccount:shop:operator"
 

@@ -40,7 +40,6 @@ def sent(*objects: dict[str, Any]) -> str:
     return "".join(json.dumps({"type": "MODIFIED", "object": each}) + "\n" for each in objects)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("write", [printed, sent])
 def test_a_watch_ends_at_the_first_violation(write: Any) -> None:
     program = Path(sys.executable).with_name("kubeproof")
@@ -143,7 +142,6 @@ def table() -> dict[str, dict[str, str]]:
     return rows
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("run", sample(table(), table().keys() - {"restore_bump", "kcm_zombie"}))
 def test_recorded_clusters(run: str) -> None:
     result = check_file(str(GIVEN / run), None, Limits())

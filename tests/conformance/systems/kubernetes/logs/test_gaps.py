@@ -256,7 +256,6 @@ def log_workloads(count):
     return lower(logs.audit)
 
 
-@pytest.mark.long
 def test_work_is_linear_in_the_number_of_workloads():
     for rule in "anti_affinity_is_kept", "skew_is_kept", "budgets_are_kept", "autoscalers_keep_their_range":
         assert decide(log_workloads(2), rule) == "holds"

@@ -17,8 +17,6 @@ from tests.conformance.systems.kubernetes.logs.cluster_logs import STEP_S, quota
 from tests.conformance.systems.kubernetes.logs.races import FINALIZERS, Races, check
 from tests.conformance.systems.kubernetes.logs.test_api_servers import find_last
 
-pytestmark = pytest.mark.long
-
 FINALIZED = {"metadata": {"name": "a", "finalizers": FINALIZERS}}
 CHANGE = {"data": {"key": "value"}}
 

@@ -486,7 +486,6 @@ def test_to_which_process_a_write_belongs(senders, verdict):
     assert leadership(*senders) == verdict
 
 
-@pytest.mark.long
 def test_memory_is_bounded_by_live_objects(monkeypatch):
     from kubeproof.conformance.systems.kubernetes.logs import check
     from kubeproof.conformance.systems.kubernetes.logs.history import history

@@ -18,7 +18,6 @@ from tests.conformance.systems.kubernetes.logs.test_explanations import ID, plan
 from tests.internal_errors import PLANTED
 
 replica_set = import_module("kubeproof.impl.controllers.replica_set")
-pytestmark = pytest.mark.long
 
 
 @pytest.fixture

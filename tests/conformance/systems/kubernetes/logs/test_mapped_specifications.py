@@ -276,7 +276,6 @@ def check_recorded(path, specification):
     return check_against(specification, [str(find_recording(path))], None, Limits())
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("path", "specification", "reason"),
     [
@@ -301,7 +300,6 @@ def test_an_edited_log_is_rejected(path, specification, reason):
     assert reason in result.message
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("path", "specifications"),
     [
@@ -326,7 +324,6 @@ def test_a_simulated_kubelet_may_report_the_start_of_a_pod_that_is_deleted():
     assert check_recorded("kubernetes/kcm_zombie", "kubelets").verdict is Verdict.HOLDS
 
 
-@pytest.mark.long
 def test_a_watch_shows_no_forced_deletion():
     message = check_recorded("kubernetes/node_dead/watch-a1.ndjson.gz", "kubelets").message
     assert "7 writes could not be checked, since only an audit log tells whether its kubelet has removed a pod" in message

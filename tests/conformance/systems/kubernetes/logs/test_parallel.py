@@ -80,14 +80,12 @@ FORMS = {
 }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("data", FORMS.values(), ids=FORMS)
 def test_each_form_of_a_log(tmp_path, adopted, data):
     assert check_both_ways(save(tmp_path, data)).property == "one_active_leader"
     assert sum(adopted) > len(EVENTS) / 3
 
 
-@pytest.mark.long
 def test_text_that_only_looks_like_the_start_of_a_record(tmp_path, adopted):
     records = [{"message": line, "parts": [{}, {"message": ""}] * (number % 3 == 0)} for number, line in enumerate(LINES)]
     assert check_both_ways(save(tmp_path, json.dumps(records))).details["events"] == len(LINES)
@@ -110,7 +108,6 @@ DAMAGES = {
 }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("pack", sample([bytes, gzip.compress], [bytes]))
 @pytest.mark.parametrize(("text", "expected"), DAMAGES.values(), ids=DAMAGES)
 def test_damaged_logs(tmp_path, adopted, pack, text, expected):
@@ -130,7 +127,6 @@ def test_damaged_logs(tmp_path, adopted, pack, text, expected):
     ],
     ids=["gzip", "error before that of gzip", "export", "text after an export", "error before that text"],
 )
-@pytest.mark.long
 def test_damaged_ends(tmp_path, adopted, data, expected):
     assert expected in check_both_ways(save(tmp_path, data)).message
     assert adopted
@@ -142,7 +138,6 @@ def test_a_short_log_starts_no_worker(tmp_path, monkeypatch, pack):
     assert check_both_ways(save(tmp_path, pack(TEXT.encode()))).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.long
 @pytest.mark.usefixtures("adopted")
 def test_a_worker_checks_by_itself(tmp_path):
     path = str(save(tmp_path, TEXT))
@@ -150,7 +145,6 @@ def test_a_worker_checks_by_itself(tmp_path):
     assert result.message == check_both_ways(path).message
 
 
-@pytest.mark.long
 @given(st.lists(st.sampled_from([0.1, 0.2, 0.4, 0.9, 1.0, 2.0, -0.1, -0.3]), max_size=30), st.integers(0, 30), st.integers(0, 30))
 @settings(derandomize=True, deadline=None)
 def test_a_journal_shows_the_same_clock(steps, piece_begins, restarts):
@@ -197,7 +191,6 @@ def test_the_time_limit_ends_the_workers(tmp_path, monkeypatch):
     assert [worker._process.exitcode for worker in workers] == [-signal.SIGTERM] * 2
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "run", ["small", *[pytest.param(run, marks=pytest.mark.slow) for run in ("kcm_zombie", "edited_ok_audit_concatenated")]]
 )

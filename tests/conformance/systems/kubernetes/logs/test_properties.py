@@ -17,8 +17,6 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPE
 from kubeproof.models import catalogue
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, pod_spec, story, time
 
-pytestmark = pytest.mark.long
-
 
 def judged(folder: Path, logs: Logs) -> Result:
     return check_file(str(logs.save(folder)), None, Limits())

@@ -342,7 +342,6 @@ MIXED = {
 }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("content", MIXED.values(), ids=MIXED)
 @pytest.mark.parametrize("is_piped", [False, True])
 def test_lines_pasted_to_an_audit_log_are_read(tmp_path, monkeypatch, content, is_piped):

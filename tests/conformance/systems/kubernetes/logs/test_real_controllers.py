@@ -19,7 +19,6 @@ from tests.sampling import sample
 GIVEN = TESTDATA / "kubernetes" / "baseline"
 RULES = {rule.id for rule in select_rules_for_logs()}
 SERVERS = "a1", "a2", "a3"
-pytestmark = pytest.mark.long
 
 
 def read(*names):

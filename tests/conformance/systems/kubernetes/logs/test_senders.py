@@ -29,7 +29,6 @@ def test_a_user_belongs_to_its_component(user, agent, product):
     assert identify_product(user, agent) == product
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("agent", "verdict"),
     [(K3S, Verdict.VIOLATED), ("hyperkube/v1.33.4-eks-2d5f260", Verdict.VIOLATED), ("", Verdict.UNKNOWN)],

@@ -40,8 +40,6 @@ from kubeproof.impl.controllers.kinds import BY_NAME
 from tests.commands import run
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 
-pytestmark = pytest.mark.long
-
 
 def take_snapshot(cluster):
     """Return the objects, and log a request for each of their kinds."""

@@ -6,7 +6,6 @@ from benchmarks.mutated_writes import BODIES, check_log
 from tests.conformance.systems.kubernetes.logs.test_cuts import load_released
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", ["evicted-again", pytest.param("1.34", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("bodies", [BODIES, BODIES[:1], BODIES[1:]], ids="+".join)
 @pytest.mark.parametrize("parts", [("spec", "status"), ("spec",), ("status",)], ids="+".join)

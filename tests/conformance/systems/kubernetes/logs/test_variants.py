@@ -17,7 +17,6 @@ from tests.conformance.systems.kubernetes.logs.variants import (
 from tests.recorded import TESTDATA
 from tests.sampling import sample
 
-pytestmark = pytest.mark.long
 GIVEN = TESTDATA / "trials" / "audit"
 RULES = {rule.id for rule in select_rules_for_logs()}
 PLANTED = {

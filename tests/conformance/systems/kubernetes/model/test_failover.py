@@ -55,7 +55,6 @@ LARGER = (
 )
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("settings", "expected"), [*SMALL, *[pytest.param(*each, marks=pytest.mark.slow) for each in LARGER]])
 def test_the_moment_at_which_changes_are_seen_makes_no_difference(settings: dict[str, object], expected: set[str]) -> None:
     found, every = explored(masters=2, **settings), explored(masters=2, **settings, every_order=True)
@@ -73,7 +72,6 @@ def test_default_bounds_let_two_schedulers_overcommit_a_node() -> None:
     assert count_dropped_steps(narrow)["lag"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("every_order", [False, True])
 def test_the_lag_is_reported_until_it_restricts_nothing(every_order: bool) -> None:
     settings = {"masters": 1, "nodes": 1, "fault": "none", "every_order": every_order}
@@ -81,7 +79,6 @@ def test_the_lag_is_reported_until_it_restricts_nothing(every_order: bool) -> No
     assert not count_dropped_steps(explored(**settings, lag=4))["lag"]
 
 
-@pytest.mark.long
 def test_after_a_pause_two_lead() -> None:
     assert explored(masters=2, lag=1, fault="pause").witnessed == {"two_leaders": 3}
     assert explored(masters=2, lag=1, fault="crash").witnessed == {}

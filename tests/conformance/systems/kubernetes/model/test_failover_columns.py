@@ -22,7 +22,6 @@ from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Shar
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
 from kubeproof.impl.release import Release
 
-pytestmark = pytest.mark.long
 STATES_MAX = 2500
 """A larger search is compared up to the level that exceeds this."""
 

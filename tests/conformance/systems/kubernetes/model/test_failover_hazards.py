@@ -34,7 +34,6 @@ def _runs_in_a_temporary_folder(tmp_path, monkeypatch):
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("hazard", CAUSES)
 def test_a_scenario_reaches_the_hazard_and_its_control_does_not(hazard):
     name = f"failover-{hazard.replace('_', '-')}"
@@ -46,7 +45,6 @@ def test_a_scenario_reaches_the_hazard_and_its_control_does_not(hazard):
     assert (control.verdict, control.details["properties"][hazard]) == (Verdict.HOLDS, "holds")
 
 
-@pytest.mark.long
 def test_the_steps_say_why_a_budget_allows_an_eviction():
     result = explore("failover-exceeded-budget", [], Limits())
     first, *_, last = [each["what"] for each in result.details["evidence"]]
@@ -61,24 +59,20 @@ def test_a_controller_skips_a_job_that_it_has_finished_itself():
     assert not explored(workload="job", fault="none", deletions=0).witnessed
 
 
-@pytest.mark.long
 def test_a_requeue_would_keep_a_statefulset_from_staying_short():
     assert not explored(workload="statefulset-claims", fault="none", fixes="retries_stale_claims").witnessed
 
 
-@pytest.mark.long
 def test_a_claim_survives_a_crash_unless_the_next_leader_goes_back_in_time():
     settings = {"workload": "statefulset-claims", "fault": "crash"}
     assert "deleted_claim" not in explored(**settings).witnessed
     assert "deleted_claim" in explored(**settings, bugs=["any_state_at_the_start"]).witnessed
 
 
-@pytest.mark.long
 def test_pods_that_were_requested_earlier_are_no_surplus():
     assert not explored(fault="none", scalings=2, delays=0).witnessed
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("guarantee", "workload", "remedy"),
     [("no_lost_write", "statefulset", "fixes=deletes_with_uid"), ("no_lost_pod", "statefulset-claims", "when_scaled=Retain")],
@@ -94,13 +88,11 @@ def test_what_kubernetes_does_not_guarantee_never_holds(guarantee, workload, rem
     assert explore("failover", [*settings, remedy], Limits()).details["properties"][guarantee] == "holds"
 
 
-@pytest.mark.long
 def test_the_id_of_a_guarantee_forbids_its_hazard():
     result = explore("failover", ["workload=statefulset", "fault=partition"], Limits(), How(forbids=("no_lost_write",)))
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "deleted_replacement")
 
 
-@pytest.mark.long
 def test_a_run_has_the_requests_of_users():
     result = explore("failover-exceeded-budget", [], Limits())
     last = json.loads(Path(result.details["counterexample"]).read_text().splitlines()[-1])

@@ -9,8 +9,6 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario, load
 
-pytestmark = pytest.mark.long
-
 SPECS = ("api", "election", "control_plane")
 NO_FENCING = {"election.resource_write.token_is_not_older", "control_plane.write.fencing_token"}
 TIMEOUTS = {f"control_plane.{guard}" for guard in ("create.counts_unanswered", "bind.counts_unanswered", "create.cache_is_fresh")}

@@ -38,7 +38,6 @@ def test_the_order_of_the_kinds_does_not_matter():
         model(fault="pause,etcd-laeder")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("one", "other"), [*QUICK_PAIRS, *SLOW_PAIRS])
 def test_a_mix_with_one_fault_is_the_union_of_its_kinds(one, other, monkeypatch):
     monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.model.failover.system.WITH_SHORTCUTS", ())
@@ -50,7 +49,6 @@ def test_a_mix_with_one_fault_is_the_union_of_its_kinds(one, other, monkeypatch)
     assert observe(f"{one},{other}") == observe(one) | observe(other)
 
 
-@pytest.mark.long
 def test_all_kinds_share_one_budget_and_each_fault_names_its_kind():
     moves = list_moves(explore(fault=",".join(KINDS), faults=2, nodes=1, delays=0))
     assert all(state.left.faults - move.after.left.faults == (move.fault is not None) for state, move in moves)
@@ -59,7 +57,6 @@ def test_all_kinds_share_one_budget_and_each_fault_names_its_kind():
     assert {move.name for _, move in moves if move.fault == "machine"} == {"machine", "apiserver", "restore"}
 
 
-@pytest.mark.long
 def test_only_the_kind_after_which_a_client_accepts_a_stale_list_gives_it_one():
     moves = list_moves(explore(fault="crash,apiserver", nodes=1, bugs=["any_state_at_the_start"]))
     lagging = [move for state, move in moves if move.fault and any(delay.holder == REPLICA for delay in state.delays)]
@@ -67,7 +64,6 @@ def test_only_the_kind_after_which_a_client_accepts_a_stale_list_gives_it_one():
     assert {move.fault for move in lagging if any(delay.holder == CURRENT for delay in move.after.delays)} == {"crash"}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "settings",
     [
@@ -96,7 +92,6 @@ def test_skipping_covered_states_loses_no_situation_and_no_shortest_path(setting
     assert few < many
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("guarantee", "bug", "settings"),
     [
@@ -109,7 +104,6 @@ def test_a_bug_is_found_although_covered_states_are_skipped(guarantee, bug, sett
         WholeExploration(model(**settings, bugs=[bug]), Limits(), skips_covered=True).run()
 
 
-@pytest.mark.long
 def test_models_that_share_their_memos_have_their_own_states():
     cases = [{"fault": "pause"}, {"fault": "restore"}, {"fault": "pause", "lag": 1, "bugs": ["own_writes_not_awaited"]}]
     alone = [explore(**settings, nodes=1) for settings in cases]
@@ -119,7 +113,6 @@ def test_models_that_share_their_memos_have_their_own_states():
     assert shared[0].model.system.steps.syncs is shared[1].model.system.steps.syncs is not alone[0].model.system.steps.syncs
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("delays", [0, pytest.param(1, marks=pytest.mark.slow)])
 def test_priorities_lose_no_hazard_and_no_objects_without_a_terminating_pod(delays):
     def search(skips_covered):
@@ -137,7 +130,6 @@ def test_priorities_lose_no_hazard_and_no_objects_without_a_terminating_pod(dela
     assert few < many
 
 
-@pytest.mark.long
 def test_a_kubelet_that_stops_no_pod_is_found_with_priorities(monkeypatch):
     monkeypatch.setattr(kubelet, "stop", lambda known, *_: known)
     with pytest.raises(Broken, match="no_lost_pod"):

@@ -28,7 +28,6 @@ def reasons(*specifications: str, **settings: Any) -> set[str]:
     return {each.why.reason for refined in found for each in refined.refused}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("specification", "bug", "settings", "reason"),
     [
@@ -54,14 +53,12 @@ def test_a_scheduler_that_ignores_other_pods_is_rejected(monkeypatch: pytest.Mon
     assert reasons("scheduling", replicas=2, delays=0) == {"assume.fits"}
 
 
-@pytest.mark.long
 def test_a_rollout_beyond_its_surge_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     assert not reasons("surge", workload="deployment", replicas=2, delays=0)
     monkeypatch.setattr(Rollout, "max_surge", 2)
     assert reasons("surge", workload="deployment", replicas=2, delays=0) == {"grow.all_sizes_are_counted"}
 
 
-@pytest.mark.long
 def test_a_controller_that_acts_before_its_cache_has_its_own_write_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     def create_another(view: Any, rollout: Rollout, name: str) -> Any:
         another = deployment_revisions._new_replica_set(view.release, rollout, 1, deployment_revisions.template_hash)

@@ -6,7 +6,6 @@ import json
 from pathlib import Path
 
 import msgspec
-import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
@@ -25,7 +24,6 @@ def read_steps(path):
     return [msgspec.convert(each["args"], Step) for each in events]
 
 
-@pytest.mark.long
 def test_a_delayed_binding_stays_in_flight_during_a_takeover():
     path = find_run("overcommitted_node", "fault=pause", "replicas=2", "deletions=0")
     create, delay, pause, bind, resume = read_steps(path)

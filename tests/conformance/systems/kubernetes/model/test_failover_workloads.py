@@ -36,8 +36,6 @@ from kubeproof.impl.controllers.job import is_finished
 from kubeproof.impl.controllers.pods import is_active
 from kubeproof.impl.node import kubelet
 
-pytestmark = pytest.mark.long
-
 
 def explored(**settings: Any) -> WholeExploration:
     exploration = WholeExploration(model(**{"workload": "replicaset"} | settings), Limits())

@@ -45,7 +45,6 @@ def test_promises_are_kept(cluster: str) -> None:
     assert kept == {fault: cluster not in ALWAYS and (cluster, fault) not in BROKEN_BY for fault in kept}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("cluster", "fault"), [("replica-set", "crashes"), ("after-an-outage", "late"), *BROKEN_BY])
 def test_some_of_them(cluster: str, fault: str) -> None:
     """In the second, the program whose write is late gets more events than it may have otherwise."""

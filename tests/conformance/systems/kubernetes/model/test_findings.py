@@ -17,7 +17,6 @@ BLOCK = re.compile(r"^```text\n\$ kubeproof explore (\S+)\n(.*?)^```$", re.MULTI
 SHOWN = {name: text for page in sorted(PAGES.glob("kube-*.md")) for name, text in BLOCK.findall(page.read_text())}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", SHOWN)
 def test_a_page_shows_the_shortest_schedule(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))

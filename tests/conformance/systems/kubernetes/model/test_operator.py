@@ -19,8 +19,6 @@ from kubeproof.conformance.systems.kubernetes.model.users import send
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.client.requests import create
 
-pytestmark = pytest.mark.long
-
 PODS, MAPS = "/api/v1/namespaces/default/pods", "/api/v1/namespaces/default/configmaps"
 SPEC = {"containers": [{"name": "c", "image": "app"}]}
 

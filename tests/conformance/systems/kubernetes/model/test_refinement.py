@@ -85,14 +85,12 @@ def test_the_deletion_of_a_node_is_rejected_if_the_cloud_has_its_instance(monkey
     assert find_reasons_of_cloud("stopped-instance") == {"look_up.not_found"}
 
 
-@pytest.mark.long
 def test_the_removal_of_a_finalizer_is_rejected_if_the_cloud_keeps_the_load_balancer(monkeypatch):
     assert find_reasons_of_cloud("load-balancer") == set()
     monkeypatch.setattr(balancers, "GetLoadBalancer", lambda _name: GetLoadBalancer("default/other"))
     assert find_reasons_of_cloud("load-balancer") == {"remove_finalizer.balancer_is_deleted"}
 
 
-@pytest.mark.long
 def test_a_deployment_that_takes_wanted_pods_for_available_ones_is_rejected(monkeypatch):
     monkeypatch.setattr(deployment, "available", deployment.size)
     model, mapping = load_model_factory("control-plane")(cluster="rolling-update"), load_first_mapping("availability")

@@ -12,7 +12,6 @@ from kubeproof.conformance.scenarios.explore import explore_scenario
 from kubeproof.conformance.scenarios.scenario import load
 
 
-@pytest.mark.long
 def test_a_property_that_the_release_violates_does_not_hold(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     scenario = load("cluster-taint")

@@ -34,7 +34,6 @@ def find_rejections(cluster, bugs=()):
     return {f"{name}.{each.why.reason}" for name, refinement in found.items() for each in refinement.refused}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("cluster", "bugs"),
     [

@@ -23,7 +23,6 @@ def test_no_name_stands_for_two_guarantees():
     assert [name for name, count in Counter(NAMES).items() if count > 1] == []
 
 
-@pytest.mark.long
 def test_some_command_prints_each_name():
     assert {*NAMES} - {check.name for check in find_checks()} == set()
 
@@ -49,7 +48,6 @@ def test_a_scenario_forbids_and_expects_a_guarantee_by_any_name():
     assert not scenario.expects(Verdict.VIOLATED, "bound_once")
 
 
-@pytest.mark.long
 def test_a_proof_is_found_by_an_alias():
     [proved] = kubeproof.prove("control_plane", only="bind_once")
     assert (proved.holds, proved.subject) == (True, "control_plane bound_once")

@@ -58,27 +58,23 @@ def bypass_cache(controller):
     return controller._replace(reconcile=reconcile)
 
 
-@pytest.mark.long
 def test_a_deployment_controller_that_ignores_the_events_of_replica_sets_loses_a_wake_up(reasons):
     assert reasons(UPDATE) == []
     assert "finish.nothing_to_do" in reasons(UPDATE, deployments=ignore_replica_sets)
 
 
-@pytest.mark.long
 def test_a_deployment_controller_that_does_not_retry_loses_a_wake_up(reasons):
     actions = Fail("PUT", "replicasets"), scale(DEPLOYMENTS, 4)
     assert reasons(*actions) == []
     assert "finish.nothing_to_do" in reasons(*actions, deployments=lambda its: its._replace(retries=Retries(attempts=0)))
 
 
-@pytest.mark.long
 def test_the_release_gives_a_slot_twice_if_the_template_changes_again_before_its_cache_has_the_first_replica_set(reasons):
     again = new_image(DEPLOYMENTS, "app:3")
     assert reasons(UPDATE, again) == []
     assert "grow.own_write_is_observed" in reasons(Delay(["replicasets"]), UPDATE, again)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("specification", "reason"), [("surge", "create_pod.too_few_pods"), ("rolling_update", "create.too_few_pods")]
 )

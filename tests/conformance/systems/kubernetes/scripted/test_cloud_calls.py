@@ -17,8 +17,6 @@ from kubeproof.impl.client.requests import NODES, SERVICES
 from kubeproof.impl.cloud import calls, services
 from kubeproof.impl.release import MIXED, Release
 
-pytestmark = pytest.mark.long
-
 CREATE = create(SERVICES, "web", spec={"type": "LoadBalancer", "ports": [{"port": 80}]})
 STEPS = {
     "delete": delete(SERVICES, "web"),

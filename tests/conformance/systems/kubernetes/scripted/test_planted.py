@@ -21,8 +21,6 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import CONFORM
 from kubeproof.conformance.systems.kubernetes.scripted.model import BROKEN_BY_ERRORS
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 
-pytestmark = pytest.mark.long
-
 ON_REFERENCE = {rule.id for rule in load_all_rules().values() if CONFORM not in rule.needs}
 """The mistakes of the other rules are in rules/test_devices.py and conform/generated/test_planted_mistakes.py."""
 ROWS = [line.split("\t") for line in (Path(__file__).parent / "planted.tsv").read_text().splitlines()[1:]]

@@ -123,17 +123,14 @@ def sent() -> set[Shape]:
     return {shape for shape in run_scripts([*scripts, rare_requests(), adoptions()]) if shape.sender not in DRIVERS}
 
 
-@pytest.mark.long
 def test_the_reference_sends_no_other_requests_than_the_release(sent: set[Shape]) -> None:
     assert describe(sent - OF_REFERENCE) == []
 
 
-@pytest.mark.long
 def test_the_reference_sends_all_requests_of_the_release(sent: set[Shape]) -> None:
     assert describe(OF_REFERENCE - sent) == []
 
 
-@pytest.mark.long
 def test_the_latest_release_adds_the_requests_of_its_rows() -> None:
     latest = SUPPORTED[-1]
     added = {row.shape for row in read_table(latest) if row not in ROWS}

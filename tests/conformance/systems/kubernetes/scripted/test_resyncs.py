@@ -12,8 +12,6 @@ from kubeproof.impl.client.requests import NODES, PODS
 from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.queue import SchedulingQueue
 
-pytestmark = pytest.mark.long
-
 RULE = resyncs.resync_changes_nothing
 
 

@@ -30,7 +30,6 @@ EXPLORED = {
 """The bugs for which no seed of a simulation is known, each with the scenario that finds it."""
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("row", [pytest.param(each, marks=() if each.bug in QUICK else pytest.mark.slow) for each in FOUND])
 def test_a_bug_is_found(row: BugReproduction) -> None:
     """With the bug a property is violated, and without it everything holds."""
@@ -43,7 +42,6 @@ def test_a_bug_is_found(row: BugReproduction) -> None:
     assert run(row, has_bug=False).verdict is Verdict.HOLDS
 
 
-@pytest.mark.long
 def test_a_violation_names_the_request_that_has_caused_it(tmp_path: Path) -> None:
     """This deletion takes effect before its request is logged."""
     out = str(tmp_path / "run.ndjson")
@@ -67,7 +65,6 @@ def test_a_bug_without_a_seed_is_found_by_exploration(bug: str, tmp_path: Path, 
     assert [result.details[key] for key in ("fault", "on", "off")] == [bug, "violated", "holds"]
 
 
-@pytest.mark.long
 def test_each_race_of_finalizers_has_a_scenario() -> None:
     """tests/test_documented_bugs.py explores each of these with its bug, and without it."""
     assert FINALIZER_RACES.items() <= {(*scenario.bugs, scenario.property) for scenario in load_bugs().values()}

@@ -42,7 +42,6 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-@pytest.mark.long
 def test_a_run_is_made_again(run: Path) -> None:
     assert replay(str(run), Limits()).verdict is Verdict.HOLDS
 
@@ -82,7 +81,6 @@ def with_an_unknown_master(lines: Lines) -> Lines:
         (with_an_unknown_master, Verdict.INVALID, "master: expected 0 to 2, got 3"),
     ],
 )
-@pytest.mark.long
 def test_a_damaged_run_is_not_made_again(
     damage: Callable[[Lines], Lines], verdict: Verdict, message: str, run: Path, tmp_path: Path
 ) -> None:

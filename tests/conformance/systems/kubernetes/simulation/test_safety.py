@@ -17,7 +17,6 @@ from kubeproof.impl.sim.world import World
 SLOW = "own_writes_awaited_briefly", "evicted_pods_forgotten", "ranges_of_unseen_nodes_free", "unseen_owners_missing"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("bug", ["own_writes_not_awaited", *[pytest.param(bug, marks=pytest.mark.slow) for bug in SLOW]])
 def test_simulate_and_check_find_a_bug_by_the_same_rule(bug, tmp_path):
     row, out = next(row for row in FOUND if row.bug == bug), str(tmp_path / "run.ndjson")
@@ -63,7 +62,6 @@ class Observed:
         return [(write.actor, write.is_acknowledged) for write in self.safety.history.list_recent_writes("secrets")]
 
 
-@pytest.mark.long
 def test_a_write_is_unacknowledged_once_its_sender_times_out():
     observed = Observed()
     request = observed.create("first")
@@ -72,7 +70,6 @@ def test_a_write_is_unacknowledged_once_its_sender_times_out():
     assert observed.writes() == [("alice", False), ("alice", True)]
 
 
-@pytest.mark.long
 def test_the_history_continues_after_a_restore():
     observed = Observed()
     observed.create("before")

@@ -21,7 +21,6 @@ def run(seed: int, topology: str = "stacked", nodes: int = 10) -> Outcome:
     return run_into(make_cluster_plan(3, nodes, seed, ["all"], topology, release="mixed"), Limits(), None)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("seed", "topology"), [pytest.param(16, "stacked", marks=pytest.mark.slow), (101, "external")])
 def test_clusters_are_safe_and_come_to_rest(seed: int, topology: str) -> None:
     outcome = run(seed, topology=topology, nodes=4)
@@ -85,7 +84,6 @@ def test_all_faults_are_those_that_may_happen_anywhere() -> None:
     assert {*FAULTS} - {*make_cluster_plan(faults=["all"]).faults} == {*LEFT_OUT}
 
 
-@pytest.mark.long
 def test_the_result_says_how_long_the_api_was_down() -> None:
     outcome = simulate("cluster", masters=2, nodes=3, faults=["machine_crash"])
     assert outcome.details["release"] == "1.36"

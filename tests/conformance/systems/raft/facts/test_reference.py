@@ -38,7 +38,6 @@ def holds_by_the_paper(run: list[Event], options: dict[str, object] | None = Non
     return True
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", [*range(4), *(pytest.param(each, marks=pytest.mark.slow) for each in range(4, 40))])
 def test_sound_runs_hold(seed: int) -> None:
     plan = draw_plan(seed, 2500)
@@ -51,7 +50,6 @@ def test_sound_runs_hold(seed: int) -> None:
 
 
 @pytest.mark.parametrize("name", SAFETY)
-@pytest.mark.long
 def test_a_documented_bug_is_found_and_its_control_holds(name: str) -> None:
     bug = SAFETY[name]
     for is_on in (False, True):
@@ -104,7 +102,6 @@ def edits(facts: list[Fact]) -> Iterator[tuple[str, int, list[Fact]]]:
                 yield "a lost log", at, [fact | {"entries": [], "commit": 0}]
 
 
-@pytest.mark.long
 def test_every_impossible_edit_is_detected() -> None:
     facts = sound()
     assert outcome([ORDERED, *facts]) == ("holds", "")
@@ -115,7 +112,6 @@ def test_every_impossible_edit_is_detected() -> None:
     assert len(kinds) == 12
 
 
-@pytest.mark.long
 def test_lines_in_another_order_are_never_a_violation() -> None:
     facts = sound()
     for at in range(len(facts) - 1):
@@ -148,7 +144,6 @@ def run_edits(run: list[Event]) -> Iterator[tuple[str, int, list[Event]]]:
                 yield "a changed message", at, [replace(event, message=replace(message, index=message.index + 1000))]
 
 
-@pytest.mark.long
 def test_every_impossible_edit_of_a_run_is_detected() -> None:
     run = planned_run(Plan(nodes=3, seed=2, events=250, reads=False, client_ms=25))
     assert holds_by_the_paper(run)

@@ -143,7 +143,6 @@ def test_malformed_arguments_are_refused(line: str, column: int) -> None:
         parse(f"{line}\n----\n")
 
 
-@pytest.mark.long
 def test_deep_nesting_takes_no_time() -> None:
     depth = 200_000
     assert parse_line(f"cmd a={'(' * depth}{')' * depth}")[1][0].values == ("(" * (depth - 1) + ")" * (depth - 1),)
@@ -153,7 +152,6 @@ def test_deep_nesting_takes_no_time() -> None:
     assert len(parse_line("cmd" + " a" * depth)[1]) == depth
 
 
-@pytest.mark.long
 @given(st.text())
 def test_any_text_is_read_or_refused(text: str) -> None:
     try:
@@ -164,7 +162,6 @@ def test_any_text_is_read_or_refused(text: str) -> None:
     assert [directive.line for directive in directives] == sorted({directive.line for directive in directives})
 
 
-@pytest.mark.long
 @given(st.lists(st.sampled_from(["----", "", "a", " ", "a b=(c,", "\\", "b \\", "# c", "subtest a", "subtest end", "=x"])))
 def test_any_lines_are_read_or_refused(lines: list[str]) -> None:
     try:

@@ -13,9 +13,6 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.raft.interaction import Violation, environment, rewrite_file, run_file
 from kubeproof.conformance.systems.raft.interaction.commands import COMMANDS
 
-pytestmark = pytest.mark.long
-
-
 SCENARIOS = sorted((Path(environment.__file__).parent / "testdata").glob("*.txt"))
 TEXTS = [path.read_text() for path in SCENARIOS]
 SOME_LINES = sorted({line for text in TEXTS for line in text.split("\n") if line.split(" ")[0] in COMMANDS})

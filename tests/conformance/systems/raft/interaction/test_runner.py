@@ -61,7 +61,6 @@ def test_missing_and_surplus_lines_differ(run: Run, expected: str, what: str) ->
     assert what in result.message
 
 
-@pytest.mark.long
 def test_a_very_long_difference_is_not_searched_for_the_shortest_diff(run: Run) -> None:
     result = run("log-level none\n----\n" + "nonsense\n" * 200_000)
     assert (result.verdict, result.details["diff"]) == (Verdict.VIOLATED, None)
@@ -293,7 +292,6 @@ COMMAND_LINES = st.sampled_from(
 )
 
 
-@pytest.mark.long
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
 @given(st.lists(COMMAND_LINES, max_size=12), st.integers(0, 400), st.binary(max_size=3))
 def test_mutilated_files_get_a_verdict(run: Run, commands: list[str], at: int, replacement: bytes) -> None:

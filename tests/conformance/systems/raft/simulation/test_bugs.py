@@ -20,7 +20,6 @@ each_fault = pytest.mark.parametrize("fault", BUGS.values(), ids=BUGS)
 
 
 @each_fault
-@pytest.mark.long
 def test_on_it_breaks_its_property(fault: Bug, tmp_path: Path) -> None:
     run = tmp_path / "run.ndjson"
     with run.open("wb") as file:

@@ -17,7 +17,6 @@ from kubeproof.impl.cluster.settings import Settings
 from tests.timing import expire_after
 
 
-@pytest.mark.long
 def test_a_run_holds_and_tells_what_happened(tmp_path: Path) -> None:
     out = tmp_path / "run.ndjson"
     result = simulate("raft", nodes=5, seed=3, events=8000, faults=ENVIRONMENT_FAULTS, liveness=True, out=str(out))

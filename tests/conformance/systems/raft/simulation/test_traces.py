@@ -5,14 +5,12 @@ from __future__ import annotations
 from pathlib import Path
 
 import msgspec
-import pytest
 
 from tools.traces import MANIFEST, record
 
 SHIPPED = Path(__file__).parents[5] / "traces"
 
 
-@pytest.mark.long
 def test_they_are_made_again_byte_for_byte(tmp_path: Path) -> None:
     record(tmp_path)
     made = {path.name: path.read_bytes() for path in tmp_path.iterdir()}

@@ -29,8 +29,6 @@ from tests.conformance.systems.raft.trace.simulated import planned_run, schedule
 from tests.conformance.systems.raft.trace.with_tla import Record, with_tla, write_trace
 from tests.recorded import TESTDATA, find_recording, read_expected, skip_without
 
-pytestmark = pytest.mark.long
-
 Lines = list[Record]
 Steps = Callable[[Script], None]
 Edit = Callable[[Lines], int]

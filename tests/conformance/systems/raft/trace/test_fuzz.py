@@ -66,14 +66,12 @@ def judge(folder: Path, data: bytes) -> Verdict:
 # ---- bytes
 
 
-@pytest.mark.long
 @given(data=st.binary(max_size=2000))
 @settings(FUZZ, max_examples=300)
 def test_any_bytes(tmp_path: Path, data: bytes) -> None:
     assert judge(tmp_path, data) is Verdict.INVALID
 
 
-@pytest.mark.long
 @given(data=st.binary(max_size=500), head=st.sampled_from([HEADER, HEADER + run_lines()[1], trace_lines()[0], b"\x1f\x8b\x08"]))
 @settings(FUZZ, max_examples=300)
 def test_any_bytes_after_a_good_beginning(tmp_path: Path, head: bytes, data: bytes) -> None:
@@ -141,7 +139,6 @@ def nest_deeply(draw: st.DrawFn, lines: Lines) -> Lines:
 FLAWS = [flip_a_byte, truncate, swap_lines, delete_lines, repeat_a_line, replace_a_value, nest_deeply]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("base", BASES)
 @given(data=st.data())
 @settings(FUZZ, max_examples=400)
@@ -149,7 +146,6 @@ def test_mutants_of_good_files(tmp_path: Path, base: str, data: st.DataObject) -
     judge(tmp_path, data.draw(mutants(BASES[base]())))
 
 
-@pytest.mark.long
 @given(data=st.data())
 @settings(FUZZ, max_examples=150)
 def test_mutants_of_gzip_files(tmp_path: Path, data: st.DataObject) -> None:
@@ -185,7 +181,6 @@ _EVENT_NAMES = (
 NAMES = st.sampled_from(_HEADER_NAMES + _EVENT_NAMES)
 
 
-@pytest.mark.long
 @given(objects=st.lists(JSON | st.dictionaries(NAMES, JSON, max_size=6), max_size=5), header=st.booleans())
 @settings(FUZZ, max_examples=300)
 def test_any_json(tmp_path: Path, objects: list[Any], header: bool) -> None:
@@ -208,7 +203,6 @@ def test_events_that_come_far(batch: int) -> None:
     assert accepted > 40 * 40
 
 
-@pytest.mark.long
 @given(seed=st.integers(0, 2**32), data=st.data())
 @settings(FUZZ, max_examples=150)
 def test_nonsensical_events_in_a_file(tmp_path: Path, seed: int, data: st.DataObject) -> None:

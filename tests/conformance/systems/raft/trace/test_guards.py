@@ -75,7 +75,6 @@ def test_it_is_a_guard_of_the_specification(guard: Guard) -> None:
     assert guard.guard in specification(guard.spec).actions[guard.action].guards
 
 
-@pytest.mark.long
 @each_guard
 def test_without_it_something_breaks(guard: Guard) -> None:
     taken_away = f"{guard.action}.{guard.guard}"

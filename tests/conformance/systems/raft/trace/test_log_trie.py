@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from random import Random
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -34,7 +33,6 @@ def grown(growth: list[tuple[int, int, int, str]]) -> dict[Entries, Log]:
     return logs
 
 
-@pytest.mark.long
 @many
 @given(GROWTH)
 def test_equal_logs_are_equal_positions(growth: list[tuple[int, int, int, str]]) -> None:
@@ -47,7 +45,6 @@ def test_equal_logs_are_equal_positions(growth: list[tuple[int, int, int, str]])
         ]
 
 
-@pytest.mark.long
 @many
 @given(GROWTH)
 def test_entries_are_read_back(growth: list[tuple[int, int, int, str]]) -> None:
@@ -59,7 +56,6 @@ def test_entries_are_read_back(growth: list[tuple[int, int, int, str]]) -> None:
         assert read == list(entries)
 
 
-@pytest.mark.long
 @many
 @given(GROWTH)
 def test_prefixes(growth: list[tuple[int, int, int, str]]) -> None:
@@ -73,7 +69,6 @@ def test_prefixes(growth: list[tuple[int, int, int, str]]) -> None:
             assert measure_common_prefix(log, other) == shared
 
 
-@pytest.mark.long
 @many
 @given(GROWTH)
 def test_changes(growth: list[tuple[int, int, int, str]]) -> None:
@@ -84,7 +79,6 @@ def test_changes(growth: list[tuple[int, int, int, str]]) -> None:
             assert log.list_changes_after(index) == [(at, CHANGE) for at in changes if at > index]
 
 
-@pytest.mark.long
 @many
 @given(GROWTH, st.randoms(use_true_random=False))
 def test_payloads_are_learnt_once(growth: list[tuple[int, int, int, str]], random: Random) -> None:

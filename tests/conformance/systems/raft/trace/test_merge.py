@@ -22,8 +22,6 @@ from tests.blocks import read_block
 from tests.conformance.systems.raft.trace.samples import ROOT
 from tests.conformance.systems.raft.trace.with_tla import Record, with_tla, write_trace
 
-pytestmark = pytest.mark.long
-
 GOOD = ("good-crash-partition", "good-joint-membership", "good-lossy-network", "good-snapshots")
 BAD = ("bad-learner-counted-as-voter", "bad-vote-not-stored", "bad-truncate-without-conflict", "bad-vote-for-shorter-log")
 BEGIN = 1_760_000_000.0
@@ -144,7 +142,6 @@ def test_only_traces_can_be_merged(tmp_path: Path) -> None:
     assert "expected a trace of the format etcd-raft with --merge, got run" in result.message
 
 
-@pytest.mark.long
 def test_the_command_of_the_guide(tmp_path: Path) -> None:
     for number, records in enumerate(by_node(trace("good-plain")), 1):
         write_trace(tmp_path / f"server-{number}.log", records)

@@ -75,7 +75,6 @@ def assert_not_later(run: Run, what: str) -> bool:
     return True
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("batch", sample(range(BATCHES), range(2)))
 def test_correct_runs_hold_for_both(batch: int) -> None:
     for seed in range(1 + batch, 1 + BATCHES * SEEDS_A_BATCH, BATCHES):
@@ -106,7 +105,6 @@ def faulty_plan(fault: Bug, seed: int) -> Plan:
     return replace(plan, faults=tuple({*plan.faults, "crash"}), bugs=bugs, settings=settings, reads=True)
 
 
-@pytest.mark.long
 def test_random_runs_with_faults() -> None:
     objections = Counter(
         fault.name
@@ -193,7 +191,6 @@ def give_to_another(run: Run, at: int, random: Random) -> None:
 EDITS: tuple[Callable[[Run, int, Random], None], ...] = (edit, edit, remove, repeat_later, swap, give_to_another)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("batch", range(4))
 def test_edited_runs(batch: int) -> None:
     random = Random(batch)

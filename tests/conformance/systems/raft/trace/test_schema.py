@@ -23,12 +23,10 @@ def test_the_stored_schema_is_current() -> None:
     assert json.decode(formatted()) == SCHEMA, "run python -m tools.schemas"
 
 
-@pytest.mark.long
 def test_it_is_a_schema() -> None:
     Draft202012Validator.check_schema(run_schema())
 
 
-@pytest.mark.long
 def test_every_line_of_a_simulated_run_is_valid(tmp_path: Path) -> None:
     path = tmp_path / "run.ndjson"
     faults = ("crash", "partition", "membership", "compaction", "duplicate")

@@ -25,7 +25,6 @@ def array_bytes(messages: SentMessages) -> int:
     return sum(sys.getsizeof(part) for part in parts if isinstance(part, array))
 
 
-@pytest.mark.long
 @settings(deadline=None)
 @given(st.lists(st.tuples(KEYS | CROWDED, st.integers(0, 2**32 - 1)), max_size=200), st.lists(KEYS | CROWDED, max_size=50))
 def test_it_is_a_map(puts: list[tuple[int, int]], others: list[int]) -> None:
@@ -39,7 +38,6 @@ def test_it_is_a_map(puts: list[tuple[int, int]], others: list[int]) -> None:
         assert messages.get(key) == oracle.get(key & (2**64 - 1) or 1)
 
 
-@pytest.mark.long
 def test_it_keeps_everything_while_it_grows() -> None:
     random = Random(5)
     messages, oracle = SentMessages(), dict[int, int]()
@@ -56,7 +54,6 @@ def test_it_keeps_everything_while_it_grows() -> None:
     assert len(messages) == len(oracle)
 
 
-@pytest.mark.long
 def test_a_message_costs_at_most_64_bytes() -> None:
     messages, random = SentMessages(), Random(6)
     smallest = array_bytes(messages)

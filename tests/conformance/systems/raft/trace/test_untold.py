@@ -121,7 +121,6 @@ def told(seed: int) -> Run:
 
 
 @pytest.mark.parametrize("what", LEFT_OUT)
-@pytest.mark.long
 def test_correct_runs_hold_without(what: str) -> None:
     differ = False
     for seed in SEEDS:
@@ -134,7 +133,6 @@ def test_correct_runs_hold_without(what: str) -> None:
 
 @pytest.mark.parametrize("what", LEFT_OUT)
 @pytest.mark.parametrize("name", SHOWING)
-@pytest.mark.long
 def test_faults_show_without(name: str, what: str) -> None:
     violation = first_violation(without(scheduled_run(BUGS[name], on=True), LEFT_OUT[what]))
     assert violation is not None

@@ -51,7 +51,6 @@ def explanation(seed: int, result: Result) -> str:
     return f"seed {seed}: {result.property} on line {result.details['line']}: {result.message}"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("batch", [0, 1, *(pytest.param(each, marks=pytest.mark.slow) for each in range(2, BATCHES))])
 def test_correct_runs_hold(batch: int, tmp_path: Path) -> None:
     for seed in range(1 + batch, 97, BATCHES):
@@ -63,7 +62,6 @@ def test_correct_runs_hold(batch: int, tmp_path: Path) -> None:
         assert int(str(result.details["events"])) == len(with_tla(run)) > 0
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", TELLING_SEEDS)
 def test_telling_runs_hold(seed: int, tmp_path: Path) -> None:
     plan = draw_plan(seed, LONGER)
@@ -74,7 +72,6 @@ def test_telling_runs_hold(seed: int, tmp_path: Path) -> None:
     assert result.verdict is Verdict.HOLDS, explanation(seed, result)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("batch", sample(range(4), [0]))
 def test_another_order_of_independent_lines_holds(batch: int, tmp_path: Path) -> None:
     for seed in range(1 + batch, 41, 4):

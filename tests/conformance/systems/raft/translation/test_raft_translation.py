@@ -166,13 +166,11 @@ def test_what_the_specification_lacks_is_a_gap(name, says):
     assert says in result.gaps[0].reason
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", ["async-storage-writes", "crash-partition", "prevote-checkquorum-transfer", "snapshots"])
 def test_a_right_run_holds(name):
     assert check(SHIPPED / f"good-{name}.ndjson").verdict is Verdict.HOLDS
 
 
-@pytest.mark.long
 def test_the_command_reads_a_pipe_and_names_the_fitting_specification():
     text = "".join(json.dumps(line) + "\n" for line in simulate())
     assert run(["check", "-", "--spec", "raft"], stdin=text).returncode == 0
@@ -224,7 +222,6 @@ def test_recordings(row):
         assert result.details["line"] >= int(first_line)
 
 
-@pytest.mark.long
 def test_files_that_start_at_different_times(tmp_path):
     from benchmarks.real_traces.raft_variants import make_right
     from benchmarks.real_traces.variants import read_records

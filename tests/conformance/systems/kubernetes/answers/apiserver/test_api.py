@@ -235,7 +235,6 @@ def test_what_no_recorder_writes_is_invalid(tmp_path: Path, line: Line, problem:
     assert f"x:3: {problem}" in result.message
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", ["bad-requests-1", "list-versions-2", "watch-selectors-2", "expired-1", "owner-references-1"])
 @skip_without("kubernetes-answers/api/normal.py")
 def test_the_same_lines_are_wrong_as_for_the_normal_form_of_the_recorder(name: str) -> None:

@@ -123,7 +123,6 @@ def test_a_right_answer_among_the_wrong_ones_is_found(tmp_path: Path) -> None:
     assert result.message.startswith("line 7: read: List /pods: the recording lists ")
 
 
-@pytest.mark.long
 def test_every_combination_of_options_is_judged(tmp_path: Path) -> None:
     """No recording ends in an error of the reference, whatever it says."""
     token = {"key": "a\0", "resourceVersion": 5}

@@ -6,7 +6,6 @@ import json
 from typing import Any
 
 import msgspec
-import pytest
 
 from kubeproof.conformance.histories import REJECTED, UNKNOWN, Operation, judge
 from kubeproof.conformance.run.limits import Limits
@@ -59,7 +58,6 @@ def test_an_explanation_has_only_what_excludes_the_answer() -> None:
     assert [each.process for each in explanation.core] == ["u", "x"]
 
 
-@pytest.mark.long
 @skip_without("kubernetes-answers/storage")
 def test_the_recorded_cases() -> None:
     """Every right answer is accepted, and every wrong one is rejected."""

@@ -63,7 +63,6 @@ def play(events: Iterable[tuple[Any, ...]], bugs: Bugs = AS_RELEASED) -> Story:
     return story
 
 
-@pytest.mark.long
 @settings(max_examples=30, deadline=None)
 @given(st.lists(EVENTS, min_size=5, max_size=25))
 def test_the_specs_determine_the_state_at_rest(events: list[tuple[Any, ...]]) -> None:
@@ -81,7 +80,6 @@ DELETED_IN_BETWEEN = (
 )
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_a_bug_leaves_another_state(has_bug: bool) -> None:
     """Nobody misses the owner of a ReplicaSet that was deleted while no controller ran (k/k#109748)."""

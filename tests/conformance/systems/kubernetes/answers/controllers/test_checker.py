@@ -128,7 +128,6 @@ def test_order(names: str, wrong: tuple[str, str] | None) -> None:
     assert not find_misordered_change([Change("replicaset-controller", "create", "Pod", "c")], orders), "it promises no order"
 
 
-@pytest.mark.long
 def test_what_varies_is_not_judged(tmp_path: Path) -> None:
     lines = changed(6, lambda line: line["object"]["status"].update(readyReplicas=1))
     varies = {"step": 1, "varies": ["ReplicaSet/demo/web: status.readyReplicas"]}
