@@ -46,3 +46,11 @@ def test_a_service_with_a_reserved_label_has_its_endpoints_written_in_each_sync(
     world.patch(f"{SERVICES}/web", {"metadata": {"labels": {"service.kubernetes.io/headless": ""}}})
     world.settle()
     assert len(world.writes) == before + 1
+
+
+def test_a_headless_service_without_ports_still_has_addresses() -> None:
+    world = World(ENDPOINTS_OF_SERVICES)
+    world.create("web", SERVICES, spec={"selector": SELECTOR, "clusterIP": "None"})
+    add_pod(world, "a")
+    [subset] = world.get(f"{ENDPOINTS}/web")["subsets"]
+    assert (len(subset["addresses"]), subset.get("ports")) == (1, None)

@@ -248,3 +248,14 @@ def test_what_the_change_of_a_job_queues(new, keys, batching_s):
 
 def test_only_the_events_of_own_pods_are_batched():
     assert [JOB.batching_s(Change(PODS, None, make_pod(owner=owner))) for owner in (WEB, None)] == [1, 0]
+
+
+@pytest.mark.parametrize(("index", "failed"), [("0", 1), ("2", 1), ("3", 0), ("x", 0)])
+def test_only_failures_of_valid_indexes_count(index, failed):
+    assert sync_job(INDEXED, f"{index} failed").status.get("failed", 0) == failed
+
+
+def test_a_job_waits_for_the_index_whose_backoff_ends_first():
+    first, second = make_workers("0 failed, 1 failed")
+    pods = edit(first, status=holds("Ready", "False", 2)), edit(second, status=holds("Ready", "False", 7))
+    assert sync(JOB, edit(WEB, spec=PER_INDEX | {"backoffLimitPerIndex": 2}), *pods).after_s == 3

@@ -114,3 +114,8 @@ def test_the_mix_skips_empty_collections_and_stops_at_a_failure():
     final = done.bodies[-1]
     assert (written, final["spec"], final["metadata"]["resourceVersion"]) == ("status finalize", {"finalizers": ["other"]}, "2")
     assert empty(make_pod(metadata=INSIDE), release=MIXED, fails={"DELETE": 500})[1] == "pods"
+
+
+def test_the_wait_is_half_of_the_longest_grace_period():
+    pods = [make_pod(f"p{grace}", metadata=INSIDE, spec={"terminationGracePeriodSeconds": grace}) for grace in (30, 60)]
+    assert empty(*pods)[0].after_s == 31
