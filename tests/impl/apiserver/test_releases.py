@@ -1,0 +1,184 @@
+"""What the API server accepts, rejects and drops in each release."""
+
+import json
+from functools import partial
+from random import Random
+
+import pytest
+
+from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.apiserver.settings import Settings
+from kubeproof.impl.client import requests
+from kubeproof.impl.client.requests import DEPLOYMENTS, JOBS, PODS
+from kubeproof.impl.release import Behaviour, Release
+from tests.impl.experiments import Experiments
+
+WEB = {"app": "web"}
+CONTAINERS = {"containers": [{"name": "main", "image": "app"}]}
+WORKLOAD = {"selector": {"matchLabels": WEB}, "template": {"metadata": {"labels": WEB}, "spec": CONTAINERS}}
+EXPERIMENTS = Experiments()
+experiment = EXPERIMENTS.add
+
+AUTOSCALERS = requests.Resource("/apis/autoscaling/v2", "horizontalpodautoscalers")
+AUTOSCALER = {"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}, "maxReplicas": 2}
+NETWORKING = "/apis/networking.k8s.io/v1"
+PORTS = {"ports": [{"port": 80}]}
+RULE = {"action": "Restart", "exitCodes": {"operator": "In", "values": [1]}}
+
+
+class Server:
+    """An API server without controllers."""
+
+    def __init__(self, release):
+        self.send = Alone(lambda: "2026-01-01T00:00:00Z", Random(0), settings=Settings(release=release)).handle
+        self.send(requests.create(requests.SERVICE_ACCOUNTS.path("default"), {"metadata": {"name": "default"}}))
+
+    def create(self, resource, spec, name="web", namespace="default"):
+        self.path = resource.path(namespace, name)
+        return self.send(requests.create(resource.path(namespace), {"metadata": {"name": name}, "spec": spec}))
+
+    def patch(self, subresource="", **fields):
+        """Change the object that was created last."""
+        return self.send(requests.merge(self.path + subresource, fields))
+
+
+def make_containers(name="main", **fields):
+    return [{"name": name, "image": "app", **fields}]
+
+
+def create_pod(release, **spec):
+    return Server(release).create(PODS, CONTAINERS | spec)
+
+
+@experiment(Behaviour.CONTAINER_RESTART_RULES, having=("Always", "Always", [RULE]), lacking=("Always", None, None))
+def give_containers_restart_policies(release):
+    containers = make_containers(restartPolicy="Always", restartPolicyRules=[RULE])
+    spec = create_pod(release, containers=containers, initContainers=make_containers("side", restartPolicy="Always")).body["spec"]
+    [main] = spec["containers"]
+    return spec["initContainers"][0]["restartPolicy"], main.get("restartPolicy"), main.get("restartPolicyRules")
+
+
+@experiment(Behaviour.ENV_FILES, having=201, lacking=422)
+def read_a_variable_from_a_file(release):
+    variable = {"name": "A", "valueFrom": {"fileKeyRef": {"volumeName": "data", "path": "env", "key": "A"}}}
+    return create_pod(release, containers=make_containers(env=[variable]), volumes=[{"name": "data", "emptyDir": {}}]).code
+
+
+@experiment(Behaviour.HOSTNAME_OVERRIDE, having="other", lacking=None)
+def override_a_hostname(release):
+    return create_pod(release, hostnameOverride="other").body["spec"].get("hostnameOverride")
+
+
+@experiment(Behaviour.IMAGE_VOLUMES, having=2, lacking=0)
+def mount_an_image(release):
+    containers = make_containers(volumeMounts=[{"name": "model", "mountPath": "/data"}])
+    pod = create_pod(release, containers=containers, volumes=[{"name": "model", "image": {"reference": "data"}}]).body
+    return json.dumps(pod["spec"]).count("model")
+
+
+@experiment(Behaviour.TEMPLATE_IMAGE_REFERENCE_REQUIRED, having=422, lacking=201)
+def omit_the_reference_of_an_image(release):
+    template = WORKLOAD["template"] | {"spec": CONTAINERS | {"volumes": [{"name": "model", "image": {}}]}}
+    return Server(release).create(DEPLOYMENTS, WORKLOAD | {"template": template}).code
+
+
+@experiment(Behaviour.RESTART_ALL_CONTAINERS, having=[201, 201], lacking=[422, 422])
+def use_the_later_restart_rules(release):
+    main = make_containers(restartPolicy="Never", restartPolicyRules=[RULE | {"action": "RestartAllContainers"}])
+    sidecars = make_containers("side", restartPolicy="Always", restartPolicyRules=[RULE])
+    return [create_pod(release, containers=main).code, create_pod(release, initContainers=sidecars).code]
+
+
+@experiment(Behaviour.INIT_RESIZE_RESTART_REJECTED, having=422, lacking=201)
+def give_an_init_container_a_resize_policy(release):
+    policy = {"resourceName": "cpu", "restartPolicy": "RestartContainer"}
+    return create_pod(release, initContainers=make_containers("init", resizePolicy=[policy])).code
+
+
+@experiment(Behaviour.POD_LEVEL_RESIZE, having=200, lacking=422)
+def resize_a_whole_pod(release):
+    server = Server(release)
+    server.create(PODS, CONTAINERS | {"resources": {"requests": {"cpu": "1"}}})
+    return server.patch("/resize", spec={"resources": {"requests": {"cpu": "2"}}}).code
+
+
+@experiment(Behaviour.BINDING_CLEARS_NOMINATION, having=None, lacking="a")
+def bind_a_nominated_pod(release):
+    server = Server(release)
+    server.create(PODS, CONTAINERS)
+    server.patch("/status", status={"nominatedNodeName": "a"})
+    server.send(requests.create(f"{server.path}/binding", {"metadata": {"name": "web"}, "target": {"name": "a"}}))
+    return server.send(requests.get(server.path)).body["status"].get("nominatedNodeName")
+
+
+@experiment(Behaviour.SUSPENDED_JOBS_MUTABLE, having=[200, 200, 200], lacking=[200, 422, 422])
+def change_a_suspended_job(release):
+    def change(**spec):
+        return server.patch(spec={"template": {"spec": spec}}).code
+
+    server = Server(release)
+    server.create(JOBS, {"suspend": True, "template": {"spec": CONTAINERS | {"restartPolicy": "Never"}}})
+    codes = [change(nodeSelector={"pool": "a"}), change(containers=make_containers(resources={"requests": {"cpu": "2"}}))]
+    server.patch("/status", status={"startTime": "2026-01-01T00:00:00Z", "conditions": [{"type": "Suspended", "status": "True"}]})
+    return [*codes, change(nodeSelector={"pool": "b"})]
+
+
+@experiment(Behaviour.AUTOSCALER_TOLERANCE, having="50m", lacking=None)
+def set_a_tolerance(release):
+    response = Server(release).create(AUTOSCALERS, AUTOSCALER | {"behavior": {"scaleUp": {"tolerance": "50m"}}})
+    return response.body["spec"]["behavior"]["scaleUp"].get("tolerance")
+
+
+@experiment(Behaviour.AUTOSCALER_MINIMUM_OF_ZERO, having=[201, 422, 422], lacking=[422, 422, 422])
+def allow_zero_replicas(release):
+    queue = {"type": "External", "external": {"metric": {"name": "queue"}, "target": {"type": "Value", "value": "1"}}}
+    specs = [{"minReplicas": 0, "metrics": [queue]}, {"minReplicas": -1, "metrics": [queue]}, {"minReplicas": 0}]
+    return [Server(release).create(AUTOSCALERS, AUTOSCALER | spec).code for spec in specs]
+
+
+@experiment(Behaviour.VOLUME_LIMITS_MUTABLE, having=(True, 200), lacking=(False, 422))
+def change_a_limit_of_volumes(release):
+    server = Server(release)
+    storage = partial(requests.Resource, "/apis/storage.k8s.io/v1")
+    spec = server.create(storage("csidrivers"), {"nodeAllocatableUpdatePeriodSeconds": 60}, namespace="").body["spec"]
+    driver = {"name": "web", "nodeID": "a"}
+    server.create(storage("csinodes"), {"drivers": [driver]}, namespace="")
+    response = server.patch(spec={"drivers": [driver | {"allocatable": {"count": 1}}]})
+    return "nodeAllocatableUpdatePeriodSeconds" in spec, response.code
+
+
+@experiment(Behaviour.RELAXED_SERVICE_NAMES, having=[201, 201], lacking=[422, 422])
+def start_the_name_of_a_service_with_a_digit(release):
+    server = Server(release)
+    ingress = {"defaultBackend": {"service": {"name": "1web", "port": {"number": 80}}}}
+    return [
+        server.create(requests.SERVICES, PORTS, "1web").code,
+        server.create(requests.Resource(NETWORKING, "ingresses"), ingress).code,
+    ]
+
+
+@experiment(Behaviour.STRICT_ADDRESSES, having=[422, 422, None], lacking=[201, 201, ["010.0.0.5"]])
+def write_ambiguous_addresses(release):
+    server = Server(release)
+    policy = {"ingress": [{"from": [{"ipBlock": {"cidr": "192.168.0.5/24", "except": ["192.168.0.05/30"]}}]}]}
+    return [
+        server.create(requests.Resource(NETWORKING, "networkpolicies"), policy).code,
+        create_pod(release, hostAliases=[{"ip": "::ffff:10.0.0.5", "hostnames": ["db"]}]).code,
+        server.create(requests.SERVICES, PORTS | {"externalIPs": ["010.0.0.5"]}).body.get("spec", {}).get("externalIPs"),
+    ]
+
+
+@pytest.mark.parametrize("address", ["0127.0.0.1", "10.0.0.256", "10.0.0.5/32", " 10.0.0.5", "10"])
+def test_a_lenient_release_still_rejects_wrong_addresses(address):
+    assert Server(Release.V1_35).create(requests.SERVICES, PORTS | {"externalIPs": [address]}).code == 422
+
+
+@experiment(Behaviour.MUTATING_POLICIES, having=201, lacking=404)
+def bind_a_mutating_policy(release):
+    bindings = requests.Resource("/apis/admissionregistration.k8s.io/v1", "mutatingadmissionpolicybindings")
+    return Server(release).create(bindings, {"policyName": "web"}, namespace="").code
+
+
+@pytest.mark.parametrize("behaviour", EXPERIMENTS, ids=lambda behaviour: behaviour.name)
+def test_a_row_changes_what_the_server_does(behaviour):
+    EXPERIMENTS.check(behaviour)
