@@ -31,7 +31,7 @@ from kubeproof.conformance.commands.manifests.text import format_closing_notes, 
 from kubeproof.conformance.commands.prove.text import count_conditional
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.commands.verify.options import VerifyOptions
-from kubeproof.conformance.commands.verify.parts import format_parts
+from kubeproof.conformance.commands.verify.parts import format_parts, list_properties
 from kubeproof.conformance.commands.verify.summary import (
     GROUP_NAMES,
     format_ending,
@@ -171,7 +171,7 @@ def _print_group(
     if has_caveats:
         remarks = filter(None, [count_conditional(results), *list_caveats(results)])
     else:
-        remarks = filter(None, [format_kept(results), count_conditional(results)])
+        remarks = filter(None, [format_kept(results), count_conditional(list_properties(results))])
     report.print_lines([format_group(name, results, time.perf_counter() - started, remarks, shows_hazards=has_caveats)])
     if has_caveats:
         report.print_lines(format_passed(presenters))

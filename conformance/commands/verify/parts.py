@@ -133,6 +133,11 @@ def _make_row(part: Part, results: Sequence[Result]) -> list[str]:
     return row
 
 
+def list_properties(results: Sequence[Result]) -> list[Result]:
+    """Return the results that the table counts as properties, without those of links and controls."""
+    return [result for result in results if any(_is_property_of(part, result) for part in PARTS)]
+
+
 def _is_property_of(part: Part, result: Result) -> bool:
     """Whether a result is that of a published property. Controls have no source."""
     details = result.details
