@@ -38,7 +38,7 @@ SESSION = re.compile(r"^```console (session|continued)(?: exit=(\d+))?\n(.*?)^``
 EXCERPT = re.compile(r"^```\w+ (\S+\.\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 CALL = re.compile(r"kubeproof( [^|;&<>()$]*)?")
 """A command in which a shell has nothing to do but to split it, once variables are replaced."""
-LONG = re.compile(r"--node |--real|--all|record etcd| controller-| cluster-|kubeproof failover |failover conformance/")
+LONG = re.compile(r"--node |--real|--all|record etcd| controller-| cluster-|-balancers|kubeproof failover |failover conformance/")
 """An example that needs another program, or explores a large scenario."""
 PROGRESS = re.compile(r"^\d+ of \d+ searches have finished\n", re.MULTILINE)
 """Only a slow machine prints this."""

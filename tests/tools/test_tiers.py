@@ -46,7 +46,7 @@ def list_long(root, before=(), **costs):
 
 @pytest.mark.parametrize(
     ("cases", "becomes_long", "stays_long"),
-    [([0.1], False, False), ([0.3], False, True), ([1], True, True), ([0.1] * 10, False, False), ([0.1] * 100, True, True)],
+    [([0.05], False, False), ([0.3], False, True), ([1], True, True), ([0.05] * 10, False, False), ([0.05] * 300, True, True)],
 )
 def test_the_tier_follows_the_cost(root, cases, becomes_long, stays_long):
     assert bool(list_long(root, alone=cases)) == becomes_long
@@ -56,6 +56,7 @@ def test_the_tier_follows_the_cost(root, cases, becomes_long, stays_long):
 def test_cheap_tests_follow_the_one_that_pays_for_their_shared_work(root):
     assert list_long(root, first=[5], server=[0], search=[0], alone=[0]) == ["first", "server", "search"]
     assert list_long(root, first=[0], server=[5], search=[0], alone=[0]) == ["server"]
+    assert list_long(root, ["first", "search"], first=[5], server=[0], search=[0]) == ["first", "search"]
 
 
 def test_an_unmeasured_test_keeps_its_row_until_it_is_deleted(root):

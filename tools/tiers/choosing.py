@@ -9,10 +9,10 @@ from pathlib import Path
 from tools.tiers.measuring import Measurement
 from tools.tiers.sharing import Name, find_shared_work, read_definitions
 
-CASE_S = 0.2
-FUNCTION_S = 3.0
+CASE_S = 0.1
+FUNCTION_S = 2.0
 """A function is cheap if it takes at most `CASE_S` for an average case, and this for all."""
-TOLERANCE = 3
+TOLERANCE = 5
 """A function leaves the default tier only at this multiple of the limits, so that it does not change with each machine."""
 
 
@@ -20,7 +20,7 @@ def update_table(root: Path, table: Mapping[str, float], measurements: Iterable[
     """Return the table after a run. A function that was not measured keeps its tier, and one that is deleted loses its row."""
     measured = group_by_function(measurements)
     updated = {}
-    is_paid_in_long: dict[tuple[str, Name], bool] = {}
+    is_paid_in_long: dict[tuple[str, bool, Name], bool] = {}
     for path in sorted({function.partition("::")[0] for function in [*table, *measured]}):
         for name in read_definitions(root / path):
             function = f"{path}::{name}"
@@ -29,8 +29,10 @@ def update_table(root: Path, table: Mapping[str, float], measurements: Iterable[
                     updated[function] = table[function]
                 continue
             cases = measured[function]
-            shared = [(path, work) for work in find_shared_work(root, Name(path, name))]
-            is_long = _is_costly(cases, was_long=function in table) or any(map(is_paid_in_long.get, shared))
+            was_long = function in table or all("long" in case.markers for case in cases)
+            # In each file and tier, the first test that needs some shared work pays for it.
+            shared = [(path, was_long, work) for work in find_shared_work(root, Name(path, name))]
+            is_long = _is_costly(cases, was_long=was_long) or any(map(is_paid_in_long.get, shared))
             if _is_exempt(cases):
                 is_long = False
             for work in shared:

@@ -50,7 +50,8 @@ class Meter:
         before = read_processor_seconds()
         result = yield
         if self._has_passed and not item.get_closest_marker("slow"):
-            measurement = Measurement(name_function(item), item.name, read_processor_seconds() - before, self._markers[item])
+            seconds = max(0.0, read_processor_seconds() - before)  # A child that becomes an orphan takes its time with it.
+            measurement = Measurement(name_function(item), item.name, seconds, self._markers[item])
             with self._file.open("ab") as file:
                 file.write(msgspec.json.encode(measurement) + b"\n")
         return result

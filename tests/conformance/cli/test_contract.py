@@ -58,6 +58,7 @@ def test_exit_code_of_several_verdicts(verdicts: list[Verdict], code: int) -> No
     assert exit_code(verdicts) == code
 
 
+@pytest.mark.essential
 def test_one_bad_subject_hides_no_other(tmp_path: Path) -> None:
     bad = tmp_path / "bad.ndjson"
     bad.write_text("rubbish\n")
@@ -355,6 +356,7 @@ def test_a_file_in_place_of_a_folder_is_named_as_such():
     assert "Not a directory" in done.stderr
 
 
+@pytest.mark.essential
 def test_a_stopped_search_calls_no_hazard_unreachable():
     done = run("explore", "failover", "--set", "workload=replicaset", "fault=pause", "--memory-limit", "1")
     assert done.returncode == 2

@@ -79,6 +79,7 @@ def name_context(server):
         ),
     ],
 )
+@pytest.mark.essential
 def test_bad_options_are_rejected(arguments, expected, tmp_path):
     done = run(["conform", "apiserver", *arguments], tmp_path, {**os.environ, "KUBECONFIG": str(tmp_path / "none")})
     assert done.returncode == 3

@@ -237,6 +237,7 @@ def unrecoverable(model: Model) -> list[str]:
     return [each.id for each in model.recoverable if liveness.find_unrecoverable_path(exploration, each) is not None]
 
 
+@pytest.mark.essential
 def test_who_forgets_victims_lets_clients_wait_for_ever() -> None:
     model = watch.model(proposals=2)
     assert unrecoverable(with_members(WatchedMember, model)) == []
