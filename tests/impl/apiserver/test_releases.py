@@ -179,6 +179,7 @@ def bind_a_mutating_policy(release):
     return Server(release).create(bindings, {"policyName": "web"}, namespace="").code
 
 
+@pytest.mark.essential
 @pytest.mark.parametrize("behaviour", EXPERIMENTS, ids=lambda behaviour: behaviour.name)
 def test_a_row_changes_what_the_server_does(behaviour):
     EXPERIMENTS.check(behaviour)

@@ -29,6 +29,7 @@ def lose_next_update(cluster, senders):
     cluster.connections.send = drop
 
 
+@pytest.mark.essential
 def test_a_failover_waits_for_the_ping_of_the_crashed_leader_whose_candidate_is_collected_later():
     cluster = start_coordinated(candidate_duration=60)
     find_leader(cluster).crash()

@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.raft.interaction.datadriven import parse
 from tests.conformance.systems.raft.interaction.files import FILES, name
 
 
+@pytest.mark.essential
 @pytest.mark.parametrize("path", FILES, ids=name)
 def test_file_holds(path: Path) -> None:
     result = run_file(str(path), Limits())

@@ -24,6 +24,7 @@ def added(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setattr(sorted_keys, "MANY", request.param)
 
 
+@pytest.mark.essential
 @pytest.mark.usefixtures("added")
 @pytest.mark.parametrize("first_count", [0, 1, 9, len(KEYS)])
 def test_same_as_a_sorted_list(first_count: int) -> None:

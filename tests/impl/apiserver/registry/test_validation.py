@@ -49,6 +49,7 @@ def create_account(send):
     send("POST", in_default("serviceaccounts"), {"metadata": {"name": "default"}})
 
 
+@pytest.mark.essential
 @pytest.mark.parametrize(("name", "table", "change", "expected"), [*list_cases()])
 def test_the_causes_of_a_rejection(send, name, table, change, expected):
     kind, at = KINDS[table["kind"]], table.get("at", "")
