@@ -9,7 +9,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.client.requests import CONFIG_MAPS, LEASES, NAMESPACES, PODS, RESOURCE_QUOTAS, SERVICES
 from tests.timing import wait_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("processes")]
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 
 @pytest.fixture(scope="module")

@@ -20,7 +20,7 @@ from kubeproof.conformance.serve.credentials import write_kubeconfig
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, condition, is_deleted, name, uid
 from tests.timing import wait_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("processes")]
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 CONTROLLERS = (
     "job,replicaset,deployment,statefulset,disruption,garbagecollector,persistentvolume-binder,nodelifecycle,"
@@ -166,6 +166,7 @@ def test_events_ignore_the_policy(cluster: Cluster) -> None:
     assert cluster.get(EVENTS) is None
 
 
+@pytest.mark.slow
 def test_only_api_servers_write(cluster: Cluster) -> None:
     cluster.create(EVENTS, metadata={"finalizers": KEPT}, involvedObject={"namespace": "default"})
     wait(lambda: cluster.get(EVENTS) is None)
@@ -208,6 +209,7 @@ def test_no_success_policy(cluster: Cluster) -> None:
     assert wait_until_complete(cluster) == 1
 
 
+@pytest.mark.slow
 def test_deleted_pods_fail(cluster: Cluster) -> None:
     cluster.create_job()
     (first,) = cluster.wait_for_pods(1)
@@ -370,6 +372,7 @@ def test_no_owner_after_deletion(cluster: Cluster) -> None:
     assert [*map(name, cluster.list(MAPS))] == [name(owner)]
 
 
+@pytest.mark.slow
 def test_deletions_by_reference_of_a_job(cluster: Cluster) -> None:
     template = {"metadata": {"labels": cluster.labels}, "spec": {"template": {"spec": {**BOUND, "restartPolicy": "Never"}}}}
     cluster.create(CRON_JOBS, spec={"schedule": "@every 5s", "concurrencyPolicy": "Replace", "jobTemplate": template})
@@ -438,6 +441,7 @@ def test_only_binders_bind(cluster: Cluster) -> None:
     assert claim["status"]["capacity"] == {"storage": "1Gi"}
 
 
+@pytest.mark.slow
 def test_provisioned_volumes_win(cluster: Cluster) -> None:
     cluster.create_volume("-static")
     claim = cluster.bind_claim()
@@ -448,6 +452,7 @@ def test_provisioned_volumes_win(cluster: Cluster) -> None:
     assert not is_deleted(cluster.get(CLAIMS))
 
 
+@pytest.mark.slow
 def test_volumes_stay(cluster: Cluster) -> None:
     cluster.create_volume()
     first = cluster.bind_claim("-first")
@@ -512,6 +517,7 @@ def test_ports_of_init_containers(cluster: Cluster) -> None:
 # ---- nodes and kubelets
 
 
+@pytest.mark.slow
 def test_later_renewals(cluster: Cluster) -> None:
     cluster.create_node()
     times = (now() - timedelta(hours=hours) for hours in itertools.count())
@@ -566,6 +572,7 @@ def test_allocated_ranges(cluster: Cluster) -> None:
 # ---- namespaces
 
 
+@pytest.mark.slow
 def test_pods_leave_namespaces_first(cluster: Cluster) -> None:
     """A policy denies the deletion of a pod, and its namespace loses the other objects nevertheless."""
     inside = f"/api/v1/namespaces/{cluster.name}"

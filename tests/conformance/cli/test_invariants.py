@@ -75,7 +75,6 @@ def test_static_invariants_name_their_offender_and_add_no_state():
     assert invoke(f"replay {result.counterexample}")[0] == 0
 
 
-@pytest.mark.slow
 def test_equal_nodes_are_different_offenders():
     write({"web.yaml": dump(web(1), *b.nodes(2))})
     given = {"open": {"resources": "no", "always": "!object.spec.?unschedulable.orValue(false)"}}
@@ -162,7 +161,6 @@ def test_an_application_without_workloads_is_bound_and_can_accept_an_offender():
     assert not find_offenders()
 
 
-@pytest.mark.slow
 def test_an_application_answers_for_the_budget_that_it_lends_to_another():
     text = '{ applications = "policies", resources = "pdb", always = "has(object.spec.maxUnavailable)" }'
     owners = {f"{name}.yaml": make_application(name) for name in ("web", "policies")}

@@ -42,7 +42,6 @@ def test_a_controller_that_ignores_nodes_misses_its_goal(monkeypatch, script, go
     assert explore_without_rules(monkeypatch, script, goal).property == goal
 
 
-@pytest.mark.slow
 def test_an_eviction_during_the_toleration_is_rejected(monkeypatch):
     tolerance_s = EVICTION.tolerance_s
     monkeypatch.setattr(EVICTION, "tolerance_s", lambda pod, node: tolerance_s(pod, node) and 5)

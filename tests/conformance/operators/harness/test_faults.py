@@ -68,7 +68,6 @@ def test_a_deletion_goes_unobserved(kind: FaultKind) -> None:
     assert (record.ending.reason, maps(record.states[-1])) == ("unexpected-state", ["a-1", "a-2"])
 
 
-@pytest.mark.slow
 def test_a_held_deletion_is_observed_later() -> None:
     record = run(operator("edges", steps=[CREATE, DELETE]), Fault("hold", 2, resource=WIDGETS), judge=Counts([2, 0]))
     assert record.ending.reason == "completed"
@@ -80,7 +79,6 @@ def test_two_unobserved_steps_have_one_state() -> None:
     assert {each.step for each in record.writes if each.actor == OPERATOR} == {2}
 
 
-@pytest.mark.slow
 def test_a_step_that_needs_the_operator_waits_for_it() -> None:
     child = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a-1"}, "data": {"a": "b"}}
     record = run(operator(steps=[CREATE, GROW._replace(value=child)]), Fault("down", 1, span=2), judge=Counts([2, 2]))

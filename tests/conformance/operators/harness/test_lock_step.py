@@ -102,7 +102,6 @@ def test_without_the_states_of_threads(monkeypatch: pytest.MonkeyPatch) -> None:
     assert (record.ending.reason, record.reached) == ("completed", (2,))
 
 
-@pytest.mark.slow
 def test_heartbeats_are_neither_unrest_nor_points() -> None:
     record = run(operator("heartbeat"), patience_s=1.2)
     patches = [each.point is not None for each in record.writes if each.verb == "patch"]
@@ -117,7 +116,6 @@ def test_a_hot_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     assert f"has made 50 writes, the last: patch {WIDGETS} default/a; its last output: starting" in ending.message
 
 
-@pytest.mark.slow
 def test_a_slow_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(play, "RESTLESS_S", 0)
     ending = run(operator("restless=0.2"), patience_s=0.3).ending

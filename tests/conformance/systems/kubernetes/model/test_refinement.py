@@ -54,7 +54,6 @@ def test_explored_steps_refine_the_specification(specification, cluster, actions
     assert hold_in_every_state(mapping, model, taken).states == states
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("specification", "cluster", "bug", "guard"),
     [
