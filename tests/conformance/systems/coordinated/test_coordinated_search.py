@@ -125,7 +125,7 @@ def test_a_result_that_holds_names_a_permanent_outage(tmp_path):
     flags = {name: {"feature-gates": GATE} for name in ("kube-apiserver", SCHEDULER)}
     result = explore_input("failover", [f"workload={SCHEDULER}"], UserInputs([write(tmp_path, flags=flags)]), Limits(), How())
     assert list_reached(result) == {*HAZARDS}
-    assert result.message.endswith(f"faults=2, but a hazard leaves no leader of {SCHEDULER} permanently")
+    assert result.message == f"no checked property is violated, but a hazard leaves no leader of {SCHEDULER} permanently"
 
 
 def test_one_can_step_to_a_permanent_outage_and_end_it_beyond_the_budget():
