@@ -17,18 +17,14 @@ pytestmark = pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptio
 
 IDS = [path.stem for path in list_shipped(BUGS)]
 LARGE = """
-    backup-not-marked backup-of-empty-store controller-ignored-pods
-    controller-only-pod-deleted controller-past-readiness controller-released-pod election-no-fencing election-stale-release
-    election-stale-release-two-leaders etcd-served-before-ready etcd-two-snapshots node-unknown-containers
-    raft-append-response-without-term raft-auto-leave-only-by-proposer raft-auto-leave-repeated
+    backup-not-marked backup-of-empty-store controller-only-pod-deleted controller-past-readiness election-no-fencing
+    election-stale-release election-stale-release-two-leaders etcd-served-before-ready etcd-two-snapshots
+    node-unknown-containers raft-append-response-without-term raft-auto-leave-only-by-proposer raft-auto-leave-repeated
     raft-campaign-with-pending-snapshot raft-commit-beyond-matched-prefix raft-commit-older-term-by-counting
     raft-compacted-prev-term-zero raft-conf-change-applied-when-proposed raft-election-without-joint-quorum
-    raft-entries-applied-over-snapshot raft-joint-conf-state-lost raft-last-entries-lost-at-restart raft-learner-refuses-votes
-    raft-lower-term-pre-vote-ignored raft-pre-vote-answered-with-own-term raft-read-index-before-own-commit
-    raft-second-change-admitted raft-snapshot-labelled-with-last-index raft-stale-leader-unanswered
-    raft-truncate-without-conflict raft-vote-erased-on-reset raft-vote-for-shorter-log
-    scheduler-assumed-twice scheduler-nomination-kept scheduler-place-given-away store-checkpoint-lost store-lease-revoked-apart
-    store-lone-tombstone store-ranges-dropped store-second-change-compacted
+    raft-entries-applied-over-snapshot raft-joint-conf-state-lost raft-read-index-before-own-commit raft-second-change-admitted
+    raft-vote-erased-on-reset scheduler-nomination-kept scheduler-place-given-away store-checkpoint-lost
+    store-lease-revoked-apart store-ranges-dropped
 """
 """The controls of these are in the slow tier. A control visits all states, and a search with the bug ends at the violation."""
 FIXED = ["controller-stale-job"]
@@ -137,6 +133,17 @@ def test_a_counterexample_has_the_reported_actions(id_):
     actions = iter(list_actions(id_))
     assert all(action in actions for action in OUTLINES[id_].split())
     assert list(actions) == []
+
+
+def test_a_pinned_violation_needs_no_second_search_for_the_same_counterexample(monkeypatch):
+    def list_steps(scenario):
+        return [step["what"] for step in explore_scenario("bug", scenario, Limits()).details["evidence"]]
+
+    unpinned = load("raft-vote-granted-twice")
+    unpinned.distinct = []
+    expected = list_steps(unpinned)
+    monkeypatch.delattr("kubeproof.conformance.scenarios.explore.shortest")
+    assert list_steps(load("raft-vote-granted-twice")) == expected
 
 
 @pytest.mark.slow
