@@ -69,6 +69,19 @@ def test_a_mutation_applies_to_frozen_functions_and_must_change_one() -> None:
         apply(Mutation.of(PATH, "down and down ==", "down and down =="))
 
 
+@pytest.mark.long
+def test_a_mutation_applies_to_a_frozen_function_that_its_name_does_not_lead_to(monkeypatch: pytest.MonkeyPatch) -> None:
+    zones = import_module(MUTATION.module)
+    hidden = zones.state_of
+    monkeypatch.setattr(zones, "state_of", lambda *arguments: hidden(*arguments))
+    gc.freeze()
+    replaced = apply(MUTATION)
+    found = outage()
+    for function, code in replaced:
+        function.__code__ = code
+    assert found == "no outage"
+
+
 @pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
 def test_a_declaration_is_mutated_and_tried_against_the_checks_of_its_file(monkeypatch: pytest.MonkeyPatch) -> None:
     mutation = Mutation.of("impl/controllers/ttl_after_finished.py", "(Watched(JOBS),)", "()")
