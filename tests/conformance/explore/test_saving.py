@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import pickle
+import shutil
 import signal
 import subprocess
 import sys
@@ -125,10 +126,17 @@ def test_the_state_of_another_version_is_refused_before_it_is_read(tmp_path: Pat
         explore("two-phase-commit", (), Limits(), How(checkpoint=tmp_path))
 
 
+@pytest.fixture(scope="module")
+def checkpoint(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("checkpoint")
+    stopped(folder)
+    return folder
+
+
 @pytest.mark.parametrize("name", ["version.npy", "values", "rows.npy", "words.npy", "stepskeys.npy"])
-@pytest.mark.parametrize("harm", ["short", *(pytest.param(harm, marks=pytest.mark.long) for harm in ("empty", "other", "gone"))])
-def test_a_damaged_state_is_refused(tmp_path: Path, name: str, harm: str) -> None:
-    stopped(tmp_path)
+@pytest.mark.parametrize("harm", ["short", "empty", "other", "gone"])
+def test_a_damaged_state_is_refused(checkpoint: Path, tmp_path: Path, name: str, harm: str) -> None:
+    shutil.copytree(checkpoint, tmp_path, dirs_exist_ok=True)
     path = tmp_path / "exploration" / name
     contents = path.read_bytes()
     harmed = {"empty": b"", "short": contents[: len(contents) // 2], "other": b"\x80\x05N.", "gone": b""}[harm]
