@@ -32,13 +32,15 @@ from kubeproof.conformance.commands.verify.simulations import FAILOVERS
 from kubeproof.conformance.explore.compiled.compiling import force_machine_code
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.scenarios.scenario import list_shipped, load
+from kubeproof.conformance.scenarios.scenario import list_shipped, load, load_in_default_release
 from kubeproof.models.catalogue import NAMES
 
 TRIALS = coverage.FILE.with_name("trials.json")
 UNSAFE = Path(__file__).with_name("unsafe.tsv")
 MISSED = Path(__file__).with_name("missed.tsv")
 """Mistakes that `--quick` has once missed, and must notice from then on."""
+STATES_MAX = 3000
+"""A larger search needs machine code, and compiling that takes a fresh clone longer than all the small ones."""
 Statement = tuple[str, int]
 """The path of a file, and a line."""
 
@@ -126,6 +128,14 @@ def list_required(seconds: Mapping[str, float]) -> list[str]:
     return required
 
 
+def is_large(check: str) -> bool:
+    """Return whether a check is an exploration of too many states."""
+    if not check.startswith(coverage.EXPLORE):
+        return False
+    scenario = load_in_default_release(check.rpartition("/")[2]).shrink_to_smallest()
+    return (scenario.get_pinned_count() or 0) > STATES_MAX
+
+
 def weigh_statements(paths: Iterable[str]) -> dict[Statement, float]:
     """Return the share of each statement in all mutants."""
     counts = {(path, line): count for path in paths for line, count in count_mutations(path).items()}
@@ -151,7 +161,7 @@ def main() -> None:
     parser.add_argument("--count", type=int, default=8, help="mutants of each package")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--seconds", type=float, default=4, help="processor time for each mutant")
-    parser.add_argument("--budget", type=float, default=100, help="processor time of the selected checks")
+    parser.add_argument("--budget", type=float, default=82, help="processor time of the selected checks")
     parser.add_argument("--reuse", action="store_true", help="take the trials of the last run")
     options = parser.parse_args()
     paths = [path for path in all_statements() if get_package(path) in PACKAGES]
@@ -164,7 +174,7 @@ def main() -> None:
         raise SystemExit(f"no check notices one of {MISSED.name}: write a scenario for it")
     outcomes = msgspec.json.decode(TRIALS.read_bytes(), type=list[Outcome])
     credit = Credits(measured, outcomes, weigh_statements(paths))
-    seconds = {name: covered.seconds for name, covered in measured.items() if name != IMPORTS}
+    seconds = {name: covered.seconds for name, covered in measured.items() if name != IMPORTS and not is_large(name)}
     chosen = select(credit, seconds, [*list_required(seconds), *[outcome.check for outcome in missed]], options.budget)
     rows = [f"{name}\t{seconds[name]:.2f}\t{credit.noticed[name]}\n" for name in sorted(chosen)]
     QUICK.write_text("".join(["check\tprocessor seconds\ttried mutants that it was the first to notice\n", *rows]))

@@ -8,6 +8,7 @@ the cache until a file of kubeproof changes. job.py covers `verify` in a user's 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import groupby
@@ -18,6 +19,7 @@ from kubeproof.conformance.commands.verify import checks
 from kubeproof.conformance.commands.verify.checks import Checks
 from kubeproof.conformance.commands.verify.proofs import prove_specifications
 from kubeproof.conformance.commands.verify.recorded_runs import check_recorded_runs
+from kubeproof.conformance.explore.compiled.compiling import postpone_machine_code
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -114,7 +116,7 @@ def recall_or_run(group: object, pending: Iterable[Result]) -> Iterator[Result]:
 
 @dataclass(frozen=True, slots=True)
 class Groups:
-    """Runs groups of checks on workers. With a `selection`, it omits all checks of other names."""
+    """Runs groups of checks on workers. With a `selection`, whose searches are all small, it omits the checks of other names."""
 
     limits: Callable[[], Limits]
     executor: Executor | None
@@ -167,7 +169,8 @@ class Groups:
         """Each check is a job, so an exception in impl/ names the check that has met it, and hides no other."""
 
         def run_check(name: str, limits: Limits) -> Result:
-            return Job(kind, name, lambda _, its_limits: group[name](its_limits)).run(limits)
+            with nullcontext() if self.selection is None else postpone_machine_code():
+                return Job(kind, name, lambda _, its_limits: group[name](its_limits)).run(limits)
 
         return Ahead(kind, run_check, names, self.limits, self.executor)
 

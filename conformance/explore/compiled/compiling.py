@@ -14,7 +14,7 @@ from __future__ import annotations
 import inspect
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, field
 from functools import cache, cached_property, partial
 from pathlib import Path
@@ -95,11 +95,20 @@ class Interpreter:
 interpreter = Interpreter()
 
 
-@contextmanager
-def force_machine_code() -> Iterator[None]:
+def force_machine_code() -> AbstractContextManager[None]:
     """Run all loops as machine code, however small: to measure it, or to fill the cache."""
+    return _set_patience(0)
+
+
+def postpone_machine_code() -> AbstractContextManager[None]:
+    """Wait longer before compiling: for many searches that are known to be small, whose times would add up."""
+    return _set_patience(100)
+
+
+@contextmanager
+def _set_patience(patience: float) -> Iterator[None]:
     before = interpreter.patience
-    interpreter.patience = 0
+    interpreter.patience = patience
     try:
         yield
     finally:
