@@ -14,7 +14,7 @@ from __future__ import annotations
 import inspect
 import time
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import cache, cached_property, partial
 from pathlib import Path
@@ -95,14 +95,18 @@ class Interpreter:
 interpreter = Interpreter()
 
 
-def force_machine_code() -> AbstractContextManager[None]:
+@contextmanager
+def force_machine_code() -> Iterator[None]:
     """Run all loops as machine code, however small: to measure it, or to fill the cache."""
-    return _set_patience(0)
+    with _set_patience(0):
+        yield
 
 
-def postpone_machine_code() -> AbstractContextManager[None]:
+@contextmanager
+def postpone_machine_code() -> Iterator[None]:
     """Wait longer before compiling: for many searches that are known to be small, whose times would add up."""
-    return _set_patience(100)
+    with _set_patience(100):
+        yield
 
 
 @contextmanager
