@@ -82,7 +82,8 @@ class Budgets:
         pods, workloads = key
         self._effort.spend((CALL_EFFORT + len(pods)) * len(self._budgets))
         owners = [self._controllers.objects[number] for objects in workloads for number in objects]
-        view = build_view([*self._budgets, *owners, *[self._templates.object(pod, "n", index) for index, pod in enumerate(pods)]])
+        members = [self._templates.object(pod, "n", index) for index, pod in enumerate(pods)]
+        view = build_view([*self._budgets, *owners, *members], self._api.release)
         steps = [DISRUPTION.reconcile(view, None, key_of(budget), NOW) for budget in self._budgets]
         return tuple([parse_budget_status(run_until_write(step, self._api)["status"]) for step in steps])
 
