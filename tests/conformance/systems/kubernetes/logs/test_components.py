@@ -280,10 +280,8 @@ def test_every_violation_is_on_the_time_axis(tmp_path):
     )
 
 
-def test_a_write_counts_although_another_request_has_returned_its_version(monkeypatch):
+def test_a_write_counts_although_another_request_has_returned_its_version():
     """Of the 100 accepted writes, one deletes a pod that a user has just deleted."""
-    # Explaining each write would take most of the time, and the incident does not depend on it.
-    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.logs.explanations.add_explanations", lambda result, *_: result)
     folder = GIVEN.parents[1] / "kubernetes" / "kcm_zombie"
     told = check_file(str(folder), None, Limits()).details["incident"]["sentences"]
     assert any(each["what"].endswith("(100 such writes)") for each in told)
