@@ -152,6 +152,12 @@ def test_all_other_scenarios_are_spoken_of() -> None:
     assert not any(ELECTION.leaves_out(load(name, ()).model()) for name in named("quick") if name not in LEFT_OUT)
 
 
+def test_only_a_leader_that_releases_first_gives_up_while_its_work_goes_on() -> None:
+    used = judged("election-recovery").actions + judged("pauses and releases").actions
+    assert set(spec.election.actions) - set(used) == {"elector_lose"}
+    assert refine(UNTIMED, *taken(RELEASES_FIRST[0])).actions["elector_lose"] > 0
+
+
 # ---- bugs
 
 
