@@ -1,4 +1,4 @@
-"""Cases of Go's strconv/quote_test.go."""
+"""Payloads are quoted as Go quotes them."""
 
 import pytest
 
@@ -8,13 +8,18 @@ from kubeproof.impl.raft.go_quote import go_quote
 @pytest.mark.parametrize(
     ("data", "quoted"),
     [
-        (b"\a\b\f\r\n\t\v\\", r"\a\b\f\r\n\t\v\\"),
-        (b"abc\xffdef\x80", r"abc\xffdef\x80"),
-        (b"\x04\x7f", r"\x04\x7f"),
-        ("\u263a".encode(), "\u263a"),
-        ("\u0080\u2000".encode(), r"\u0080\u2000"),
-        ("\U0010ffff".encode(), r"\U0010ffff"),
+        (b"", '""'),
+        (b'say "hi"', r'"say \"hi\""'),
+        (b"\a\b\f\n\r\t\v\\", r'"\a\b\f\n\r\t\v\\"'),
+        (b"\x00\x1b\x7f", r'"\x00\x1b\x7f"'),
+        (b"\xff\xc3(\xe2\x82", r'"\xff\xc3(\xe2\x82"'),
+        (b"\xed\xa0\x80", r'"\xed\xa0\x80"'),
+        (b"\x80\xc2\x80", r'"\x80\u0080"'),
+        ("grüße コンセンサス 🗳".encode(), '"grüße コンセンサス 🗳"'),
+        ("\u00a0\u00ad\u200b\u2028\ue000\ufffd".encode(), r'"\u00a0\u00ad\u200b\u2028\ue000"'[:-1] + '\ufffd"'),
+        ("\U000e0001\U0010ffff".encode(), r'"\U000e0001\U0010ffff"'),
     ],
 )
-def test_quoting(data: bytes, quoted: str) -> None:
-    assert go_quote(data) == f'"{quoted}"'
+def test_go_quote(data: bytes, quoted: str) -> None:
+    """Expected values from Go's fmt.Printf("%q")."""
+    assert go_quote(data) == quoted

@@ -1,11 +1,8 @@
-"""Descriptions of what no scenario shows: rare fields, and payloads as Go quotes them."""
+"""Descriptions of what no scenario shows: rare fields."""
 
 from __future__ import annotations
 
-import pytest
-
 from kubeproof.conformance.systems.raft.interaction.describe import describe_entry, describe_message
-from kubeproof.impl.raft.go_quote import go_quote
 from kubeproof.impl.raft.types import (
     LOCAL_APPEND_THREAD,
     LOCAL_APPLY_THREAD,
@@ -15,25 +12,6 @@ from kubeproof.impl.raft.types import (
     MessageType,
     Snapshot,
 )
-
-
-@pytest.mark.parametrize(
-    ("data", "quoted"),
-    [
-        (b"", '""'),
-        (b'say "hi"', r'"say \"hi\""'),
-        (b"\a\b\f\n\r\t\v\\", r'"\a\b\f\n\r\t\v\\"'),
-        (b"\x00\x1b\x7f", r'"\x00\x1b\x7f"'),
-        (b"\xff\xc3(\xe2\x82", r'"\xff\xc3(\xe2\x82"'),
-        (b"\xed\xa0\x80", r'"\xed\xa0\x80"'),
-        ("grüße コンセンサス 🗳".encode(), '"grüße コンセンサス 🗳"'),
-        ("\u00a0\u00ad\u200b\u2028\ue000\ufffd".encode(), r'"\u00a0\u00ad\u200b\u2028\ue000"'[:-1] + '\ufffd"'),
-        ("\U000e0001\U0010ffff".encode(), r'"\U000e0001\U0010ffff"'),
-    ],
-)
-def test_go_quote(data: bytes, quoted: str) -> None:
-    """Expected values from Go's fmt.Printf("%q")."""
-    assert go_quote(data) == quoted
 
 
 def test_targets_have_names() -> None:
