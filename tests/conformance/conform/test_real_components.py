@@ -4,6 +4,8 @@ import json
 import os
 import shlex
 import shutil
+import subprocess
+import sys
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -11,7 +13,6 @@ import pytest
 
 from kubeproof.conformance.operators.harness.inputs import EVENTS
 from tests.blocks import read_block
-from tests.commands import run
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
@@ -22,7 +23,9 @@ WITHOUT_RACES = f"^(?!fail-read|next-step|touch|.*batch|{'|'.join(EVENTS)})"
 def conform(component, *arguments):
     if not shutil.which(f"kube-{component}"):
         pytest.skip(f"no kube-{component}: install kubernetes-server from conda-forge")
-    done = run(["conform", component, "--json", *arguments])
+    # A whole campaign may take longer than tests.commands.run waits.
+    command = [sys.executable, "-m", "kubeproof", "conform", component, "--json", *arguments]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.stdout, done.stderr
     return json.loads(done.stdout)
 
