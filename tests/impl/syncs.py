@@ -171,7 +171,10 @@ class Sync:
 
 
 def sync(controller, *cached, key=KEY, memory=None, stored=None, fails=None, release=DEFAULT_RELEASE):
-    """Reconcile one key now. The API server has the cached objects, unless others are `stored`."""
+    """Reconcile one key now. The API server has the cached objects, unless others are `stored`.
+
+    Of several objects with the same kind and name, the last one counts. So a case can replace an object of its test.
+    """
     step = controller.reconcile(make_view(*cached, release=release), memory, key, NOW)
     return Sync(step, cached if stored is None else stored, fails or {})
 

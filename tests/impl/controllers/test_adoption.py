@@ -1,4 +1,4 @@
-"""Adoption and release, as by client-go's ControllerRefManager."""
+"""Adoption and release, as by the ControllerRefManager of pkg/controller."""
 
 import pytest
 

@@ -135,7 +135,7 @@ def test_a_conflict_of_the_status_is_retried_with_the_object_that_is_cached_by_t
     step = CONTROLLER.reconcile(view, None, KEY, NOW)
     next(step)
     view.put(STATEFUL_SETS, KEY, edit(WEB, metadata={"resourceVersion": "2"}))
-    retries = [*map(step.send, [Response(code)])]
+    retries = [*map(step.send, [Response(code)])]  # If the step ends, its StopIteration leaves this list empty.
     assert [b'"resourceVersion": "2"' in retry.body for retry in retries] == ([True] if is_retried else [])
 
 

@@ -1,4 +1,4 @@
-"""Lengths of messages against their protobuf, written out by hand from etcd's rpc.proto and kv.proto."""
+"""Lengths of messages against their protobuf, derived from etcd's rpc.proto and kv.proto."""
 
 import pytest
 
