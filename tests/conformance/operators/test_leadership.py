@@ -130,6 +130,7 @@ def test_a_test_that_misses_the_expiry_is_no_pass(run_campaign, monkeypatch):
     assert "too busy" in result.message
 
 
+@pytest.mark.slow
 def test_steps_without_a_rest_are_taken_together():
     other = widgets.CREATE._replace(value={"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "a"}}, rests=False)
     tested = widgets.operator("renews=2", "blocks", steps=[other, widgets.CREATE], nodes=1)

@@ -116,6 +116,7 @@ def test_a_hot_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     assert f"has made 50 writes, the last: patch {WIDGETS} default/a; its last output: starting" in ending.message
 
 
+@pytest.mark.slow
 def test_a_slow_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(play, "RESTLESS_S", 0)
     ending = run(operator("restless=0.2"), patience_s=0.3).ending
