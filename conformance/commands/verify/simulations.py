@@ -44,6 +44,7 @@ SIMULATED: dict[str, tuple[str, dict[str, Any]]] = {
         FENCED | {"faults": ["partition", "pause", "slow_disk"], "workload": ["scripts", "quotas"]},
     ),
     FAILOVERS: ("cluster", {"nodes": 3, "seed": 1, "faults": ["restart"]}),
+    "cluster, broken connections": ("cluster", {"nodes": 3, "faults": ["partition", "crash", "pause"]}),
     "etcd, all faults": ("etcd", {"faults": ["all"]}),
     "etcd, five members": ("etcd", {"nodes": 5, "seed": 2, "faults": ["all", "leader_pause"]}),
 }

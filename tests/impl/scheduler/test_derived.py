@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from kubeproof.impl.scheduler import Scheduler
 from kubeproof.impl.scheduler.framework import PodInfo, Snapshot, schedule
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
+from tests.impl.scheduler import objects
 from tests.impl.scheduler.clusters import THEMES, situation
 
 
@@ -41,3 +42,24 @@ def test_changes_of_a_cluster(theme, r):
         anew = Snapshot.of_lists({**cluster, "nodes": [*nodes.values()], "pods": pods})
         for each in new:
             assert decided(each, scheduler.snapshot(DEFAULT_PROFILE)) == decided(each, anew)
+
+
+def test_a_deleted_node_leaves_the_sums():
+    constraint = {"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "DoNotSchedule"}
+    bound, pending = objects.pod("bound", on="a"), objects.pod("pending")
+    for pod in bound, pending:
+        pod["metadata"]["labels"] = {"app": "web"}
+    pending["spec"]["topologySpreadConstraints"] = [constraint | {"labelSelector": {"matchLabels": {"app": "web"}}}]
+    scheduler = Scheduler()
+    nodes = {name: objects.node(name) for name in "ab"}
+    for name, node in nodes.items():
+        node["metadata"]["labels"] = {"rack": name}
+        scheduler.observe("nodes", node, 0)
+    scheduler.observe("pods", bound, 0)
+
+    def list_feasible():
+        return [node.name for node in schedule(DEFAULT_PROFILE, PodInfo(pending), scheduler.snapshot(DEFAULT_PROFILE)).feasible]
+
+    assert list_feasible() == ["b"]
+    scheduler.observe("nodes", nodes["b"], 0, is_deleted=True)
+    assert list_feasible() == ["a"]

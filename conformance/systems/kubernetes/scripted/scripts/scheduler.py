@@ -297,6 +297,13 @@ def unusable_volumes() -> Script:
     return script._replace(rules=[*RULES, volumes.volumes_keep_their_claim], controllers=[volume_binder(OPTIONS)])
 
 
+def deleted_zone() -> Script:
+    """Pods are spread over two zones. When the only node of one is deleted, that zone no longer limits the other."""
+    constraint = {"maxSkew": 1, "topologyKey": ZONE, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": {"matchLabels": WEB}}
+    pods = [pod(f"web-{number}", WEB, topologySpreadConstraints=[constraint]) for number in range(5)]
+    return make_scheduler_script(ZONES, together(*pods[:3]), delete(NODES, "c"), together(*pods[3:]))
+
+
 def changing_nodes() -> Script:
     """Nodes leave, come back to their pods, shrink, are closed and are relabelled. A pod gets a label that another repels."""
 
@@ -399,6 +406,7 @@ SCRIPTS = (
     spread,
     storage,
     unusable_volumes,
+    deleted_zone,
     changing_nodes,
     nomination,
     preemption,
