@@ -157,7 +157,7 @@ def test_a_change_of_any_source_file_is_a_miss(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize(
     ("file", "is_kept"),
-    [("impl/raft/log.py", False), ("conformance/a.yaml", False), ("impl/__pycache__/a.pyc", True), ("docs/a.md", True)],
+    [("impl/raft/log.py", False), ("conformance/a.yaml", False), ("impl/__pycache__/a.pyc", True), ("docs/ci.md", True)],
 )
 def test_nothing_is_kept_or_resumed_after_an_edit_during_the_run(tmp_path, monkeypatch, file, is_kept):
     edited = tmp_path / file
