@@ -24,6 +24,7 @@ from kubeproof.models.logic.initial import initial_state
 from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.logic.specification import Kind, Specification
 from kubeproof.models.logic.structures import Structure
+from tests.conformance.cached_steps import cache_steps
 
 Location = tuple[Function, tuple[Any, ...]]
 """A function with its arguments."""
@@ -185,6 +186,7 @@ def hold_in_every_state(mapping: RefinementMap, model: Model, taken: Sequence[Tr
     If history grows forever, as time does, `one_history` checks a single history per state. Raises Disproved.
     """
     runner = SpecificationRunner(mapping.specification, mapping.read(model, taken))
+    model = cache_steps(model)
     start = make_initial_state(model), runner.make_initial_state()
     visited = {start[0] if one_history else _make_key(*start)}
     waiting = deque([start])
@@ -211,6 +213,7 @@ def hold_along(mapping: RefinementMap, model: Model, steps: int, random: Random)
 
 def generate_random_run(model: Model, steps: int, random: Random) -> Iterator[list[Transition]]:
     """Yield the local steps of up to `steps` actions, each chosen at random among the enabled ones."""
+    model = cache_steps(model)
     state = make_initial_state(model)
     for _ in range(steps):
         possible = list(generate_successors(model, state))

@@ -8,6 +8,7 @@ from random import Random
 from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Model
 from kubeproof.conformance.systems.raft.model.setup import Setup
+from tests.conformance.cached_steps import cache_steps
 
 FEATURES = {
     "plain": Setup(3, terms=3, proposals=3, heartbeats=2, messages=6),
@@ -106,6 +107,7 @@ FEATURES = {
 def walk(model: Model, seed: int, steps: int) -> Iterator[tuple[Action, GlobalState]]:
     """A random way; what arrives is more likely than what somebody does by himself, so that it leads somewhere."""
     random = Random(seed)
+    model = cache_steps(model)
     state = make_initial_state(model)
     for _ in range(steps):
         reached = list(generate_successors(model, state))
