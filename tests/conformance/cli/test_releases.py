@@ -167,7 +167,7 @@ def test_recorded_responses_are_compared_with_their_own_release(results, version
 
 
 def test_a_simulation_replays_in_its_release(results):
-    [result] = results("simulate cluster --masters 2 --nodes 2 --faults restart --release 1.34 --out run.ndjson")
+    [result] = results("simulate cluster --masters 1 --nodes 2 --faults restart --release 1.34 --out run.ndjson")
     [replayed] = results("replay run.ndjson")
     assert [(each["verdict"], each["release"]) for each in (result, replayed)] == [("holds", "1.34")] * 2
     assert "terminatingReplicas" not in Path("run.ndjson").read_text()

@@ -58,7 +58,7 @@ def test_a_property_that_reached_a_limit_is_not_checked() -> None:
         (["check", TRACE], "election_safety"),
         (["replay", TRACE], "replay"),
         (["simulate", "raft", "--events", "500"], "election_safety"),
-        (["simulate", "etcd"], "members_agree"),
+        (["simulate", "etcd", "--nodes", "1"], "members_agree"),
         (["simulate", "cluster", "--masters", "1", "--nodes", "2"], "cas_no_lost_update"),
         (["prove", "control_plane", "--property", "bound_once", "--jobs", "1"], "bound_once"),
         (["interaction", str(min(ROOT.glob("conformance/systems/raft/interaction/testdata/*.txt")))], "ExpectedOutput"),

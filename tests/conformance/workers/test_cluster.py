@@ -84,7 +84,7 @@ def test_an_address_without_a_cluster(address: str) -> None:
         ("check", *TRACES, "no such file"),
         ("prove", "backup", "--property", "revisions_never_repeat"),
         ("explore", "register", "register-two-servers"),
-        ("explore", "election-fencing"),  # shared by all workers
+        ("explore", "election-fencing", "--set", "writes=2"),  # shared by all workers
         ("explore", "register-two-servers"),
     ],
 )

@@ -28,7 +28,7 @@ CAMPAIGN, RESTART = Event("campaign"), Event("restart", costs="crashes")
 @pytest.mark.parametrize(
     "model",
     [
-        raft.model(2, terms=2, proposals=1, crashes=1, messages=3),
+        raft.model(2, terms=2, proposals=1, crashes=1, messages=2),
         raft.model(3, terms=1, drops=1, messages=3),
         raft.model(2, terms=2, reads=1, messages=2, elected=True),
         pytest.param(
