@@ -4,19 +4,16 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
+from tests import commands
 from tests.conformance.nodes.programs import MY_RAFT, edited
-from tests.timing import TIMEOUT_S, expire_after
+from tests.timing import expire_after
 
-pytestmark = pytest.mark.usefixtures("compiled_search")
-PROGRAM = Path(sys.executable).parent / "kubeproof"
 ANYBODY = {"last[0] >= self.last()[0]": "True"}
 SCENARIO = "system: cluster\nsize: {members: 3, terms: 2, proposals: 1, messages: 3}\nexpected: holds\n"
 
@@ -24,8 +21,7 @@ SCENARIO = "system: cluster\nsize: {members: 3, terms: 2, proposals: 1, messages
 def kubeproof(folder: Path, *arguments: object) -> tuple[int, dict[str, object]]:
     """The exit code and what is told as JSON."""
     environment = os.environ | {"XDG_CACHE_HOME": str(folder), "TMPDIR": str(folder)}
-    command = [str(each) for each in (PROGRAM, *arguments, "--json")]
-    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+    done = commands.run([*map(str, arguments), "--json"], variables=environment)
     assert not done.stderr
     return done.returncode, json.loads(done.stdout)
 
