@@ -83,6 +83,7 @@ def test_streams_go_on_through_a_snapshot_and_their_watches_are_behind() -> None
     assert synced > 5
 
 
+@pytest.mark.long
 def test_what_is_compacted_is_removed_at_once() -> None:
     compacted = [
         step.state for _, _, _, step in steps() if isinstance(step.state, Member) and step.state.server.compact_revision > 1
