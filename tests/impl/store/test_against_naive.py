@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
@@ -82,7 +83,7 @@ class SameAnswers(RuleBasedStateMachine):
         assert self.server.store.compact_revision == self.naive.compacted
 
 
-TestSameAnswers = SameAnswers.TestCase
+TestSameAnswers = pytest.mark.essential(SameAnswers.TestCase)
 TestSameAnswers.settings = settings(
     max_examples=40, stateful_step_count=30, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck)
 )
