@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
+from bisect import insort
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import cmp_to_key
 from math import log2
 
@@ -45,7 +46,25 @@ def by_loss(pods: Iterable[Object], crowds: Counter[str], now: float) -> list[Ob
             or _compare_age(one, other, _created(one), _created(other), now)
         )
 
-    return sorted(pods, key=cmp_to_key(compare))
+    return _sort([*pods], compare)
+
+
+def _sort(pods: list[Object], compare: Callable[[Object, Object], int]) -> list[Object]:
+    """Sort in the same way on each version of Python, so that a seed gives the same Run.
+
+    As in Kubernetes, the comparison is not transitive: uids decide some pairs, and restarts or ages others. So the order depends
+    on the algorithm. This is that of Python 3.11 for short lists: the ordered start stays, and the other pods are inserted.
+    """
+    is_descending = len(pods) > 1 and compare(pods[1], pods[0]) < 0
+    end = 2
+    while end < len(pods) and (compare(pods[end], pods[end - 1]) < 0) == is_descending:
+        end += 1
+    ordered = pods[:end]
+    if is_descending:
+        ordered.reverse()
+    for pod in pods[end:]:
+        insort(ordered, pod, key=cmp_to_key(compare))
+    return ordered
 
 
 def least_missed(pods: Iterable[Object], crowds: Counter[str], now: float, count: int, pick: Pick) -> list[Object]:
