@@ -53,7 +53,7 @@ def happen(world: World, event: tuple[object, ...]) -> None:
             world.wait(seconds)
 
 
-@settings(max_examples=20, deadline=None)
+@settings(max_examples=50, deadline=None)
 @given(st.lists(EVENTS, max_size=12))
 @example([("create", "a", "LoadBalancer"), ("cloud", set(), 3), ("start",), ("delete", "a")])
 def test_the_cloud_follows_the_cluster(events: list[tuple[object, ...]]) -> None:

@@ -19,7 +19,7 @@ NUMBERS = st.integers(0, 4)
 ACTIONS = st.tuples(st.sampled_from(("create", "ready", "unready", "delete", "crash", "see nothing")), st.integers(0, 5))
 
 
-@settings(max_examples=15, deadline=None)
+@settings(max_examples=25, deadline=None)
 @given(st.lists(ACTIONS, max_size=15))
 def test_endpoints_are_the_pods(history: list[tuple[str, int]]) -> None:
     world, pods = World(endpoint_slices(DEFAULT._replace(max_endpoints_per_slice=2))), PODS.path("default")
@@ -48,7 +48,7 @@ def test_endpoints_are_the_pods(history: list[tuple[str, int]]) -> None:
     assert max(map(len, slices)) <= 2
 
 
-@settings(max_examples=15, deadline=None)
+@settings(max_examples=25, deadline=None)
 @given(
     st.lists(st.tuples(st.integers(0, 4), st.booleans()), min_size=5, max_size=5),
     st.lists(st.integers(0, 4), max_size=3),

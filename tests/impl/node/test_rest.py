@@ -37,7 +37,7 @@ def happen(world: World, machine: Machine, event: tuple[object, ...]) -> None:
             world.wait(float(str(seconds)))
 
 
-@settings(max_examples=15, deadline=None)
+@settings(max_examples=30, deadline=None)
 @given(st.lists(EVENTS, max_size=12))
 def test_containers_follow_the_api(events: list[tuple[object, ...]]) -> None:
     world = World()

@@ -28,7 +28,7 @@ def rejections(plugin, state):
 
 
 @pytest.mark.parametrize("theme", THEMES)
-@settings(max_examples=20, deadline=None)
+@settings(max_examples=40, deadline=None)
 @given(r=st.randoms(use_true_random=False))
 def test_same_decisions(theme, r):
     """The second pod meets what was remembered about the nodes for the first one."""

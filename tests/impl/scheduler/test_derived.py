@@ -21,7 +21,7 @@ def decided(pod, snapshot):
 
 
 @pytest.mark.parametrize("theme", [each for each in THEMES if each != "volumes"])
-@settings(max_examples=10, deadline=None)
+@settings(max_examples=20, deadline=None)
 @given(r=st.randoms(use_true_random=False))
 def test_changes_of_a_cluster(theme, r):
     """Pods come and go, and nodes are closed and opened."""

@@ -24,7 +24,7 @@ def prepared(pod, snapshot):
 
 
 @pytest.mark.parametrize("theme", ["pod affinity", "topology spread"])
-@settings(max_examples=20, deadline=None)
+@settings(max_examples=40, deadline=None)
 @given(r=st.randoms(use_true_random=False))
 def test_trials_are_like_a_new_start(theme, r):
     lists, (pod, *_) = situation(r, theme)

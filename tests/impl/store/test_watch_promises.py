@@ -45,7 +45,7 @@ ACTION = st.one_of(
 ACTIONS = st.tuples(st.tuples(*WATCHED), st.lists(ACTION, max_size=40)).map(lambda parts: [*parts[0], *parts[1]])
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=400, deadline=None)
 @given(ACTIONS, st.integers(1, 3), st.integers(1, 3))
 def test_promises(actions: list[Action], channel_limit: int, batch_revisions: int) -> None:
     World(channel_limit=channel_limit, batch_revisions=batch_revisions).run(actions)

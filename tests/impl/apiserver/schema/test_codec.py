@@ -129,7 +129,7 @@ def test_kinds_of_users_have_a_type_only_for_their_metadata():
         decode({"metadata": {"labels": 1}}, "example.com/v1", "Widget")
 
 
-@settings(deadline=None, max_examples=100)
+@settings(deadline=None, max_examples=200)
 @given(st.data())
 def test_encoding_and_decoding_again_changes_nothing(data):
     kind = data.draw(st.sampled_from(TYPED))
@@ -143,7 +143,7 @@ def test_encoding_and_decoding_again_changes_nothing(data):
     assert encode(value) == shown
 
 
-@settings(deadline=None, max_examples=100)
+@settings(deadline=None, max_examples=200)
 @given(
     st.sampled_from(TYPED), JSON_VALUES, st.lists(st.sampled_from(["metadata", "spec", "status", "template", "data"]), max_size=3)
 )

@@ -101,7 +101,7 @@ def test_malformed_objects_are_rejected(data):
         parse_protobuf(data, "v1", "Pod")
 
 
-@settings(deadline=None, max_examples=150)
+@settings(deadline=None, max_examples=300)
 @given(st.integers(0, len(POD)), st.integers(0, len(POD)), st.binary(max_size=3))
 def test_damaged_objects_are_read_or_rejected(start, end, inserted):
     with suppress(ValueError, NotDecodable):
