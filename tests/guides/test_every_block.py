@@ -17,7 +17,7 @@ NOT_RUN = {
     ("docs/ci.md", "ray start"): "It would call the cloud's metadata service. `make test-ray` has a cluster that does not.",
     ("docs/conform-apiserver.md", "that fault ends"): "It is output, whose requests differ between runs.",
     ("docs/main-job.md", "make verify"): "CI has `verify-full`, which runs all checks of `verify`.",
-    ("docs/main-job.md", "make quick-selection"): "It takes half an hour. test_mutants.py tests its parts.",
+    ("docs/main-job.md", "make quick-selection"): "It tries hundreds of mutants. test_mutants.py tests its parts.",
     ("docs/systems.md", "lease duration > "): "It is a formula, which models/election.py proves.",
 }
 SELF_TESTING = re.compile(r"```console( session| continued)?( exit=\d+)?|```\w+ \S+\.\w+")
