@@ -131,7 +131,8 @@ def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report)
 
 def _is_only_stopped(result: Result) -> bool:
     """Whether a limit is all that a result has to tell. Once the time is up, hundreds are like that."""
-    return result.verdict is Verdict.UNKNOWN and {gap.kind for gap in result.gaps} == {GapKind.LIMIT}
+    causes = {gap.kind for gap in result.gaps} - {GapKind.STOPPED}  # A search also lists what the limit has left open.
+    return result.verdict is Verdict.UNKNOWN and causes == {GapKind.LIMIT}
 
 
 def _print_each(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]) -> int:

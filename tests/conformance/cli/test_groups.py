@@ -11,6 +11,7 @@ from kubeproof.conformance import cli as package
 from kubeproof.conformance import commands as folders
 from kubeproof.conformance.cli.main import GROUPS, cli
 from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.commands.verify.checks import explore_smallest
 from kubeproof.conformance.commands.verify.cli import print_groups
 from kubeproof.conformance.report.opening import list_amounts
 from kubeproof.conformance.run.decision import Account, decide, report_gap
@@ -18,6 +19,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict
 from tests import commands
+from tests.timing import expire_after
 
 PROVEN = decide(Account(["one_leader"])).make_result("raft", "proof")
 EMPTY = decide(Account()).make_result("empty", "exploration")
@@ -37,6 +39,14 @@ def test_failures_follow_the_groups(capsys):
 def test_a_part_that_checked_nothing_is_no_pass(capsys):
     assert print_groups([("explorations", [PROVEN, EMPTY])], Report(as_json=False)) == 2
     assert capsys.readouterr().out.startswith("UNKNOWN   explorations")
+
+
+def test_a_search_that_a_limit_has_stopped_is_only_counted(capsys):
+    stopped = explore_smallest("register", expire_after(checks=0))
+    assert print_groups([("explorations", [stopped])], Report(as_json=False, time_limit=9)) == 2
+    printed = capsys.readouterr().out
+    assert "register" not in printed
+    assert "1 stopped check" in printed
 
 
 def test_the_parts_that_a_limit_has_stopped_are_only_counted(capsys):
