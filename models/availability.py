@@ -10,8 +10,7 @@ surge.py.
 
 from __future__ import annotations
 
-from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import CONTROLLER_STATUS, OWN_PODS, OWN_SETS, ROLLING
+from kubeproof.models.hypotheses import CONTROLLER_STATUS, NO_FENCING, ONE_WRITER, OWN_PODS, OWN_SETS, ROLLING
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.models.control_plane import KNOWN_OUTCOMES, NO_FENCING, ONE_WRITER
+from kubeproof.models.hypotheses import KNOWN_OUTCOMES, NO_FENCING, ONE_WRITER
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 

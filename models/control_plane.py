@@ -26,25 +26,12 @@ from kubeproof.models.hypotheses import (
     FENCING_TOKENS,
     FINAL_PHASES,
     FIXED_RESOURCES,
+    KNOWN_OUTCOMES,
     OWN_PODS,
     SCHEDULED_PODS,
 )
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
-
-ONE_WRITER = Hypothesis(
-    "fencing",
-    "each component (such as the scheduler or the controller manager) has one leader, and no write of a former leader is"
-    " applied after the next one has started",
-    unmet=True,
-    like=("election.one_guarded_leader", "control_plane.one_leader_per_role", "control_plane.no_write_of_a_former_leader"),
-)
-"""The assumption of most other specifications of the control plane."""
-NO_FENCING = (
-    "The proofs assume that only the current leader writes. Kubernetes has no fencing tokens, so a write of a paused or former"
-    " leader can be applied after the next leader has started."
-)
-"""Why a release does not meet ONE_WRITER."""
 
 
 class Pod(Element):
@@ -97,12 +84,6 @@ FRESH_CACHES = Hypothesis(
     unmet=True,
     like=("api.view_never_goes_back",),
     guards=("control_plane.create.cache_is_fresh", "control_plane.bind.cache_is_fresh"),
-)
-KNOWN_OUTCOMES = Hypothesis(
-    "known_outcomes",
-    "a leader treats each of its writes as possibly applied until it knows that the write has failed, even after a timeout",
-    unmet=True,
-    guards=("control_plane.create.counts_unanswered", "control_plane.bind.counts_unanswered"),
 )
 
 control_plane = Specification(

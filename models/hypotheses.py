@@ -28,6 +28,25 @@ FENCING_TOKENS = Hypothesis(
     unmet=True,
     guards=("election.resource_write.token_is_not_older", "control_plane.write.fencing_token"),
 )
+ONE_WRITER = Hypothesis(
+    "fencing",
+    "each component (such as the scheduler or the controller manager) has one leader, and no write of a former leader is"
+    " applied after the next one has started",
+    unmet=True,
+    like=("election.one_guarded_leader", "control_plane.one_leader_per_role", "control_plane.no_write_of_a_former_leader"),
+)
+"""environment/processes.py has its guards."""
+NO_FENCING = (
+    "The proofs assume that only the current leader writes. Kubernetes has no fencing tokens, so a write of a paused or former"
+    " leader can be applied after the next leader has started."
+)
+"""Why a release does not meet ONE_WRITER."""
+KNOWN_OUTCOMES = Hypothesis(
+    "known_outcomes",
+    "a leader treats each of its writes as possibly applied until it knows that the write has failed, even after a timeout",
+    unmet=True,
+    guards=("control_plane.create.counts_unanswered", "control_plane.bind.counts_unanswered"),
+)
 LISTS = Hypothesis(
     "consistent_lists",
     "an informer's cache never goes back to an older state, because its lists are consistent reads",

@@ -11,8 +11,7 @@ its resourceVersion, so `count` and `finish` build on the stored status.
 
 from __future__ import annotations
 
-from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import CONTROLLER_STATUS, FINAL_PHASES, OWN_PODS
+from kubeproof.models.hypotheses import CONTROLLER_STATUS, FINAL_PHASES, NO_FENCING, ONE_WRITER, OWN_PODS
 from kubeproof.models.logic import Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 

@@ -11,8 +11,7 @@ finalizer, by which a deleted Service stays until it is synced, is in cloud.py.
 from __future__ import annotations
 
 from kubeproof.models.cloud import FINALIZERS, TIMELY
-from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import ATOMIC_WRITES
+from kubeproof.models.hypotheses import ATOMIC_WRITES, NO_FENCING, ONE_WRITER
 from kubeproof.models.logic import (
     ANY,
     TRUE,

@@ -13,8 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.control_plane import KNOWN_OUTCOMES, NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import FINAL_PHASES, LISTS, OWN_PODS, WORKLOAD_STAYS
+from kubeproof.models.hypotheses import FINAL_PHASES, KNOWN_OUTCOMES, LISTS, NO_FENCING, ONE_WRITER, OWN_PODS, WORKLOAD_STAYS
 from kubeproof.models.logic import (
     ANY,
     ENABLED,

@@ -11,8 +11,7 @@ reduce its ReplicaSets is in availability.py.
 
 from __future__ import annotations
 
-from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import FINAL_PHASES, OWN_PODS, OWN_SETS, OWN_SIZES
+from kubeproof.models.hypotheses import FINAL_PHASES, NO_FENCING, ONE_WRITER, OWN_PODS, OWN_SETS, OWN_SIZES
 from kubeproof.models.logic import Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 

@@ -13,8 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import ATOMIC_WRITES, LISTS
+from kubeproof.models.hypotheses import ATOMIC_WRITES, LISTS, NO_FENCING, ONE_WRITER
 from kubeproof.models.logic import (
     ANY,
     ENABLED,

@@ -17,14 +17,16 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.control_plane import KNOWN_OUTCOMES, NO_FENCING, ONE_WRITER
 from kubeproof.models.hypotheses import (
     DEFAULT_FILTERS,
     FINAL_PHASES,
     FIXED_LABELS,
     FIXED_RESOURCES,
+    KNOWN_OUTCOMES,
     LISTS,
     NAMESPACES_CACHED,
+    NO_FENCING,
+    ONE_WRITER,
     SCHEDULED_PODS,
 )
 from kubeproof.models.logic import (

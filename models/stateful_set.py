@@ -12,8 +12,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import CURRENT_CACHES, FINAL_PHASES, OWN_PODS, WORKLOAD_STAYS
+from kubeproof.models.hypotheses import CURRENT_CACHES, FINAL_PHASES, NO_FENCING, ONE_WRITER, OWN_PODS, WORKLOAD_STAYS
 from kubeproof.models.logic import (
     ENABLED,
     Action,

@@ -15,11 +15,12 @@ from collections.abc import Callable
 from typing import Any
 
 from kubeproof.models import replica_set as inner
-from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
 from kubeproof.models.hypotheses import (
     CONTROLLER_STATUS,
     CURRENT_CACHES,
     FINAL_PHASES,
+    NO_FENCING,
+    ONE_WRITER,
     OWN_PODS,
     OWN_SETS,
     OWN_SIZES,

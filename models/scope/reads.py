@@ -12,8 +12,7 @@ from enum import Enum
 from importlib import import_module
 
 from kubeproof.models import accounts, admission, availability, catalogue, endpoints, filters, rolling_update, surge
-from kubeproof.models.control_plane import KNOWN_OUTCOMES
-from kubeproof.models.hypotheses import CURRENT_CACHES, OWN_SIZES
+from kubeproof.models.hypotheses import CURRENT_CACHES, KNOWN_OUTCOMES, OWN_SIZES
 from kubeproof.models.logic import Hypothesis, Specification
 from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.scope.rows import list_paths

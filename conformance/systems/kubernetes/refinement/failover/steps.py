@@ -119,7 +119,7 @@ def list_restores(cluster: Cluster) -> list[str]:
 
 
 def list_other_writers(cluster: Cluster) -> list[str]:
-    """Name what breaks the assumption that one leader knows the outcome of all writes of its role (control_plane.ONE_WRITER)."""
+    """Name what breaks the assumption that one leader knows the outcome of all writes of its role (hypotheses.ONE_WRITER)."""
     if not {*cluster.kinds} <= {faults.CRASH, faults.NODE}:
         return [f"fault={cluster.fault}: it assumes a single leader, which knows the outcome of all writes"]
     return ["lists from an API server that lags"] if REPLICA in cluster.settings.keepers else []
