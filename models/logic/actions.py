@@ -21,6 +21,7 @@ from kubeproof.models.logic.formulas import (
     ite,
     variables_of,
 )
+from kubeproof.models.logic.hypotheses import Hypothesis
 from kubeproof.models.logic.rewriting import Update, substitute
 
 ANY = object()
@@ -38,6 +39,10 @@ class Action:
         self.name, self.parameters, self.says = name, parameters, says
         self.guards: dict[str, Formula] = {}
         self.updates: dict[Symbol, Update] = {}
+        self.assumes: dict[str, Hypothesis] = {}
+        """The hypothesis for which a guard stands, by the name of the guard."""
+        self.violates: list[Hypothesis] = []
+        """The hypotheses of which each excludes this action."""
 
     @classmethod
     def declared_by(cls, function: Callable[..., object]) -> Action:
@@ -50,21 +55,29 @@ class Action:
             )
         return action
 
+    def copy(self) -> Action:
+        """Return the same action, to be changed."""
+        action = Action(self.name, self.parameters, self.says)
+        action.guards.update(self.guards)
+        action.updates.update(self.updates)
+        action.assumes.update(self.assumes)
+        action.violates += self.violates
+        return action
+
     def without_guard(self, name: str) -> Action:
         """Return the same action without this guard, so that it is enabled in more states."""
         if name not in self.guards:
             raise LanguageError(f"{self.name} has no guard {name}; it has {', '.join(self.guards)}")
-        action = Action(self.name, self.parameters, self.says)
-        action.guards = {key: guard for key, guard in self.guards.items() if key != name}
-        action.updates = self.updates
+        action = self.copy()
+        del action.guards[name]
+        action.assumes.pop(name, None)
         return action
 
     def without_update(self, name: str) -> Action:
         """Return the same action, except that the symbol of this name keeps its value."""
         if all(symbol.name != name for symbol in self.updates):
             raise LanguageError(f"{self.name} does not change {name}")
-        action = Action(self.name, self.parameters, self.says)
-        action.guards = self.guards
+        action = self.copy()
         action.updates = {symbol: update for symbol, update in self.updates.items() if symbol.name != name}
         return action
 
@@ -79,6 +92,21 @@ class Action:
         if name in self.guards:
             raise LanguageError(f"{self.name} has two guards {name}")
         self.guards[name] = guard
+
+    def assume(self, hypothesis: Hypothesis, guard: Formula, name: str) -> None:
+        """Add a guard that stands for a hypothesis. If that is unmet, only the proofs that assume it have the guard."""
+        self._check_hypothesis(hypothesis)
+        self.require(guard, name)
+        self.assumes[name] = hypothesis
+
+    def violate(self, hypothesis: Hypothesis) -> None:
+        """Mark the action as a fault that a hypothesis excludes. Only the proofs that assume it may ignore the action."""
+        self._check_hypothesis(hypothesis)
+        self.violates.append(hypothesis)
+
+    def _check_hypothesis(self, hypothesis: object) -> None:
+        if not isinstance(hypothesis, Hypothesis):
+            raise LanguageError(f"{self.name}: expected a Hypothesis as the first argument, got {hypothesis!r}")
 
     def set(self, symbol: Relation | Function, value: Callable[..., Any]) -> None:
         """Set `symbol(xs)` to `value(xs)`, for all xs."""
