@@ -4,5 +4,7 @@ options: {cluster: changed-policy}
 expected: holds
 refines: [ownership]
 distinct:
+  - {size: {}, states: 60, release: 1.34}
   - {size: {}, states: 60, release: 1.36}
+  - {size: {}, states: 60, release: 1.37}
   - {size: {}, states: 60, release: mixed}

@@ -4,5 +4,7 @@ options: {cluster: deleted-ordinal}
 expected: holds
 refines: [stateful_set, kubelets]
 distinct:
+  - {size: {}, states: 364, release: 1.34}
   - {size: {}, states: 170, release: 1.36}
+  - {size: {}, states: 170, release: 1.37}
   - {size: {}, states: 364, release: mixed}

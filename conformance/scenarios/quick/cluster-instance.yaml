@@ -4,5 +4,7 @@ options: {cluster: renewed-instance, without: nodes_deleted_by_name}
 expected: holds
 refines: [cloud]
 distinct:
+  - {size: {}, states: 61, release: 1.34}
   - {size: {}, states: 61, release: 1.36}
+  - {size: {}, states: 61, release: 1.37}
   - {size: {}, states: 61, release: mixed}

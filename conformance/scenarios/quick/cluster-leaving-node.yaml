@@ -4,5 +4,7 @@ options: {cluster: leaving-node}
 expected: holds
 refines: [cloud]
 distinct:
+  - {size: {}, states: 116, release: 1.34}
   - {size: {}, states: 116, release: 1.36}
+  - {size: {}, states: 116, release: 1.37}
   - {size: {}, states: 116, release: mixed}

@@ -4,5 +4,7 @@ options: {cluster: deleted-pod}
 expected: holds
 refines: [scheduling]
 distinct:
+  - {size: {}, states: 32, release: 1.34}
   - {size: {}, states: 32, release: 1.36}
+  - {size: {}, states: 32, release: 1.37}
   - {size: {}, states: 32, release: mixed}

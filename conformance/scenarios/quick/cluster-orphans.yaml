@@ -4,5 +4,7 @@ options: {cluster: orphaning}
 expected: holds
 refines: [ownership]
 distinct:
+  - {size: {}, states: 37, release: 1.34}
   - {size: {}, states: 37, release: 1.36}
+  - {size: {}, states: 37, release: 1.37}
   - {size: {}, states: 37, release: mixed}

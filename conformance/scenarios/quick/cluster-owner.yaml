@@ -4,5 +4,7 @@ options: {cluster: owner-and-child}
 expected: holds
 refines: [api, admission, ownership]
 distinct:
+  - {size: {}, states: 16, release: 1.34}
   - {size: {}, states: 16, release: 1.36}
+  - {size: {}, states: 16, release: 1.37}
   - {size: {}, states: 16, release: mixed}

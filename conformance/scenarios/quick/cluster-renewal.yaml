@@ -4,5 +4,7 @@ options: {cluster: renewed-lease, without: unseen_renewals_missing}
 expected: holds
 refines: [nodes]
 distinct:
+  - {size: {}, states: 397, release: 1.34}
   - {size: {}, states: 397, release: 1.36}
+  - {size: {}, states: 397, release: 1.37}
   - {size: {}, states: 397, release: mixed}

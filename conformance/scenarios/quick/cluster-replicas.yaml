@@ -4,5 +4,7 @@ options: {cluster: replica-set-crash}
 expected: holds
 refines: [api, admission, ownership, replica_set]
 distinct:
+  - {size: {}, states: 98, release: 1.34}
   - {size: {}, states: 82, release: 1.36}
+  - {size: {}, states: 82, release: 1.37}
   - {size: {}, states: 98, release: mixed}

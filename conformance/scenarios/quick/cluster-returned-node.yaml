@@ -4,5 +4,7 @@ options: {cluster: returned-node}
 expected: holds
 refines: [scheduling]
 distinct:
+  - {size: {}, states: 59, release: 1.34}
   - {size: {}, states: 59, release: 1.36}
+  - {size: {}, states: 59, release: 1.37}
   - {size: {}, states: 59, release: mixed}

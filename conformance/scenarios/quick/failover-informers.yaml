@@ -4,5 +4,7 @@ size: {deletions: 1}
 options: {prefers_informers: true}
 expected: holds
 distinct:
+  - {size: {}, states: 834, release: 1.34}
   - {size: {}, states: 601, release: 1.36}
+  - {size: {}, states: 601, release: 1.37}
   - {size: {}, states: 814, release: mixed}

@@ -7,5 +7,7 @@ expected: violated
 property: missing_pod
 bug: {control: {when_scaled: Retain}}
 distinct:
+  - {size: {}, states: 168, release: 1.34}
   - {size: {}, states: 115, release: 1.36}
+  - {size: {}, states: 115, release: 1.37}
   - {size: {}, states: 168, release: mixed}

@@ -7,4 +7,5 @@ expected: holds
 refines: [kubelets, replica_set, scheduling]
 distinct:
   - {size: {}, states: 197, release: 1.36}
+  - {size: {}, states: 197, release: 1.37}
   - {size: {}, states: 197, release: mixed}

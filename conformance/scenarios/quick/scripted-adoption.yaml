@@ -3,5 +3,7 @@ system: scripted
 options: {script: adoption, races: true, delays: true, errors: true}
 expected: holds
 distinct:
+  - {size: {}, states: 1370, release: 1.34}
   - {size: {}, states: 1370, release: 1.36}
+  - {size: {}, states: 1370, release: 1.37}
   - {size: {}, states: 1370, release: mixed}

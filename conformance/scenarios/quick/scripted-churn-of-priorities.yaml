@@ -3,5 +3,7 @@ system: scripted
 options: {script: churn-of-priorities}
 expected: holds
 distinct:
+  - {size: {}, states: 326, release: 1.34}
   - {size: {}, states: 326, release: 1.36}
+  - {size: {}, states: 326, release: 1.37}
   - {size: {}, states: 326, release: mixed}

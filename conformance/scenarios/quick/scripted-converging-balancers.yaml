@@ -6,3 +6,4 @@ refines: [load_balancers]
 distinct:
   - {size: {}, states: 387, release: 1.34}
   - {size: {}, states: 387, release: 1.36}
+  - {size: {}, states: 387, release: 1.37}

@@ -3,5 +3,7 @@ system: scripted
 options: {script: credentials}
 expected: holds
 distinct:
+  - {size: {}, states: 52, release: 1.34}
   - {size: {}, states: 52, release: 1.36}
+  - {size: {}, states: 52, release: 1.37}
   - {size: {}, states: 52, release: mixed}

@@ -6,3 +6,4 @@ refines: [taint_eviction]
 distinct:
   - {size: {}, states: 25, release: 1.34}
   - {size: {}, states: 25, release: 1.36}
+  - {size: {}, states: 25, release: 1.37}

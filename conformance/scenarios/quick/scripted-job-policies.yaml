@@ -3,5 +3,7 @@ system: scripted
 options: {script: job-policies}
 expected: holds
 distinct:
+  - {size: {}, states: 118, release: 1.34}
   - {size: {}, states: 118, release: 1.36}
+  - {size: {}, states: 118, release: 1.37}
   - {size: {}, states: 118, release: mixed}

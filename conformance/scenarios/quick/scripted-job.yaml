@@ -4,5 +4,7 @@ options: {script: job, delays: true, crashes: true, errors: true}
 expected: holds
 refines: [job]
 distinct:
+  - {size: {}, states: 567, release: 1.34}
   - {size: {}, states: 566, release: 1.36}
+  - {size: {}, states: 566, release: 1.37}
   - {size: {}, states: 566, release: mixed}

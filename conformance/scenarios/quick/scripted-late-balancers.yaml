@@ -5,3 +5,4 @@ expected: holds
 distinct:
   - {size: {}, states: 53, release: 1.34}
   - {size: {}, states: 53, release: 1.36}
+  - {size: {}, states: 53, release: 1.37}

@@ -4,6 +4,7 @@ system: scripted
 options: {script: namespaces, errors: true}
 expected: holds
 distinct:
+  - {size: {}, states: 191, release: 1.34}
   - {size: {}, states: 191, release: 1.36}
   - {size: {}, states: 191, release: 1.37}
   - {size: {}, states: 133, release: mixed}

@@ -3,5 +3,7 @@ system: scripted
 options: {script: obstructed-rollout}
 expected: holds
 distinct:
+  - {size: {}, states: 95, release: 1.34}
   - {size: {}, states: 97, release: 1.36}
+  - {size: {}, states: 97, release: 1.37}
   - {size: {}, states: 97, release: mixed}

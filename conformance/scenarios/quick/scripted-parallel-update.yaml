@@ -3,6 +3,7 @@ system: scripted
 options: {script: parallel-update, delays: true}
 expected: holds
 distinct:
+  - {size: {}, states: 49, release: 1.34}
   - {size: {}, states: 49, release: 1.36}
   - {size: {}, states: 68, release: 1.37}
   - {size: {}, states: 68, release: mixed}

@@ -5,4 +5,5 @@ options: {script: policies}
 expected: holds
 distinct:
   - {size: {}, states: 13, release: 1.36}
+  - {size: {}, states: 13, release: 1.37}
   - {size: {}, states: 13, release: mixed}

@@ -3,5 +3,7 @@ system: scripted
 options: {script: preemption, delays: true}
 expected: holds
 distinct:
+  - {size: {}, states: 107, release: 1.34}
   - {size: {}, states: 107, release: 1.36}
+  - {size: {}, states: 107, release: 1.37}
   - {size: {}, states: 107, release: mixed}

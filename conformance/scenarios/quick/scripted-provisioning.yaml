@@ -3,5 +3,7 @@ system: scripted
 options: {script: provisioning}
 expected: holds
 distinct:
+  - {size: {}, states: 104, release: 1.34}
   - {size: {}, states: 105, release: 1.36}
+  - {size: {}, states: 105, release: 1.37}
   - {size: {}, states: 105, release: mixed}

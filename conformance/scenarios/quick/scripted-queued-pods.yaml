@@ -3,5 +3,7 @@ system: scripted
 options: {script: queued-pods}
 expected: holds
 distinct:
+  - {size: {}, states: 32, release: 1.34}
   - {size: {}, states: 32, release: 1.36}
+  - {size: {}, states: 32, release: 1.37}
   - {size: {}, states: 32, release: mixed}

@@ -4,5 +4,7 @@ options: {script: returning-node, delays: true}
 expected: holds
 refines: [filters, conditional_binding]
 distinct:
+  - {size: {}, states: 114, release: 1.34}
   - {size: {}, states: 114, release: 1.36}
+  - {size: {}, states: 114, release: 1.37}
   - {size: {}, states: 114, release: mixed}

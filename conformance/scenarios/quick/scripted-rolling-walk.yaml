@@ -4,5 +4,7 @@ options: {script: rolling-walk}
 expected: holds
 refines: [surge]
 distinct:
+  - {size: {}, states: 514, release: 1.34}
   - {size: {}, states: 527, release: 1.36}
+  - {size: {}, states: 527, release: 1.37}
   - {size: {}, states: 527, release: mixed}

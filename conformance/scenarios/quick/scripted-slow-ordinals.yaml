@@ -4,5 +4,7 @@ options: {script: slow-ordinals}
 expected: holds
 refines: [stateful_set]
 distinct:
+  - {size: {}, states: 112, release: 1.34}
   - {size: {}, states: 112, release: 1.36}
+  - {size: {}, states: 113, release: 1.37}
   - {size: {}, states: 113, release: mixed}

@@ -4,5 +4,7 @@ options: {script: spread, delays: true}
 expected: holds
 refines: [filters]
 distinct:
+  - {size: {}, states: 54, release: 1.34}
   - {size: {}, states: 54, release: 1.36}
+  - {size: {}, states: 54, release: 1.37}
   - {size: {}, states: 54, release: mixed}

@@ -3,5 +3,7 @@ system: scripted
 options: {script: stateful-claims}
 expected: holds
 distinct:
+  - {size: {}, states: 29, release: 1.34}
   - {size: {}, states: 29, release: 1.36}
+  - {size: {}, states: 29, release: 1.37}
   - {size: {}, states: 29, release: mixed}

@@ -3,5 +3,7 @@ system: scripted
 options: {script: unblocked-pods}
 expected: holds
 distinct:
+  - {size: {}, states: 111, release: 1.34}
   - {size: {}, states: 111, release: 1.36}
+  - {size: {}, states: 111, release: 1.37}
   - {size: {}, states: 111, release: mixed}

@@ -5,4 +5,5 @@ options: {script: webhooks}
 expected: holds
 distinct:
   - {size: {}, states: 24, release: 1.36}
+  - {size: {}, states: 24, release: 1.37}
   - {size: {}, states: 24, release: mixed}

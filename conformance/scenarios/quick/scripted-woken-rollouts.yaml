@@ -3,5 +3,7 @@ system: scripted
 options: {script: woken-rollouts}
 expected: holds
 distinct:
+  - {size: {}, states: 85, release: 1.34}
   - {size: {}, states: 109, release: 1.36}
+  - {size: {}, states: 109, release: 1.37}
   - {size: {}, states: 109, release: mixed}
