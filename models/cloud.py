@@ -303,7 +303,7 @@ def one_leads(c: Controller, d: Controller) -> Formula:
     return (leads(c) & leads(d)) >> (c == d)
 
 
-@cloud.invariant
+@cloud.invariant(assumes=[FINALIZERS])
 def finalizer_precedes_balancer(c: Controller, s: Service) -> Formula:
     """A load balancer that exists or may be created belongs to a Service with a finalizer, which keeps it."""
     return ((balancer(s) | creating(c, s)) >> finalizer(s)) & (finalizer(s) >> present(s))
@@ -329,22 +329,22 @@ def may_have(n: Any, r: Any) -> Formula:
     return (registered(n) & has_range(n, r)) | assigning(n, r)
 
 
-@cloud.invariant
+@cloud.invariant(assumes=[RANGES])
 def ranges_are_assigned_once(n: Node, r: Range) -> Formula:
     return (registered(n) & assigning(n, r)) >> ~has_range(n, r)
 
 
-@cloud.invariant
+@cloud.invariant(assumes=[RANGES])
 def leader_reckons_with_ranges(c: Controller, n: Node, r: Range) -> Formula:
     return (leads(c) & may_have(n, r)) >> occupied(c, n, r)
 
 
-@cloud.invariant
+@cloud.invariant(assumes=[RANGES])
 def leader_gives_each_range_once(c: Controller, n: Node, m: Node, r: Range) -> Formula:
     return (leads(c) & occupied(c, n, r) & occupied(c, m, r)) >> (n == m)
 
 
-@cloud.invariant
+@cloud.invariant(assumes=[RANGES])
 def ranges_may_not_overlap(n: Node, m: Node, r: Range) -> Formula:
     """No two nodes have or may get the same range, even while no controller is leader."""
     return (may_have(n, r) & may_have(m, r)) >> (n == m)

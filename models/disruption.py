@@ -192,7 +192,7 @@ def needed_are_not_allowed(x: Place) -> Formula:
     return allowance(x) >> ~needed(x)
 
 
-@disruption.invariant
+@disruption.invariant(assumes=[STATUS, PROMPT_DELETIONS])
 def keepers_stay(p: Pod, x: Place) -> Formula:
     return keeps(p, x) >> (healthy(p) & ~disrupted(p))
 

@@ -629,7 +629,7 @@ def token_of_one_leader(v: Version, n: Candidate, k: Candidate) -> Formula:
     return (wrote(n, v) >> holder(v, n)) & ((wrote(n, v) & wrote(k, v)) >> (n == k))
 
 
-@election.invariant
+@election.invariant(assumes=[FENCING_TOKENS])
 def highest_is_highest(n: Candidate, v: Version) -> Formula:
     return wrote(n, v) >> (v <= highest_token())
 

@@ -207,7 +207,7 @@ def one_task(p: Pod, t: Task, u: Task) -> Formula:
     return (works_on(p, t) & works_on(p, u)) >> (t == u)
 
 
-@job.invariant
+@job.invariant(assumes=[OWN_WRITES])
 def states_of_a_pod(p: Pod) -> Formula:
     return (
         (active(p) >> (tracked(p) & ~succeeded(p)))
@@ -216,7 +216,7 @@ def states_of_a_pod(p: Pod) -> Formula:
     )
 
 
-@job.invariant
+@job.invariant(assumes=[OWN_WRITES])
 def caches_show_the_past(p: Pod) -> Formula:
     """If the cache shows a fact that cannot be undone, that fact is true, however stale the cache is."""
     has_ended = created(p) & ~active(p) & ((succeeded(p) & tracked(p)) >> cached_success(p))

@@ -196,7 +196,7 @@ def stopped_do_not_run(k: Kubelet, p: Pod) -> Formula:
     return (stopped(k, p) >> ~runs(k, p)) & ((sees(k, p) | runs(k, p)) >> bound(p, k))
 
 
-@kubelets.invariant
+@kubelets.invariant(assumes=[CURRENT_LISTS])
 def removed_never_run(k: Kubelet, p: Pod) -> Formula:
     """The containers of a removed pod have stopped, and no kubelet starts them again."""
     return (removed(p) & bound(p, k)) >> (~runs(k, p) & (sees(k, p) >> stopped(k, p)))

@@ -192,7 +192,7 @@ def fail(do: Action, s: Service, nodes: Nodes) -> None:
 # ---- invariants
 
 
-@spec.invariant
+@spec.invariant(assumes=[SERIALIZED, TIMELY])
 def no_change_is_forgotten(s: Service) -> Formula:
     """Unless a Service will be synced, it has or is getting what it wants, with the noted nodes."""
     has_noted = noted(s) == ite(ensuring(s), requested(s), backends(s))

@@ -328,7 +328,7 @@ ownership.assume_guards("delete_controlled.has_no_finalizer")
 # ---- invariants
 
 
-@ownership.invariant(layer=1)
+@ownership.invariant(layer=1, assumes=[CHECK])
 def dangling_is_not_forgotten(g: Client, o: Object, w: Object) -> Formula:
     return (runs(g) & dangles(o, w)) >> (queued(g, o) | event(g, w))
 
@@ -445,7 +445,7 @@ live.settles(
         "collect": lambda g, o, w: (g == me) & is_noticed(g, o, w) & is_checked(g, o),
     },
     source="Kubernetes, garbage collection; kubernetes#109748",
-    assumes=(COLLECTABLE, CURRENT_CACHES),
+    assumes=(COLLECTABLE, CURRENT_CACHES, CHECK, GRAPH),
 )
 
 # ---- pictures

@@ -402,7 +402,7 @@ def expects_own_requests(c: Controller, p: Pod) -> Formula:
     return leads(c) >> (of_creation & of_deletion)
 
 
-@replica_set.invariant
+@replica_set.invariant(assumes=[LASTING])
 def leader_counts_all(c: Controller, p: Pod) -> Formula:
     """The leader counts every pod that exists or may yet be created."""
     return (leads(c) & may_exist(p)) >> counts(c, p)
@@ -425,7 +425,7 @@ memory = (
 )
 
 
-@replica_set.invariant(layer=1, using=memory)
+@replica_set.invariant(layer=1, using=memory, assumes=[LASTING])
 def work_is_queued(c: Controller) -> Formula:
     """No wake-up is lost: if the leader has something to do, the key is queued, or an event will queue it."""
     return (leads(c) & ~queued()) >> may_rest(c)

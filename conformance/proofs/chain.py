@@ -115,13 +115,12 @@ def list_hypotheses(spec: Specification, target: Property | Theorem | None = Non
     found: list[str | Hypothesis] = []
     own = find_link(spec)
     for link in [own] if own else _list_first_proofs(spec):
-        found += (*list_hypotheses(link.lower), *link.product.hypotheses)
+        found += (*list_hypotheses(link.lower), *link.product.list_hypotheses())
         found += link.list_used_hypotheses()
-    found += (*spec.hypotheses, *_list_unlinked(spec))
+    found += (*spec.list_hypotheses(), *_list_unlinked(spec))
     if target is not None:
-        found += target.assumes
+        found += target.hypotheses
     if isinstance(target, Theorem):
-        found += (assumed for lemma in target.lemmas for assumed in lemma.assumes)
         found += (assumed for part in target.parts for assumed in list_hypotheses(part.spec, part.theorem))
     return [each for each in dict.fromkeys(found) if isinstance(each, Hypothesis)]
 

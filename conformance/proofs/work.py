@@ -229,5 +229,5 @@ def _find_vacuity(spec: Specification, control: Control) -> str | None:
     if witness.theorem:
         lasso = find_lasso(spec, spec.theorems[witness.theorem], witness.script, WITNESS_S, misses=False)
         return None if lasso is not None else f"no such run satisfies the assumptions of {witness.theorem}"
-    found = run(spec, witness.script, witness.reaches, WITNESS_S)
+    found = run(spec.without(*witness.without), witness.script, witness.reaches, WITNESS_S)
     return None if found is not None else "no such run exists"

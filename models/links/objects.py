@@ -87,7 +87,9 @@ class ObjectsOnApi:
         """Complete the link, with the upper witnesses and a mutant in which the store does not compare versions."""
         self.link.close(below=self._below, omits=OTHER_FORMS)
         for name, witness in self.link.list_upper_witnesses().items():
-            self.link.product.sometimes(name, witness.sentence, self._adapt(witness.script), witness.reaches)
+            self.link.product.sometimes(
+                name, witness.sentence, self._adapt(witness.script), witness.reaches, without=witness.without
+            )
         self.link.product.mutant(
             "update_without_compare",
             "An update of other fields is computed from an outdated version, and undoes a write.",

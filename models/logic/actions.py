@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Any
 
 from kubeproof.models.logic.formulas import (
@@ -21,7 +21,7 @@ from kubeproof.models.logic.formulas import (
     ite,
     variables_of,
 )
-from kubeproof.models.logic.hypotheses import Hypothesis
+from kubeproof.models.logic.hypotheses import Hypothesis, check_hypothesis
 from kubeproof.models.logic.rewriting import Update, substitute
 
 ANY = object()
@@ -64,6 +64,16 @@ class Action:
         action.violates += self.violates
         return action
 
+    def without(self, hypotheses: Collection[Hypothesis]) -> Action:
+        """Return the action that these hypotheses neither restrict nor exclude."""
+        if not any(each in hypotheses for each in (*self.assumes.values(), *self.violates)):
+            return self
+        action = self.copy()
+        action.guards = {name: guard for name, guard in self.guards.items() if self.assumes.get(name) not in hypotheses}
+        action.assumes = {name: each for name, each in self.assumes.items() if each not in hypotheses}
+        action.violates = [each for each in self.violates if each not in hypotheses]
+        return action
+
     def without_guard(self, name: str) -> Action:
         """Return the same action without this guard, so that it is enabled in more states."""
         if name not in self.guards:
@@ -95,18 +105,14 @@ class Action:
 
     def assume(self, hypothesis: Hypothesis, guard: Formula, name: str) -> None:
         """Add a guard that stands for a hypothesis. If that is unmet, only the proofs that assume it have the guard."""
-        self._check_hypothesis(hypothesis)
+        check_hypothesis(self.name, hypothesis)
         self.require(guard, name)
         self.assumes[name] = hypothesis
 
     def violate(self, hypothesis: Hypothesis) -> None:
         """Mark the action as a fault that a hypothesis excludes. Only the proofs that assume it may ignore the action."""
-        self._check_hypothesis(hypothesis)
+        check_hypothesis(self.name, hypothesis)
         self.violates.append(hypothesis)
-
-    def _check_hypothesis(self, hypothesis: object) -> None:
-        if not isinstance(hypothesis, Hypothesis):
-            raise LanguageError(f"{self.name}: expected a Hypothesis as the first argument, got {hypothesis!r}")
 
     def set(self, symbol: Relation | Function, value: Callable[..., Any]) -> None:
         """Set `symbol(xs)` to `value(xs)`, for all xs."""

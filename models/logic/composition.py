@@ -61,12 +61,12 @@ def connect(inner: Specification, name: str, each: Sort, inputs: Interface, outp
     theorem = inner.theorems.get(name)
     if theorem is None or theorem.shape is not Shape.SETTLES or theorem.variables or theorem.parts:
         raise LanguageError(f"{inner.name} has no theorem {name} that says 'eventually always', without variables and parts")
-    if not all(isinstance(size, Count) and not size.arguments for size, _ in (*inputs, *outputs)):
+    if not all(isinstance(size, Count) and not size.arguments and not size.size.is_total for size, _ in (*inputs, *outputs)):
         raise LanguageError(f"only sizes of {inner.name} without arguments can be shared")
     element = Variable(name_of(each), each)
     terms = {size.size: term(element) for size, term in (*inputs, *outputs)}
     symbols = {symbol for size, _ in inputs for symbol in symbols_of(size)}
-    driven = tuple(action.name for action in inner.actions.values() if not symbols.isdisjoint(action.updates))
+    driven = tuple(action.name for action in inner.select_for(theorem).actions.values() if not symbols.isdisjoint(action.updates))
     for action in driven:
         if action not in theorem.assumptions.faults:
             raise LanguageError(f"{inner.name}.{action} changes an input, so it must be a fault of {name}")

@@ -26,6 +26,7 @@ def search_lasso(
 
     Unless `misses`, it only has to lack the goal in some state.
     """
+    spec = spec.select_for(theorem)
     every = list_sizes(spec)
     searches = [_try_lassos(spec, theorem, sizes, misses) for sizes in every if sizes in (*every[:SIZES_MAX], *spec.universes)]
     end = time.process_time() + budget_s
@@ -88,7 +89,7 @@ def _list_conditions(runs: Unrolling, theorem: Theorem, stem: int, values: Value
         yield either(runs.takes(action, assumptions.is_calm(action), values, state) for action in actions.values())
     for stable in assumptions.stable.values():
         yield from (runs.formula(stable.formula, values, state) for state in states)
-    for action in (actions[name] for name in assumptions.fair):
+    for action in assumptions.list_fair_actions(runs.spec):
         variables, disabled, taken = assumptions.describe_class(action)
         for elements in product(*(runs.universes[each.sort] for each in variables)):
             here = {**values, **{each: [(element, True)] for each, element in zip(variables, elements, strict=True)}}

@@ -24,6 +24,9 @@ def explain_refusal(spec: Specification, script: Script, wrong: Run, limit_s: fl
     for axiom in spec.axioms.values():
         if not evaluate(axiom.formula, wrong.initial):
             return f"{spec.name} excludes this run by the axiom {axiom.name}"
+    for number, step in enumerate(wrong.steps, start=1):
+        if step.action not in spec.actions:
+            return f"{spec.name} refuses step {number}, {step.action}, which a hypothesis excludes"
     has_diverged = False
     for number, failed in enumerate(_replay(spec, wrong), start=1):
         # As long as the specification follows the mutant's run, that run shows that the prefix is possible.

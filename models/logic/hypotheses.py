@@ -2,12 +2,38 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterable
 from dataclasses import KW_ONLY, dataclass
+from typing import NamedTuple
+
+from kubeproof.models.logic.formulas import LanguageError
+
+
+class Version(NamedTuple):
+    """A release of Kubernetes or of etcd."""
+
+    product: str
+    series: tuple[int, int]
+    patch: int = 0
+
+    @classmethod
+    def parse(cls, text: object) -> Version:
+        """Read 1.36, 1.34.2 or etcd 3.5.13. Raises LanguageError."""
+        found = re.fullmatch(r"(1|(?:etcd[ -])?3)\.(\d{1,3})(?:\.(\d{1,3}))?", text) if isinstance(text, str) else None
+        if found is None:
+            raise LanguageError(f'expected a release such as "1.36" or "etcd 3.5.13", got {text!r}')
+        major = int(found[1][-1])
+        return cls("Kubernetes" if major == 1 else "etcd", (major, int(found[2])), int(found[3] or 0))
+
+    def __str__(self) -> str:
+        major, minor = self.series
+        return f"{self.product} {major}.{minor}.{self.patch}"
 
 
 @dataclass(frozen=True, slots=True)
 class Hypothesis:
-    """An assumption that no obligation checks. Each result lists those on which it rests."""
+    """An assumption that no obligation checks. Each result lists those on which it rests. variants.py switches it."""
 
     name: str
     sentence: str
@@ -20,6 +46,24 @@ class Hypothesis:
     """The guards ("specification.action.guard") that stand for it. A refinement check fails there if the code lacks it."""
     provable: bool = False
     """Whether it is a claim about a layer below, and not about the world, although no property states it."""
+    fixed_in: str | tuple[str, ...] = ()
+    """The first release that meets it, such as "1.36" or "etcd 3.6.0", with the first patch of each series with a backport."""
+
+    def __post_init__(self) -> None:
+        for name in ("like", "guards", "fixed_in"):
+            if isinstance(getattr(self, name), list):
+                object.__setattr__(self, name, tuple(getattr(self, name)))
+        if self.list_fixes() and not self.unmet:
+            raise LanguageError(f"{self.name}: the releases before its fix break it, so add unmet=True")
+
+    def list_fixes(self) -> list[Version]:
+        """Return the releases that have fixed it, the oldest first."""
+        return sorted(map(Version.parse, self.fixed_in if isinstance(self.fixed_in, tuple) else [self.fixed_in]))
+
+    def is_fixed_in(self, release: Version) -> bool:
+        """Whether a release has the fix: by a backport to its series, or because it is later than all fixes."""
+        fixes = [fix for fix in self.list_fixes() if fix.product == release.product]
+        return any(fix <= release and (fix.series == release.series or fix is fixes[-1]) for fix in fixes)
 
     @property
     def is_unproven_link(self) -> bool:
@@ -28,3 +72,14 @@ class Hypothesis:
 
     def __str__(self) -> str:
         return self.sentence
+
+
+def select_named(assumptions: Iterable[str | Hypothesis]) -> tuple[Hypothesis, ...]:
+    """Return each hypothesis once, without the assumptions that are only text."""
+    return tuple(dict.fromkeys(each for each in assumptions if isinstance(each, Hypothesis)))
+
+
+def check_hypothesis(where: str, hypothesis: object) -> None:
+    """Raise LanguageError unless this is a hypothesis."""
+    if not isinstance(hypothesis, Hypothesis):
+        raise LanguageError(f"{where}: expected a Hypothesis, got {hypothesis!r}")

@@ -52,6 +52,9 @@ def find_lasso(spec: Specification, theorem: Theorem, script: Script, limit_s: f
 
     Unless `misses`, the run only has to lack the goal in some state, so that the theorem says something about it.
     """
+    spec = spec.select_for(theorem)
+    if not script.fits(spec):
+        return None
     grounding = Grounding(spec, script.sizes)
     for formula in (*(axiom.formula for axiom in spec.axioms.values()), *spec.initially.values(), script.given):
         grounding.assume(grounding.formula(formula))
@@ -117,7 +120,7 @@ def _list_clauses(
         yield [Literal(assumptions.is_calm(actions[state]), state)]
     for stable in assumptions.stable.values():
         yield from ([Literal(stable.formula, state)] for state in states)
-    for action in (spec.actions[name] for name in assumptions.fair):
+    for action in assumptions.list_fair_actions(spec):
         variables, disabled, taken = assumptions.describe_class(action)
         for elements in product(*(universes[each.sort] for each in variables)):
             class_ = dict(zip(variables, elements, strict=True))

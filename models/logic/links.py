@@ -16,6 +16,9 @@ specification. By induction it is one of the upper specification, too: up to any
 the omitted guards of the next. So the upper properties hold in the product. The same induction covers several links at once. By
 receptiveness, the product has every run of the lower specification whose inputs the upper layer can provide.
 
+The product has the guards and faults of the hypotheses of both sides. Its obligations are proven with all unmet ones off, except
+for those of the link, of either whole specification, and of the invariants that it uses. Every upper property inherits these.
+
 Trusted are the conditions on inputs. They say how the upper layer calls the lower one, and are part of the model like any guard.
 `kubeproof spec LINK` prints them. The upper witnesses run in the product, which shows that these conditions can be met.
 """
@@ -44,7 +47,7 @@ from kubeproof.models.logic.formulas import (
     ite,
     name_of,
 )
-from kubeproof.models.logic.hypotheses import Hypothesis
+from kubeproof.models.logic.hypotheses import Hypothesis, select_named
 from kubeproof.models.logic.joints import PROPHECY, SUCCESSOR, Joint
 from kubeproof.models.logic.obligations import lemma_names, names_for
 from kubeproof.models.logic.receptiveness import Conditions, find_hidden, is_on_inputs, state_receptiveness
@@ -206,10 +209,21 @@ class Link:
             self._add_property(replace(each, layer=0 if name in above else UNUSED))
         self.uses += [(self.upper, self.upper.properties[name]) for name in above]
         if self.upper.sizes:  # The facts about sizes need the proof that the sets are finite, which comes with these.
-            self.uses += [(self.upper, invariant) for invariant in self.upper.invariants()]
+            self.uses += [(self.upper, invariant) for invariant in self.upper.select_for(None).invariants()]
         for step in (*self.steps, *self._make_single_steps(omits)):
             self._add_action(step)
-        self._require_receptiveness((*self._list_usable(), *witnessed))
+        given = select_named([*self.lower.hypotheses, *self.upper.hypotheses, *self.list_used_hypotheses()])
+        off = {each for each in self.product.mechanisms if each.unmet}.difference(given, self.product.hypotheses)
+        self._require_receptiveness((*self._list_usable(), *witnessed), off)
+        self._pass_on(given)
+
+    def _pass_on(self, hypotheses: tuple[Hypothesis, ...]) -> None:
+        """Let every claim of the product inherit these hypotheses."""
+        for name, claim in self.product.properties.items():
+            self.product.properties[name] = replace(claim, inherits=(*claim.inherits, *hypotheses))
+        for name, lemma in self.product.lemmas.items():
+            self.product.lemmas[name] = replace(lemma, inherits=(*lemma.inherits, *hypotheses))
+        self._own = [self.product.properties[claim.name] for claim in self._own]
 
     def run_witnesses(
         self, translate: Callable[[list[Call]], Iterable[str | Call]], sizes: Mapping[str, int], given: Formula = TRUE
@@ -223,7 +237,7 @@ class Link:
             script = Script(
                 [*translate(calls)], {**witness.script.sizes, **sizes}, witness.script.given & given, witness.script.ends
             )
-            self.product.sometimes(name, witness.sentence, script, witness.reaches)
+            self.product.sometimes(name, witness.sentence, script, witness.reaches, without=witness.without)
 
     def list_upper_witnesses(self) -> dict[str, Witness]:
         """Return the finite example runs of the upper specification that have no omitted action."""
@@ -243,9 +257,14 @@ class Link:
 
     def list_used_hypotheses(self) -> list[Hypothesis]:
         """Return the hypotheses of the properties that its proofs assume, except those that only restrict omitted actions."""
-        omitted = {f"{self.lower.name}.{action.name}.{label}" for action in self.omitted for label in action.guards}
-        found = [assumed for _, used in self.uses for assumed in used.assumes if isinstance(assumed, Hypothesis)]
-        return [hypothesis for hypothesis in found if not hypothesis.guards or not omitted.issuperset(hypothesis.guards)]
+        found = [each for side, used in self.uses for each in used.hypotheses if not self._omits_mechanism(side, each)]
+        return [*select_named([*found, *(each for claim in self._own for each in claim.assumes)])]
+
+    def _omits_mechanism(self, side: Specification, hypothesis: Hypothesis) -> bool:
+        if side is not self.lower or hypothesis not in side.mechanisms:
+            return False
+        omitted = {name for name, action in side.actions.items() if action in self.omitted}
+        return all(kind in ("guard", "fault") and name.partition(".")[0] in omitted for kind, name in side.mechanisms[hypothesis])
 
     def list_unproven_guards(self) -> list[str]:
         """Return the assumed guards ("action.guard") that a joint step neither proves nor leaves to another link."""
@@ -303,12 +322,12 @@ class Link:
         orders = {f"{name_of(sort)}_order" for sort in (*self.lower.sorts, *self.upper.sorts) if sort.ordered}
         for name, axiom in self.lower.axioms.items():
             if name not in orders:
-                self.product.axiom(prefix + name, self.lift(axiom.formula), axiom.because)
+                self.product.axiom(prefix + name, self.lift(axiom.formula), axiom.because, under=axiom.under)
         for name, axiom in self.upper.axioms.items():
             if not set(self._shared.values()).isdisjoint(symbols_of(axiom.formula)):
                 self._add_property(Property(name, Kind.COROLLARY, "", (), axiom.formula, using=()))
             elif name not in orders:
-                self.product.axiom(name, axiom.formula, axiom.because)
+                self.product.axiom(name, axiom.formula, axiom.because, under=axiom.under)
         for name, formula in self.lower.initially.items():
             instance = self._renaming.make_instance()
             self.product.init(prefix + name, closed(instance, self.lift(formula, *instance)))
@@ -334,23 +353,23 @@ class Link:
                 name = f"{step.name}_has_a_case"
                 self._add_property(Property(name, Kind.COROLLARY, "", tuple(values.values()), some, using=tuple(using)))
 
-    def _require_receptiveness(self, using: tuple[str, ...]) -> None:
+    def _require_receptiveness(self, using: tuple[str, ...], off: set[Hypothesis]) -> None:
         hidden = find_hidden([symbol for symbol in self._renaming.symbols.values() if not symbol.rigid], self.steps)
         groups: dict[str, list[Conditions]] = {}
         for step in self.steps:
             if step.lower is not None:
                 name = step.lower.name if step.source is None else step.name
-                groups.setdefault(name, []).append(self._sort_conditions(step, step.lower, hidden))
+                groups.setdefault(name, []).append(self._sort_conditions(step, step.lower, hidden, off))
         for name, steps in groups.items():
             if any(step.needed for step in steps):
                 variables, body = state_receptiveness(steps)
                 self._own.append(Property(f"{name}_is_not_blocked", Kind.COROLLARY, "", variables, body, using=using))
                 self._add_property(self._own[-1])
 
-    def _sort_conditions(self, step: Joint, lower: Action, hidden: set[Symbol]) -> Conditions:
+    def _sort_conditions(self, step: Joint, lower: Action, hidden: set[Symbol], off: set[Hypothesis]) -> Conditions:
         """Separate the conditions on inputs from those that must not block the lower action."""
-        guards = dict(self.product.actions[step.name].guards)
-        enabled = conjunction(*(guards.pop(self._renaming.prefix + label) for label in lower.guards))
+        guards = dict(self.product.actions[step.name].without(off).guards)
+        enabled = conjunction(*(guards.pop(self._renaming.prefix + label, TRUE) for label in lower.guards))
         if step.successor is not None:
             del guards[SUCCESSOR]
             if step.successor in free_variables(conjunction(*guards.values())) | frozenset(self._list_shared(step)):
@@ -408,9 +427,7 @@ class Link:
     def _add_action(self, step: Joint) -> None:
         if step.name in self.product.actions:
             raise LanguageError(f"{self.name} has two actions {step.name}")
-        action = Action(step.name, step.parameters, step.says)
-        action.guards.update(step.guards)
-        action.updates.update(step.updates)
+        action = step.copy()
         if step.case is not TRUE:
             action.require(step.case, "case")
         if step.predictions:
@@ -438,6 +455,9 @@ class Link:
             updates = {symbol: _keep(symbol) for symbol in self.lower.symbols if not symbol.rigid} | updates
         for label, guard in lower.guards.items():
             action.require(renaming.rewrite(guard, source, values), renaming.prefix + label)
+            if hypothesis := self.lower.find_hypothesis(f"{lower.name}.{label}"):
+                action.assumes[renaming.prefix + label] = hypothesis
+        action.violates += lower.violates
         for symbol, update in updates.items():
             renamed = renaming.symbols[symbol]
             variables = renaming.make_variables(update.parameters)
@@ -457,6 +477,9 @@ class Link:
         for label, guard in upper.guards.items():
             if label not in step.proves:
                 action.require(substitute(guard, values), label)
+                if hypothesis := self.upper.find_hypothesis(f"{upper.name}.{label}"):
+                    action.assumes[label] = hypothesis
+        action.violates += upper.violates
         for symbol, update in upper.updates.items():
             action.updates[symbol] = Update(update.parameters, substitute(update.body, values))
 

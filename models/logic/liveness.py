@@ -39,7 +39,7 @@ from kubeproof.models.logic.formulas import (
     name_of,
     variables_of,
 )
-from kubeproof.models.logic.hypotheses import Hypothesis
+from kubeproof.models.logic.hypotheses import Hypothesis, check_hypothesis, select_named
 from kubeproof.models.logic.rewriting import free_variables
 from kubeproof.models.logic.specification import Specification, check_name
 from kubeproof.models.logic.theorems import (
@@ -53,6 +53,7 @@ from kubeproof.models.logic.theorems import (
     Tuples,
     find_parameters,
 )
+from kubeproof.models.logic.variants import Mechanism
 
 OfParameters = Callable[..., Formula]
 Helpful = Mapping[str, OfParameters | None]
@@ -71,7 +72,10 @@ def those(*sorts_and_body: Any) -> Tuples:
 
 
 class Liveness:
-    """Adds theorems to a specification. Each has the assumptions that were declared before it."""
+    """Adds theorems to a specification. Each has the assumptions that were declared before it.
+
+    An assumption `under` an unmet hypothesis is only for the theorems that assume this, and so is a lemma that needs one.
+    """
 
     def __init__(self, spec: Specification) -> None:
         self._spec = spec
@@ -82,6 +86,8 @@ class Liveness:
         self._variables: list[Variable] = []
         self._chosen: list[Variable] = []
         self._lemmas: list[Theorem] = []
+        self._under: dict[Mechanism, Hypothesis] = {}
+        self._start: tuple[str, ...] | None = None
 
     def every(self, name: str, sort: Sort) -> Any:
         """Return a variable for assumptions, goals and proofs. The later theorems hold for each of its values."""
@@ -90,18 +96,37 @@ class Liveness:
 
     # ---- assumptions
 
-    def stop(self, *faults: str) -> None:
+    def start_anywhere(self, *invariants: str) -> None:
+        """Let the later theorems hold from any state that satisfies these invariants, and has finitely many elements in use."""
+        self._check_invariants("start_anywhere", invariants)
+        self._start = invariants
+
+    def start_initially(self) -> None:
+        """Let the later theorems hold only from the initial states again, so that their proofs may use all invariants."""
+        self._start = None
+
+    def stop(self, *faults: str, under: Hypothesis | None = None) -> None:
         """Assume that these actions happen only finitely often."""
         for action in faults:
             self._check_unrestricted(action)
             self._faults.append(action)
+            self._bind(Mechanism("stop", action), under)
 
-    def calms(self, action: str, guard: OfParameters, because: str = "") -> None:
+    def calms(self, action: str, guard: OfParameters, because: str = "", *, under: Hypothesis | None = None) -> None:
         """Assume that only finitely many steps of the action violate this guard."""
         self._check_unrestricted(action)
         self._calm[action] = Calm(self._restrict(action, guard, self._variables), because)
+        self._bind(Mechanism("calms", action), under)
 
-    def fair(self, action: str, each: str = "", only: OfParameters = lambda: TRUE, because: str = "") -> None:
+    def fair(
+        self,
+        action: str,
+        each: str = "",
+        only: OfParameters = lambda: TRUE,
+        because: str = "",
+        *,
+        under: Hypothesis | None = None,
+    ) -> None:
         """Assume weak fairness to the calm steps that satisfy `only`, for each value of the parameters that `each` lists."""
         if action in self._fair or action in self._faults:
             raise LanguageError(f"{action} is fair or a fault already")
@@ -110,13 +135,26 @@ class Liveness:
         names = tuple(each.split())
         find_parameters(self._spec.find_action(action), names)
         self._fair[action] = Fair(names, self._restrict(action, only, self._variables), because)
+        self._bind(Mechanism("fair", action), under)
 
-    def assume(self, name: str, formula: Formula, because: str) -> None:
+    def assume(self, name: str, formula: Formula, because: str, *, under: Hypothesis | None = None) -> None:
         """Assume that the formula eventually always holds, for instance that an unused element of an infinite sort exists."""
         if name in self._stable:
             raise LanguageError(f"{name} is assumed twice")
         _check_variables(f"assumption {name}", check_formula(formula), self._variables)
         self._stable[name] = Stable(formula, because)
+        self._bind(Mechanism("assume", name), under)
+
+    def _bind(self, assumption: Mechanism, hypothesis: Hypothesis | None) -> None:
+        if hypothesis is not None:
+            check_hypothesis("under", hypothesis)
+            self._under[assumption] = hypothesis
+
+    def _check_invariants(self, user: str, names: Sequence[str]) -> None:
+        known = [each.name for each in self._spec.invariants()]
+        for name in names:
+            if name not in known:
+                raise LanguageError(f"{user} uses {name}, which is no invariant declared before it")
 
     def _check_unrestricted(self, action: str) -> None:
         # An earlier theorem is a lemma of the later ones, so its fair classes must keep their steps.
@@ -165,7 +203,7 @@ class Liveness:
         """Declare that whenever `when` holds, the goal holds then or later. Every step must keep `when` or reach the goal."""
         return self._declare(name, Shape.LEADS_TO, sentence, when, goal, rank, helpful, source, assumes, using)
 
-    def the(self, name: str, sort: Sort, condition: Callable[[Any], Formula]) -> Any:
+    def the(self, name: str, sort: Sort, condition: Callable[[Any], Formula], *, assumes: Sequence[Hypothesis] = ()) -> Any:
         """Return a variable for later proofs: an element that eventually always satisfies the condition.
 
         There is one if, in the end, some element satisfies it and none ceases to. That is proven as the theorem `name`.
@@ -173,7 +211,7 @@ class Liveness:
         variable = Variable(name, sort)
         self._chosen.append(variable)
         sentence = f"Eventually one and the same {name_of(sort)} keeps the role that other liveness properties call `{name}`."
-        self._lemmas.append(self._declare(name, Shape.CHOOSES, sentence, TRUE, condition(variable), (), {}, "", ()))
+        self._lemmas.append(self._declare(name, Shape.CHOOSES, sentence, TRUE, condition(variable), (), {}, "", assumes))
         return variable
 
     def relies_on(
@@ -186,6 +224,7 @@ class Liveness:
         inputs: Interface,
         outputs: Interface,
         rank: Sequence[Tuples | Element],
+        assumes: Sequence[Hypothesis] = (),
     ) -> None:
         """Use a theorem of another specification for each element of a sort. Later theorems may assume its conclusion.
 
@@ -198,8 +237,10 @@ class Liveness:
         if spec is self._spec or any(other.name == spec.name and other is not spec for other in others):
             raise LanguageError(f"{name}: two specifications are called {spec.name}; rename one")
         part, conclusion = connect(spec, theorem, each, inputs, outputs)
+        if self._start is not None and part.theorem.start is None:
+            raise LanguageError(f"{name} starts anywhere, so {spec.name}.{theorem} must, too")
         sentence = f"The inputs that the specification {spec.name} gets from this one eventually stop changing."
-        lemma = replace(self._declare(name, Shape.SETTLES, sentence, TRUE, TRUE, rank, {}, "", ()), part=part)
+        lemma = replace(self._declare(name, Shape.SETTLES, sentence, TRUE, TRUE, rank, {}, "", assumes), part=part)
         self._spec.theorems[name] = lemma
         self._lemmas.append(lemma)
         faults = ", ".join(fault for fault in part.theorem.assumptions.faults if fault not in part.driven)
@@ -226,8 +267,9 @@ class Liveness:
             raise LanguageError(f"{self._spec.name} declares the property {name} twice")
         if not isinstance(helpful, Mapping):
             raise LanguageError('helpful: expected a condition for the name of each action, such as {"work": ENABLED}')
-        if unknown := set(using or ()) - {each.name for each in self._spec.invariants()}:
-            raise LanguageError(f"{name} uses {min(unknown)}, which is no invariant declared before it")
+        self._check_invariants(name, using or ())
+        if self._start is not None and (others := set(using or ()) - set(self._start)):
+            raise LanguageError(f"{name} uses {min(others)}, which start_anywhere does not list")
         of_proof = [*self._variables, *self._chosen]
         _check_variables(name, check_formula(when) & goal, self._variables if source else of_proof)
         for part in rank:
@@ -243,7 +285,9 @@ class Liveness:
             variables=tuple(self._variables),
             goal=goal,
             when=when,
-            assumptions=Assumptions(tuple(self._faults), dict(self._calm), dict(self._fair), dict(self._stable)),
+            assumptions=Assumptions(
+                tuple(self._faults), dict(self._calm), dict(self._fair), dict(self._stable), dict(self._under)
+            ),
             source=source,
             assumes=tuple(assumes),
             chosen=tuple(self._chosen),
@@ -251,7 +295,10 @@ class Liveness:
             rank=tuple(rank),
             using=None if using is None else frozenset(using),
             helpful={action: self._narrow(action, condition, of_proof) for action, condition in helpful.items()},
+            inherits=self._spec.list_inherited([*(using or ()), *(self._start or ())]),
+            start=self._start,
         )
+        theorem = _apply_hypotheses(self._spec, theorem)
         self._spec.note(f"property {name}")
         self._spec.theorems[name] = theorem
         return theorem
@@ -268,6 +315,40 @@ class Liveness:
                     f"{action} is helpful for some {parameter.name}, so it must be fair for each {parameter.name}"
                 )
         return restriction
+
+
+def _apply_hypotheses(spec: Specification, theorem: Theorem) -> Theorem:
+    """Return the theorem with only the assumptions and lemmas that its hypotheses and its first state allow."""
+    given = spec.list_hypotheses(theorem)
+    off = {each for each in (*spec.mechanisms, *theorem.assumptions.under.values()) if each.unmet and each not in given}
+    actions = spec.select_for(theorem).actions
+    if excluded := theorem.helpful.keys() - actions.keys():
+        raise LanguageError(f"{min(excluded)} cannot be helpful, because a hypothesis of {theorem.name} excludes it")
+    lemmas: list[Theorem] = []
+    for lemma in theorem.lemmas:
+        applies = off.isdisjoint(lemma.hypotheses) and lemma.helpful.keys() <= actions.keys() and _covers_start(lemma, theorem)
+        if applies and set(lemma.lemmas) <= set(lemmas):
+            lemmas.append(lemma)
+    unproven = {lemma.name for lemma in theorem.lemmas if lemma.part and lemma not in lemmas}
+    theorem = theorem.without(off)
+    assumptions = theorem.assumptions
+    inherits = [*theorem.inherits, *assumptions.under.values(), *(each for lemma in lemmas for each in lemma.hypotheses)]
+    theorem = replace(theorem, lemmas=tuple(lemmas), inherits=select_named(inherits))
+    fair = {name: each._replace(despite=_list_blockers(spec, theorem, name)) for name, each in assumptions.fair.items()}
+    stable = {name: each for name, each in assumptions.stable.items() if name not in unproven}
+    return replace(theorem, assumptions=replace(assumptions, fair=fair, stable=stable))
+
+
+def _covers_start(lemma: Theorem, theorem: Theorem) -> bool:
+    return theorem.start is None or (lemma.start is not None and set(lemma.start) <= set(theorem.start))
+
+
+def _list_blockers(spec: Specification, theorem: Theorem, action: str) -> frozenset[Hypothesis]:
+    """Return the hypotheses of a theorem that restrict an action, on whose steps a lemma without them relies."""
+    restricting = [*spec.actions[action].assumes.values(), theorem.assumptions.under.get(Mechanism("calms", action))]
+    restricting += [each for each in theorem.hypotheses if any(name.startswith(f"{spec.name}.{action}.") for name in each.guards)]
+    helped = [spec.list_hypotheses(lemma) for lemma in theorem.lemmas if action in lemma.helpful]
+    return frozenset(each for each in theorem.hypotheses if each in restricting and any(each not in given for given in helped))
 
 
 def _check_variables(what: str, expression: Expression, allowed: Sequence[Variable]) -> None:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 
 from kubeproof.models.logic import finiteness, rankings
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import Formula, Variable
 from kubeproof.models.logic.rewriting import has_count, symbols_of
 from kubeproof.models.logic.specification import Kind, Lemma, Property, Specification
+from kubeproof.models.logic.sums import sum_facts
 from kubeproof.models.logic.text import digest
 from kubeproof.models.logic.theorems import Theorem
 
@@ -62,14 +64,34 @@ def obligation(spec: Specification, name: str) -> Obligation:
     """Return the obligation with the name "action: target"."""
     action, _, target = name.partition(": ")
     if target == FINITENESS or target in spec.theorems:
-        return Obligation(action, target, *_list_premises(spec, target)[action]())
-    return _add_sizes(spec, _of_safety(spec, action, target))
+        return _add_sums(spec, Obligation(action, target, *_list_premises(spec, target)[action]()))
+    return _add_sums(spec, _add_sizes(spec, _of_safety(spec, action, target)))
 
 
 def _list_premises(spec: Specification, target: str) -> finiteness.Premises:
     if target == FINITENESS:
-        return finiteness.list_premises(spec)
-    return rankings.list_premises(spec, spec.theorems[target])
+        return finiteness.list_premises(spec.select_for(None))
+    theorem = spec.theorems[target]
+    variant = spec.select_for(theorem)
+    premises = rankings.list_premises(variant, theorem)
+    if theorem.start is None or any(lemma.start == theorem.start for lemma in theorem.lemmas):
+        return premises
+    return {f"anywhere {name}": premise for name, premise in _list_start_premises(variant).items()} | premises
+
+
+def _list_start_premises(variant: Specification) -> finiteness.Premises:
+    """Return that the invariants of an arbitrary first state are inductive by themselves, and keep the sets finite."""
+
+    def preserve(action: Action, invariant: Property) -> finiteness.Premise:
+        step = _add_sizes(variant, _of_property(variant, action.name, invariant))
+        return finiteness.Premise(step.variables, step.hypotheses, step.goal, action)
+
+    premises = finiteness.list_premises(variant)
+    for invariant in variant.invariants():
+        for action in variant.actions.values():
+            if not leaves_alone(action, invariant):
+                premises[f"{action.name} keeps {invariant.name}"] = partial(preserve, action, invariant)
+    return premises
 
 
 def _add_sizes(spec: Specification, plain: Obligation) -> Obligation:
@@ -83,15 +105,29 @@ def _add_sizes(spec: Specification, plain: Obligation) -> Obligation:
     return replace(plain, hypotheses=plain.hypotheses | finiteness.size_facts(spec) | finiteness.step_facts(spec, plain.step))
 
 
+def _add_sums(spec: Specification, plain: Obligation) -> Obligation:
+    """Add what is true of sums wherever the facts about sizes are assumed, except in the proofs that sums are finite."""
+    if plain.target == FINITENESS or not any(map(finiteness.is_counting_fact, plain.hypotheses)):
+        return plain
+    premise = finiteness.Premise(plain.variables, plain.hypotheses, plain.goal, plain.step)
+    return replace(plain, hypotheses=plain.hypotheses | sum_facts(spec, premise))
+
+
 def _of_safety(spec: Specification, action: str, target: str) -> Obligation:
     if action == AXIOM:
         shown_by = spec.axioms[target].shown_by
         assert shown_by is not None
         return Obligation(AXIOM, target, (), {}, shown_by)
-    axioms = {f"axiom {axiom.name}": axiom.formula for axiom in spec.axioms.values()}
     if target.startswith(LEMMA):
-        return _of_lemma(spec, axioms, spec.lemmas[target.removeprefix(LEMMA)])
-    each = spec.properties[target]
+        lemma = spec.lemmas[target.removeprefix(LEMMA)]
+        return _of_lemma(spec.select_for(lemma), lemma)
+    claim = spec.properties[target]
+    return _of_property(spec.select_for(claim), action, claim)
+
+
+def _of_property(spec: Specification, action: str, each: Property) -> Obligation:
+    axioms = _axioms(spec)
+    target = each.name
     if action == INITIALLY:
         initial = {f"initially {label}": formula for label, formula in spec.initially.items()}
         return Obligation(action, target, each.variables, axioms | initial, each.holds())
@@ -106,18 +142,22 @@ def _of_safety(spec: Specification, action: str, target: str) -> Obligation:
     return Obligation(action, target, variables, possible, each.across(step.updates), step)
 
 
-def _of_lemma(spec: Specification, axioms: dict[str, Formula], lemma: Lemma) -> Obligation:
+def _of_lemma(spec: Specification, lemma: Lemma) -> Obligation:
     """Return the obligation of a lemma, which may assume the earlier lemmas of the same action."""
     action = spec.actions[lemma.action]
     lemmas = spec.lemmas_of(lemma.action)
     invariants = _invariants(spec.properties[each] for each in lemma.using)
-    hypotheses = axioms | invariants | _guards(action) | _lemmas(lemmas[: lemmas.index(lemma)])
+    hypotheses = _axioms(spec) | invariants | _guards(action) | _lemmas(lemmas[: lemmas.index(lemma)])
     return Obligation(action.name, LEMMA + lemma.name, action.parameters, hypotheses, lemma.formula)
 
 
 def leaves_alone(step: Action, target: Property) -> bool:
     """Whether the action changes no symbol that the property mentions, so that the proof needs no lemma."""
     return target.kind is not Kind.STEP and step.updates.keys().isdisjoint(symbols_of(target.holds()))
+
+
+def _axioms(spec: Specification) -> dict[str, Formula]:
+    return {f"axiom {axiom.name}": axiom.formula for axiom in spec.axioms.values()}
 
 
 def _invariants(properties: Iterable[Property]) -> dict[str, Formula]:
@@ -133,7 +173,7 @@ def _lemmas(lemmas: Iterable[Lemma]) -> dict[str, Formula]:
 
 
 def assumed_by(spec: Specification, target: Property) -> list[Property]:
-    """Return the properties that a proof may assume before the step. An invariant may assume itself."""
+    """Return the properties of its variant that a proof may assume before the step. An invariant may assume itself."""
     if target.using is not None:
         own = (target.name,) if target.kind is Kind.INVARIANT else ()
         return [each for each in spec.properties.values() if each.name in (*target.using, *own)]
@@ -143,16 +183,17 @@ def assumed_by(spec: Specification, target: Property) -> list[Property]:
 def rests_on(spec: Specification, target: Property | Theorem) -> list[Property]:
     """Return all properties on which a proof depends: the property itself, its assumptions, and theirs in turn."""
     found: dict[str, Property] = {}
-    todo = [target] if isinstance(target, Property) else []
+    todo = [target] if isinstance(target, Property) else spec.select_for(replace(target, start=None)).invariants()
     if _needs_finiteness(spec, target):
-        todo += spec.invariants()
+        todo += spec.select_for(None).invariants()
     while todo:
         each = todo.pop()
         if each.name not in found:
             found[each.name] = each
-            todo += assumed_by(spec, each)
+            variant = spec.select_for(each)
+            todo += assumed_by(variant, each)
             if each.kind is not Kind.COROLLARY:
-                todo += [spec.properties[name] for lemma in spec.lemmas.values() for name in lemma.using]
+                todo += [spec.properties[name] for lemma in variant.lemmas.values() for name in lemma.using]
     return [each for each in spec.properties.values() if each.name in found]
 
 
@@ -163,7 +204,8 @@ def _needs_finiteness(spec: Specification, target: Property | Theorem) -> bool:
 def names_below(spec: Specification, target: Property | Theorem) -> list[str]:
     """Return the names of all obligations on which the property depends."""
     properties = rests_on(spec, target)
-    lemmas = lemma_names(spec) if any(each.kind is not Kind.COROLLARY for each in properties) else []
+    inductive = [each for each in properties if each.kind is not Kind.COROLLARY]
+    lemmas = dict.fromkeys(_name_lemma(lemma) for each in inductive for lemma in spec.select_for(each).lemmas.values())
     names = [*axiom_names(spec), *lemmas, *(name for each in properties for name in names_for(spec, each))]
     if _needs_finiteness(spec, target):
         names += premise_names(spec, FINITENESS)
@@ -191,7 +233,7 @@ def names_for(spec: Specification, target: Property) -> Iterator[str]:
         return
     if target.kind is Kind.INVARIANT:
         yield f"{INITIALLY}: {target.name}"
-    yield from (f"{action}: {target.name}" for action in spec.actions)
+    yield from (f"{action}: {target.name}" for action in spec.select_for(target).actions)
 
 
 def axiom_names(spec: Specification) -> list[str]:
@@ -201,4 +243,8 @@ def axiom_names(spec: Specification) -> list[str]:
 
 def lemma_names(spec: Specification) -> list[str]:
     """Return the names of the obligations of all lemmas."""
-    return [f"{lemma.action}: {LEMMA}{lemma.name}" for lemma in spec.lemmas.values()]
+    return [_name_lemma(lemma) for lemma in spec.lemmas.values() if lemma.action in spec.select_for(lemma).actions]
+
+
+def _name_lemma(lemma: Lemma) -> str:
+    return f"{lemma.action}: {LEMMA}{lemma.name}"

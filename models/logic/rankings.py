@@ -62,6 +62,7 @@ After = Callable[[Any], Any]
 
 
 _ADVICE = {
+    "anywhere": "the invariants of `start_anywhere` must be inductive by themselves, and keep the counted sets finite",
     "finite": "declare each sort of that part of the rank `finite` or `in_use`; a number must never be negative",
     "exists": "where the goal is false, some action must be helpful",
     "enabled": "a helpful action must be enabled",
@@ -248,7 +249,7 @@ def _changes(action: Action, terms: Iterable[Any]) -> Formula:
     after = _after(action)
     changes = []
     for term in terms:
-        if isinstance(term, Count):
+        if isinstance(term, Count) and not term.size.is_total:
             changes.append(for_some((term.member,), ~iff(term.body, after(term.body))))
         elif isinstance(term, Arithmetic):
             changes.append(_changes(action, (term.left, term.right)))

@@ -20,8 +20,17 @@ from kubeproof.models.logic.structures import Structure
 
 
 def empty_parts(spec: Specification, limit_s: float) -> Iterator[str]:
-    """Yield INITIALLY or the name of an action if it contradicts the invariants and axioms. Raises TimeoutError."""
-    remaining = [INITIALLY, *spec.actions]
+    """Yield INITIALLY or the name of an action if it contradicts the invariants and axioms. Raises TimeoutError.
+
+    An action may need a state that a hypothesis excludes.
+    """
+    empty = [*_list_empty(spec, [INITIALLY, *spec.actions], limit_s)]
+    if empty and INITIALLY not in empty and spec.mechanisms:
+        return _list_empty(spec.without(*(each for each in spec.mechanisms if each.unmet)), empty, limit_s)
+    return iter(empty)
+
+
+def _list_empty(spec: Specification, remaining: list[str], limit_s: float) -> Iterator[str]:
     for sizes in spec.universes:
         grounding = Grounding(spec, sizes)
         for axiom in spec.axioms.values():
@@ -121,12 +130,13 @@ class ScriptedRuns:
 
 def violation(spec: Specification, script: Script, broken: Property, limit_s: float) -> Run | None:
     """Return a run of the script that violates a property, a step property in its last step. Raises TimeoutError."""
-    return ScriptedRuns(spec, script).find_where(broken, limit_s, holds=False)
+    spec = spec.select_for(broken)
+    return ScriptedRuns(spec, script).find_where(broken, limit_s, holds=False) if script.fits(spec) else None
 
 
 def run(spec: Specification, script: Script, reaches: Formula, limit_s: float) -> Run | None:
     """Return a run of the script that reaches a goal; None if there is none. Raises TimeoutError."""
-    return ScriptedRuns(spec, script).find(reaches, limit_s)
+    return ScriptedRuns(spec, script).find(reaches, limit_s) if script.fits(spec) else None
 
 
 def replay(spec: Specification, initial: Structure, calls: Iterable[tuple[str, Mapping[Variable, Any]]]) -> Run:

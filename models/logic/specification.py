@@ -15,10 +15,12 @@ from kubeproof.models.logic.actions import Action, annotated_variables, sentence
 from kubeproof.models.logic.definitions import MAJORITIES_MEET, Definition, Enumeration, Majorities, count_majorities
 from kubeproof.models.logic.formulas import (
     TRUE,
+    Choice,
     Formula,
     Function,
     Integer,
     LanguageError,
+    Number,
     Real,
     Relation,
     Size,
@@ -26,15 +28,18 @@ from kubeproof.models.logic.formulas import (
     Symbol,
     Variable,
     check_formula,
+    check_sort,
+    convert_number,
     forall,
     is_sort,
     name_of,
     variables_of,
 )
-from kubeproof.models.logic.hypotheses import Hypothesis
+from kubeproof.models.logic.hypotheses import Hypothesis, check_hypothesis, select_named
 from kubeproof.models.logic.rewriting import Updates, closed, count, free_variables, has_count, substitute, symbols_of
 from kubeproof.models.logic.structures import View
 from kubeproof.models.logic.theorems import Theorem
+from kubeproof.models.logic.variants import Mechanism, Switches, Variants
 
 F = TypeVar("F", bound=Callable[..., Any])
 RESERVED: frozenset[str] = frozenset()
@@ -79,6 +84,8 @@ class Axiom:
     formula: Formula
     because: str
     shown_by: Formula | None = None
+    under: Hypothesis | None = None
+    """The hypothesis for which it stands."""
 
 
 @dataclass(frozen=True)
@@ -87,7 +94,7 @@ class Property:
 
     `body` is the formula. For a step property it is a function of `after`, which turns an expression into one about the next
     state. `using` names the invariants that the proof may assume besides the property itself; None means all of its layer and
-    the layers below.
+    the layers below that need no other hypothesis.
     """
 
     name: str
@@ -100,6 +107,13 @@ class Property:
     source: str = ""
     strength: Strength = Strength.TRUE_STATE
     assumes: Sequence[str | Hypothesis] = ()
+    inherits: tuple[Hypothesis, ...] = ()
+    """The hypotheses of what its proof uses."""
+
+    @cached_property
+    def hypotheses(self) -> tuple[Hypothesis, ...]:
+        """Its own and its inherited hypotheses. Those of its specification apply, too."""
+        return select_named((*self.assumes, *self.inherits))
 
     def holds(self) -> Formula:
         """Return the body of an invariant or corollary."""
@@ -147,8 +161,17 @@ class Lemma:
     sentence: str
     formula: Formula
     using: tuple[str, ...]
+    assumes: tuple[Hypothesis, ...] = ()
+    inherits: tuple[Hypothesis, ...] = ()
+    """The hypotheses of what its proof uses."""
+
+    @property
+    def hypotheses(self) -> tuple[Hypothesis, ...]:
+        """Its own and its inherited hypotheses. Those of its specification apply, too."""
+        return select_named((*self.assumes, *self.inherits))
 
 
+Claim = Property | Lemma | Theorem
 Steps = Sequence[str | tuple[str, Mapping[str, int]]]
 """Names of actions, each with the element numbers of its fixed parameters. The solver chooses all other parameters."""
 
@@ -165,6 +188,10 @@ class Script:
     given: Formula = TRUE
     ends: Formula = TRUE
     cycle: Steps = ()
+
+    def fits(self, spec: Specification) -> bool:
+        """Whether a variant has all its actions, so that none is an excluded fault."""
+        return all(name in spec.actions for name, _ in self.calls())
 
     def calls(self) -> list[tuple[str, Mapping[str, int]]]:
         """Return each action with its fixed parameters."""
@@ -183,6 +210,8 @@ class Witness:
     script: Script
     reaches: Formula
     theorem: str = ""
+    without: tuple[Hypothesis, ...] = ()
+    """The hypotheses whose guards and axioms the run may break."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -204,6 +233,8 @@ class Mutant:
     script: Script | None = None
     forbidden: bool = False
     """Whether the script alone breaks the property's sentence, so that the specification must have no such run."""
+    lacks: tuple[Hypothesis, ...] = ()
+    """The hypotheses that are switched off, although the property assumes them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -259,6 +290,9 @@ class Specification:
     """The enumerations and the sorts of majorities, each after those that it needs."""
     quorum_systems: dict[Sort, Majorities] = field(default_factory=dict)
     """The sorts of any sets that intersect, each with the definition for a trace that does not list them."""
+    used_initially: set[Sort] = field(default_factory=set)
+    """The sorts of which any finite number of elements may be in use in the first state."""
+    _known_variants: Variants | None = field(default=None, init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
         self.note("")
@@ -366,16 +400,38 @@ class Specification:
 
         The set must be finite: see `finite` and `in_use`.
         """
-        check_name(name)
         *sorts, body = sorts_and_body
         variables = variables_of(body, sorts)
         formula = check_formula(body(*variables))
-        if name in self.sizes or any(name == each.name for each in self.symbols):
-            raise LanguageError(f"{self.name} declares {name} twice")
         if not variables or has_count(formula) or not free_variables(formula) <= frozenset(variables):
             raise LanguageError(f"{name} counts its last variable, by a formula without sizes and without other variables")
-        self.note(f"size {name}")
-        size = self.sizes[name] = Size(name, variables[:-1], variables[-1], formula, says)
+        return self._declare_size(Size(name, variables[:-1], variables[-1], formula, says))
+
+    def total(self, name: str, *sorts_and_body: Any, says: str = "") -> Callable[..., Any]:
+        """Declare the sum of a term over all values of the last variable, as a function of the other variables.
+
+        The sort must be `finite`, or the term 0 for the elements that are not `in_use`.
+        """
+        if len(sorts_and_body) < 2 or not all(map(is_sort, sorts_and_body[:-1])):
+            raise LanguageError(f'{name}: expected sorts, then a function, as in total("load", Pod, lambda p: request(p))')
+        *sorts, body = sorts_and_body
+        variables = variables_of(body, sorts)
+        term = convert_number(body(*variables))
+        if isinstance(term, Formula):
+            raise LanguageError(f"{name}: expected a number to add up, got a formula; declare a size to count")
+        check_sort(name, term, Real)
+        if not variables or not free_variables(term) <= frozenset(variables):
+            raise LanguageError(f"{name} adds up over its last variable, by a term without other variables")
+        if isinstance(term, Choice) and isinstance(term.no, Number) and term.no.value == 0:
+            return self._declare_size(Size(name, variables[:-1], variables[-1], term.condition, says, term.yes))
+        return self._declare_size(Size(name, variables[:-1], variables[-1], TRUE, says, term))
+
+    def _declare_size(self, size: Size) -> Callable[..., Any]:
+        check_name(size.name)
+        if size.name in self.sizes or any(size.name == each.name for each in self.symbols):
+            raise LanguageError(f"{self.name} declares {size.name} twice")
+        self.note(f"size {size.name}")
+        self.sizes[size.name] = size
         return lambda *arguments: count(size, arguments)
 
     def finite(self, *sorts: Sort) -> None:
@@ -385,11 +441,16 @@ class Specification:
             raise LanguageError("there are infinitely many reals")
         self.finite_sorts.update(sorts)
 
-    def in_use(self, sort: Sort, condition: Callable[[Any], Formula]) -> None:
-        """Declare which elements are in use. It is proven that none is initially, and that a step adds only its parameters."""
+    def in_use(self, sort: Sort, condition: Callable[[Any], Formula], *, initially: bool = False) -> None:
+        """Declare which elements are in use. It is proven that a step adds only its parameters.
+
+        It is also proven that none is in the first state, unless finitely many may be `initially`.
+        """
         self._known_sorts([name_of(sort)])
         self.note(f"in_use {name_of(sort)}")
         self.used[sort] = condition
+        if initially:
+            self.used_initially.add(sort)
 
     def _declare(self, symbol: Any) -> Any:
         if symbol.name in self.sizes or any(symbol.name == each.name for each in self.symbols):
@@ -406,13 +467,17 @@ class Specification:
         self.symbols.append(symbol)
         return symbol
 
-    def axiom(self, name: str, formula: Formula, because: str, shown_by: Formula | None = None) -> None:
-        """Declare an assumption about rigid symbols."""
+    def axiom(
+        self, name: str, formula: Formula, because: str, shown_by: Formula | None = None, *, under: Hypothesis | None = None
+    ) -> None:
+        """Declare an assumption about rigid symbols. It may stand for the hypothesis `under`."""
+        if under is not None:
+            check_hypothesis(f"axiom {name}", under)
         self._require_new("axiom", name, formula, self.axioms)
         mutable = {symbol.name for symbol in symbols_of(formula) if not symbol.rigid}
         if mutable:
             raise LanguageError(f"axiom {name} speaks of {', '.join(sorted(mutable))}, which may change: make it an invariant")
-        self.axioms[name] = Axiom(name, formula, because, shown_by)
+        self.axioms[name] = Axiom(name, formula, because, shown_by, under)
 
     def init(self, name: str, formula: Formula) -> None:
         """Declare a condition that every initial state satisfies."""
@@ -490,7 +555,8 @@ class Specification:
                 raise LanguageError(f"{name} returns a formula, got {made!r}")
             self._known_states(name, how.get("using") or ())
             self.note(f"property {name}")
-            self.properties[name] = Property(name, kind, sentence_of(body), variables, made, **how)
+            inherits = self.list_inherited(how.get("using") or ())
+            self.properties[name] = Property(name, kind, sentence_of(body), variables, made, inherits=inherits, **how)
             return body
 
         return declare
@@ -500,7 +566,7 @@ class Specification:
             if each not in self.properties or self.properties[each].kind is Kind.STEP:
                 raise LanguageError(f"{name} uses {each}, which is no invariant or corollary declared before it")
 
-    def lemma(self, action: Action, *, using: Sequence[str]) -> Callable[[F], F]:
+    def lemma(self, action: Action, *, using: Sequence[str], assumes: Sequence[Hypothesis] = ()) -> Callable[[F], F]:
         """Declare a consequence of invariants and an action's guards (decorator). Its parameters are the action's, by name."""
 
         def declare(body: F) -> F:
@@ -512,7 +578,8 @@ class Specification:
             if not isinstance(formula, Formula):
                 raise LanguageError(f"{name} returns a formula, got {formula!r}")
             self.note(f"lemma {name}")
-            self.lemmas[name] = Lemma(name, action.name, sentence_of(body), formula, tuple(using))
+            inherits = self.list_inherited(using)
+            self.lemmas[name] = Lemma(name, action.name, sentence_of(body), formula, tuple(using), tuple(assumes), inherits)
             return body
 
         return declare
@@ -539,11 +606,15 @@ class Specification:
 
         return declare
 
-    def sometimes(self, name: str, sentence: str, script: Script, reaches: Formula) -> None:
-        """Declare a run that must be possible."""
+    def sometimes(
+        self, name: str, sentence: str, script: Script, reaches: Formula, *, without: Sequence[Hypothesis] = ()
+    ) -> None:
+        """Declare a run that must be possible. It may have any fault, and obeys the guards of all hypotheses but `without`."""
+        for hypothesis in without:
+            check_hypothesis(f"witness {name}", hypothesis)
         self._check_script(script)
         self._require_new("witness", name, reaches, self.witnesses)
-        self.witnesses[name] = Witness(name, sentence, script, reaches)
+        self.witnesses[name] = Witness(name, sentence, script, reaches, without=tuple(without))
 
     def admits(self, name: str, sentence: str, script: Script, theorem: str) -> None:
         """Declare an infinite run that satisfies the assumptions of a theorem, and does not have its goal from the start."""
@@ -588,24 +659,28 @@ class Specification:
         sentence: str,
         *,
         breaks: str,
-        without: Sequence[str] = (),
+        without: Sequence[str | Hypothesis] = (),
         actions: Sequence[Callable[..., None]] = (),
         axioms: Sequence[Axiom] = (),
         script: Script | None = None,
     ) -> None:
-        """Declare an incorrect protocol. Its `actions` and `axioms` replace those of the same name, or are added."""
+        """Declare an incorrect protocol, `without` some guards or hypotheses.
+
+        Its `actions` and `axioms` replace those of the same name, or are added.
+        """
         if breaks not in self.properties and breaks not in self.theorems:
             raise LanguageError(f"mutant {name} breaks {breaks}, which {self.name} does not declare")
         if script is not None and script.cycle and breaks not in self.theorems:
             raise LanguageError(f"mutant {name} has a cycle, but {breaks} is no theorem of liveness")
         if breaks in self.properties and self.properties[breaks].kind is Kind.COROLLARY and script is None:
             raise LanguageError(f"mutant {name} breaks {breaks}, which follows from others: give a script, or an invariant")
-        for guard in without:
+        guards = tuple(each for each in without if not isinstance(each, Hypothesis))
+        for guard in guards:
             self.guard(guard)
         declared = tuple(map(Action.declared_by, actions))
-        mutant = Mutant(name, sentence, breaks, tuple(without), declared, tuple(axioms), script)
+        mutant = Mutant(name, sentence, breaks, guards, declared, tuple(axioms), script, lacks=select_named(without))
         if script is not None:
-            self.mutated(mutant)._check_script(script)
+            self.mutated(replace(mutant, lacks=()))._check_script(script)
         self._require_new("mutant", name, TRUE, self.mutants)
         self.mutants[name] = mutant
 
@@ -616,7 +691,7 @@ class Specification:
         *,
         breaks: str,
         script: Script,
-        without: Sequence[str] = (),
+        without: Sequence[str | Hypothesis] = (),
         forgets: Sequence[str] = (),
         actions: Sequence[Callable[..., None]] = (),
         axioms: Sequence[Axiom] = (),
@@ -638,6 +713,17 @@ class Specification:
             self._known_parameters(owner, ())
             changed[owner] = changed.get(owner, self.actions[owner]).without_update(symbol)
         self.mutants[name] = replace(self.mutants[name], actions=tuple(changed.values()), forbidden=True)
+
+    def needs(
+        self, hypothesis: Hypothesis, sentence: str, *, breaks: str | Sequence[str], script: Script, name: str = ""
+    ) -> None:
+        """Declare a run that violates properties without this hypothesis, although their others hold. Each gets a mutant."""
+        check_hypothesis("needs", hypothesis)
+        for position, claim in enumerate([breaks] if isinstance(breaks, str) else breaks):
+            label = f"{claim}_without_{hypothesis.name}"
+            if name:
+                label = f"{name}_{claim}" if position else name
+            self.mutant(label, sentence, breaks=claim, without=[hypothesis], script=script)
 
     def needs_not(self, guard: str, because: str) -> None:
         """List a guard ("action.guard") as redundant for safety, which is proven separately."""
@@ -694,16 +780,6 @@ class Specification:
         """Return the invariants, in the order of declaration."""
         return [each for each in self.properties.values() if each.kind is Kind.INVARIANT]
 
-    def list_own_hypotheses(self) -> list[Hypothesis]:
-        """Return the hypotheses that it or any of its properties declares."""
-        claims: list[Property | Theorem] = [*self.properties.values(), *self.theorems.values()]
-        found = [*self.hypotheses, *(assumed for claim in claims for assumed in claim.assumes)]
-        return [each for each in dict.fromkeys(found) if isinstance(each, Hypothesis)]
-
-    def find_hypothesis(self, guard: str) -> Hypothesis | None:
-        """Return the hypothesis for which a guard ("action.guard") stands."""
-        return next((assumed for assumed in self.list_own_hypotheses() if f"{self.name}.{guard}" in assumed.guards), None)
-
     def lemmas_of(self, action: str) -> list[Lemma]:
         """Return the lemmas of an action, in the order of declaration."""
         return [each for each in self.lemmas.values() if each.action == action]
@@ -723,7 +799,62 @@ class Specification:
         lemmas = {name: lemma for name, lemma in self.lemmas.items() if lemma.action in same}
         changed = {axiom.name for axiom in mutant.axioms}
         definitions = {sort: each for sort, each in self.definitions.items() if changed.isdisjoint(each.state_axioms())}
-        return replace(self, actions=actions, axioms=axioms, lemmas=lemmas, definitions=definitions)
+        wrong = replace(self, actions=actions, axioms=axioms, lemmas=lemmas, definitions=definitions)
+        return replace(wrong._variants.erase(mutant.lacks), lemmas={}) if mutant.lacks else wrong
+
+    # ---- hypotheses (variants.py)
+
+    @property
+    def _variants(self) -> Variants:
+        variants = self._known_variants
+        if variants is None or not variants.is_about(self):
+            variants = Variants(self)
+            object.__setattr__(self, "_known_variants", variants)
+        return variants
+
+    @property
+    def mechanisms(self) -> Mapping[Hypothesis, Sequence[Mechanism]]:
+        """What each hypothesis stands for, unless it is only a label."""
+        return self._variants.mechanisms
+
+    def find_hypothesis(self, guard: str) -> Hypothesis | None:
+        """Return the hypothesis for which a guard ("action.guard") stands."""
+        return self._variants.guards.get(guard)
+
+    def list_named_hypotheses(self) -> tuple[Hypothesis, ...]:
+        """Return the hypotheses that it or any of its claims assumes."""
+        claims: list[Claim] = [*self.properties.values(), *self.theorems.values(), *self.lemmas.values()]
+        return select_named([*self.hypotheses, *(assumed for claim in claims for assumed in claim.assumes)])
+
+    def list_own_hypotheses(self) -> list[Hypothesis]:
+        """Return the hypotheses that any of its declarations names."""
+        return [*select_named([*self.list_named_hypotheses(), *self.mechanisms])]
+
+    def list_inherited(self, using: Iterable[str]) -> tuple[Hypothesis, ...]:
+        """Return the hypotheses of these properties."""
+        return select_named(hypothesis for name in using for hypothesis in self.properties[name].hypotheses)
+
+    def list_hypotheses(self, claim: Claim | None = None) -> tuple[Hypothesis, ...]:
+        """Return the hypotheses under which a claim is proven, or those that all claims have. Links may add others."""
+        met = [each for each, parts in self.mechanisms.items() if not each.unmet and any(part.is_of_safety for part in parts)]
+        return select_named([*self.hypotheses, *met, *(claim.hypotheses if claim else ())])
+
+    def without(self, *hypotheses: Hypothesis) -> Specification:
+        """Return the variant in which these hypotheses are off. It lacks the claims that need them."""
+        return self._variants.select(Switches(frozenset(), frozenset(hypotheses)))
+
+    def under(self, hypotheses: Iterable[Hypothesis]) -> Specification:
+        """Return the variant in which these hypotheses and the met ones hold, and all others are off."""
+        every = frozenset(self.list_own_hypotheses())
+        off = frozenset(each for each in every if each.unmet).difference(hypotheses)
+        return self._variants.select(Switches(every - off, off))
+
+    def select_for(self, claim: Claim | None) -> Specification:
+        """Return the variant that a claim is about, with all that its proof may assume. None has no hypothesis of its own."""
+        variants = self._variants
+        every = frozenset(variants.mechanisms)
+        off = frozenset(each for each in every if each.unmet).difference(self.hypotheses, claim.hypotheses if claim else ())
+        return variants.select(Switches(every - off, off, claim.start if isinstance(claim, Theorem) else None))
 
 
 def _formula(value: Any) -> Formula:

@@ -121,11 +121,16 @@ class Breaker:
         """Find a run of the mutant that violates its property, and check that a forbidden one is impossible."""
         script = mutant.script
         assert script is not None
-        if mutant.forbidden and (allowed := run(spec, script, TRUE, RUN_S)):
+        claim = spec.properties[mutant.breaks]
+        right = spec.select_for(claim)
+        if mutant.forbidden and (allowed := run(right, script, TRUE, RUN_S)):
             problem = f"{spec.name} allows this run, which breaks the sentence of {mutant.breaks}"
             return ChangeOutcome(change, Status.UNKNOWN, 0.0, None, tuple(run_picture(spec, allowed)), problem)
-        wrong = spec.mutated(mutant)
-        claim = spec.properties[mutant.breaks]
+        wrong = spec.mutated(mutant).select_for(claim)
+        if not script.fits(wrong):
+            return ChangeOutcome(
+                change, Status.PROVED, 0.0, problem=f"a hypothesis of {claim.name} excludes a step of the script"
+            )
         runs = ScriptedRuns(wrong, script)
         found = runs.find_where(claim, RUN_S, holds=False)
         if mutant.forbidden and (self.is_strict or not found) and (unnoticed := runs.find_where(claim, RUN_S, holds=True)):
@@ -136,7 +141,7 @@ class Breaker:
             return ChangeOutcome(change, Status.PROVED, 0.0, problem=problem)
         lines = run_picture(wrong, found)
         if mutant.forbidden:
-            lines.append(explain_refusal(spec, script, found, RUN_S))
+            lines.append(explain_refusal(right, script, found, RUN_S))
         return ChangeOutcome(change, Status.REFUTED, 0.0, mutant.breaks, tuple(lines))
 
     def _weaken(self, spec: Specification, change: Change) -> ChangeOutcome:
@@ -157,17 +162,20 @@ class Breaker:
         """Whether a run of `never` fails with a weakened property."""
         assert mutant.script is not None
         spec = weakening.spec
+        claim = spec.properties[mutant.breaks]
+        wrong = spec.mutated(mutant).select_for(claim)
+        if not mutant.script.fits(wrong):
+            return False
         if weakening.action:
             if all(name != weakening.action for name, _ in mutant.script.calls()):
                 return False
-            runs = ScriptedRuns(spec.mutated(mutant), mutant.script)
+            runs = ScriptedRuns(wrong, mutant.script)
         else:
             key = spec.name, mutant.name
             if key not in self._runs:
                 self._runs = {(name, own): each for (name, own), each in self._runs.items() if name == spec.name}
-                self._runs[key] = ScriptedRuns(spec.mutated(mutant), mutant.script)
+                self._runs[key] = ScriptedRuns(wrong, mutant.script)
             runs = self._runs[key]
-        claim = spec.properties[mutant.breaks]
         if self.is_strict and runs.find_where(claim, RUN_S, holds=True):
             return True
         if self.is_strict and not weakening.action:
@@ -177,12 +185,12 @@ class Breaker:
     def _miss_goal(self, spec: Specification, mutant: Mutant) -> tuple[Status, list[str], str]:
         """Return the status of a theorem in the mutated protocol, the picture, and what is wrong with the mutant."""
         wrong = spec.mutated(mutant)
-        theorem = spec.theorems[mutant.breaks]
+        theorem = wrong.theorems[mutant.breaks]
         if mutant.script is None:
             return self._fail_premise(wrong, names_below(wrong, theorem))
         try:
             found = find_lasso(wrong, theorem, mutant.script, RUN_S)
-            allowed = find_lasso(spec, theorem, mutant.script, RUN_S) if mutant.forbidden else None
+            allowed = find_lasso(spec, spec.theorems[mutant.breaks], mutant.script, RUN_S) if mutant.forbidden else None
         except TimeoutError as late:
             return Status.UNKNOWN, [], str(late)
         if allowed is not None:
@@ -255,11 +263,12 @@ class Breaker:
 
 def _list_inductions(spec: Specification, action: str) -> list[str]:
     """Return the obligations that an action preserves each property."""
-    return [f"{action}: {each.name}" for each in spec.properties.values() if each.kind is not Kind.COROLLARY]
+    inductive = (each for each in spec.properties.values() if each.kind is not Kind.COROLLARY)
+    return [f"{action}: {each.name}" for each in inductive if action in spec.select_for(each).actions]
 
 
 def _obligations(spec: Specification, mutant: Mutant) -> Iterator[str]:
     """The obligations of the property that the mutant must violate, for each changed action; for all if axioms are changed."""
     changed = {guard.partition(".")[0] for guard in mutant.without} | {action.name for action in mutant.actions}
-    actions = spec.mutated(mutant).actions if mutant.axioms else changed
-    yield from (f"{action}: {mutant.breaks}" for action in actions)
+    actions = spec.mutated(mutant).select_for(spec.properties[mutant.breaks]).actions
+    yield from (f"{action}: {mutant.breaks}" for action in actions if mutant.axioms or mutant.lacks or action in changed)

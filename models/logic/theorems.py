@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import FALSE, TRUE, Element, Formula, LanguageError, Real, Variable, conjunction
-from kubeproof.models.logic.hypotheses import Hypothesis
+from kubeproof.models.logic.hypotheses import Hypothesis, select_named
 from kubeproof.models.logic.rewriting import for_some, free_variables, substitute
+from kubeproof.models.logic.variants import Mechanism
 
 if TYPE_CHECKING:
     from kubeproof.models.logic.specification import Specification
@@ -45,6 +46,8 @@ class Fair(NamedTuple):
     each: tuple[str, ...]
     only: Restriction
     because: str
+    despite: frozenset[Hypothesis] = frozenset()
+    """A class that only these hypotheses block counts as enabled, because a lemma without them relies on its step."""
 
 
 class Calm(NamedTuple):
@@ -72,6 +75,26 @@ class Assumptions:
     calm: Mapping[str, Calm]
     fair: Mapping[str, Fair]
     stable: Mapping[str, Stable]
+    under: Mapping[Mechanism, Hypothesis] = field(default_factory=dict)
+    """The assumptions that stand for a hypothesis."""
+
+    def without(self, hypotheses: Collection[Hypothesis]) -> Assumptions:
+        """Return the assumptions that stand for none of these hypotheses."""
+
+        def stays(kind: str, name: str) -> bool:
+            return self.under.get(Mechanism(kind, name)) not in hypotheses
+
+        return Assumptions(
+            tuple(name for name in self.faults if stays("stop", name)),
+            {name: calm for name, calm in self.calm.items() if stays("calms", name)},
+            {name: fair for name, fair in self.fair.items() if stays("fair", name)},
+            {name: stable for name, stable in self.stable.items() if stays("assume", name)},
+            {mechanism: hypothesis for mechanism, hypothesis in self.under.items() if hypothesis not in hypotheses},
+        )
+
+    def list_fair_actions(self, spec: Specification) -> list[Action]:
+        """Return the fair actions, except for the faults that a variant excludes."""
+        return [spec.actions[name] for name in self.fair if name in spec.actions]
 
     def is_calm(self, action: Action) -> Formula:
         """Return the condition under which a step of the action may happen infinitely often."""
@@ -103,7 +126,8 @@ class Assumptions:
         """
         reals = tuple(each for each in self.class_parameters(action) if each.sort is Real)
         fresh = {each: Variable(each.name, each.domain) for each in self.class_parameters(action) if each.sort is not Real}
-        disabled = ~substitute(for_some(reals, self.is_enabled(action)), fresh)
+        despite = self.fair[action.name].despite
+        disabled = ~substitute(for_some(reals, self.without(despite).is_enabled(action.without(despite))), fresh)
         taken = conjunction(self.is_fair(action), *(own == other for own, other in fresh.items()))
         return tuple(fresh.values()), disabled, FALSE if reals else taken
 
@@ -173,6 +197,23 @@ class Theorem:
     """The invariants that its premises may assume; None means all."""
     part: Part | None = None
     """If there is one, each step that changes its inputs has to lower the rank."""
+    inherits: tuple[Hypothesis, ...] = ()
+    """The hypotheses of what its proof uses."""
+    start: tuple[str, ...] | None = None
+    """If given, a run may start in any state that satisfies these invariants, and has finitely many elements in use."""
+
+    @property
+    def hypotheses(self) -> tuple[Hypothesis, ...]:
+        """Its own and its inherited hypotheses. Those of its specification apply, too."""
+        return select_named((*self.assumes, *self.inherits))
+
+    def without(self, hypotheses: Collection[Hypothesis]) -> Theorem:
+        """Return the same claim without the assumptions that stand for these hypotheses."""
+        if not any(each in hypotheses for each in self.assumptions.under.values()):
+            return self
+        assumptions = self.assumptions.without(hypotheses)
+        helpful = {name: condition for name, condition in self.helpful.items() if name in assumptions.fair}
+        return replace(self, assumptions=assumptions, helpful=helpful)
 
     @property
     def is_claim(self) -> bool:

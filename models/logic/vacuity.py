@@ -30,7 +30,8 @@ def _has_run(spec: Specification, theorem: Theorem, limit_s: float) -> bool:
         return True
     assumptions = theorem.assumptions
     classes = (each for name in assumptions.fair for each in assumptions.class_parameters(spec.actions[name]))
-    if not assumptions.stable and all(each.sort is not Real for each in classes):
+    may_block = any(fair.despite for fair in assumptions.fair.values())
+    if not assumptions.stable and not may_block and all(each.sort is not Real for each in classes):
         # Fairness alone excludes no finite run: it can go on with the fair classes in turn (machine closure; Abadi and Lamport).
         theorem = replace(theorem, assumptions=replace(assumptions, fair={}))
     return search_lasso(spec, theorem, SEARCH_S, check_time, misses=False) is not None
@@ -40,7 +41,8 @@ def list_impossible(spec: Specification, limit_s: float) -> Iterator[str]:
     """Yield what a proof of liveness speaks of, but what no small universe has. Raises TimeoutError."""
     universes = InSmallUniverses(spec, spec.universes)
     for theorem in spec.theorems.values():
-        if theorem.shape is not Shape.CHOOSES and theorem.part is None:
+        is_corollary = bool(theorem.lemmas) and not theorem.helpful
+        if theorem.shape is not Shape.CHOOSES and theorem.part is None and not is_corollary:
             for what, impossible in _list_denials(spec, theorem):
                 if universes.search([impossible], limit_s, shrinks=False) is None:
                     yield f"{what} under the assumptions of {theorem.name}"

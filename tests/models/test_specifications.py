@@ -10,6 +10,7 @@ from kubeproof.models import catalogue
 from kubeproof.models.logic import hints
 from kubeproof.models.logic.alternation import cycle
 from kubeproof.models.logic.lassos import find_lasso
+from kubeproof.models.logic.necessity import list_labels, list_unjustified
 from kubeproof.models.logic.obligations import FINITENESS, all_names, names_below, obligation
 from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.logic.satisfiable import violation
@@ -26,6 +27,13 @@ DEEP = {("control_plane", "two_bindings_for_one_unit"), ("raft", "etcd_2089"), (
 @every
 def test_theorems_have_planted_bugs(spec: Specification) -> None:
     assert {name for name, each in spec.theorems.items() if each.source} <= {each.breaks for each in spec.mutants.values()}
+
+
+@every
+def test_each_unmet_hypothesis_is_a_mechanism_that_its_properties_need(spec: Specification) -> None:
+    """Declare the counterexamples with `needs`; `test_mutant` checks them."""
+    assert [hypothesis.name for hypothesis in list_labels(spec)] == []
+    assert [(claim, hypothesis.name) for claim, hypothesis in list_unjustified(spec)] == []
 
 
 @every
