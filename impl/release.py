@@ -334,6 +334,11 @@ class Behaviour(Enum):
         is_in_mix=True,
         gates=("DeploymentReplicaSetTerminatingReplicas",),
     )
+    CREATIONS_COUNTED = Row(
+        Release.V1_31,
+        "A ReplicaSet, DaemonSet or Job expects a number of new pods, which any new pod of it lowers, whoever has created that.",
+        "pkg/controller/controller_utils.go, ExpectCreations",
+    )
     OWN_WRITES_AWAITED = Row(
         Release.V1_36,
         "A ReplicaSet, StatefulSet, DaemonSet or Job is not synced before the cache has its writes of pods, claims and status.",

@@ -7,7 +7,8 @@ there is nothing to remember or to wait for. It reads only the view, and writes 
 runs in a server, a simulation and the model checker. Time is in seconds (times.py).
 
 A key is reconciled again when a change maps to it, after `after_s`, and with exponential backoff after a failure. It is not
-reconciled before the view contains what its last step has written to the collections that it `expects`.
+reconciled before the view contains what its last step has written to the collections that it `expects`. But a controller
+that `counts_creations` takes any new pod of the key for one of its own.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.reports import Report
-from kubeproof.impl.client.requests import Object, Resource
+from kubeproof.impl.client.requests import PODS, Object, Resource
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.client.work_queue import ENDLESSLY, Retries
 from kubeproof.impl.release import Behaviour, Release
@@ -138,6 +139,11 @@ class Controller(NamedTuple):
         if self.expects is not None and release.has(Behaviour.OWN_WRITES_AWAITED):
             return (*self.expects, *self.consistent_in)
         return self.expects
+
+    def counts_creations(self, release: Release) -> bool:
+        """Return whether it only waits for as many new pods as it has created, which need not be the same ones."""
+        has_consistency_store = bool(self.consistent_in) and release.has(Behaviour.OWN_WRITES_AWAITED)
+        return self.expects == (PODS,) and release.has(Behaviour.CREATIONS_COUNTED) and not has_consistency_store
 
 
 def sent(request: Request) -> Generator[Request, Response, Object]:

@@ -13,6 +13,7 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.bugs import NO_BUGS, Bugs
 from kubeproof.impl.client.controller import Change, Controller, Enqueue, Failed, Keys, Next, Remember
 from kubeproof.impl.client.informer import News
+from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.process import Requests, named
 from kubeproof.impl.client.reports import Recorder
 from kubeproof.impl.client.requests import Object, Resource, collection_of
@@ -42,6 +43,8 @@ class Written(NamedTuple):
     key: Key
     time: float
     uid: str = ""
+    is_counted: bool = False
+    """Whether it is a creation for which that of another object can stand in."""
 
 
 class WorkerState(NamedTuple):
@@ -198,6 +201,8 @@ class Workers:
     def _notify(self, change: Change, now: float) -> None:
         for worker, keys in self._listeners[change.resource]:
             for key in keys(self.view, change):
+                if change.old is None:
+                    worker.observe_creation(key, change)
                 if delay_s := worker.controller.batching_s(change):
                     worker.queue.add_at(key, now + delay_s)
                 else:
@@ -240,6 +245,14 @@ class _Worker:
             yield from self._step(key, now, user_agent)
         else:
             self.queue.add_failed(key, now)
+
+    def observe_creation(self, key: Hashable, change: Change) -> None:
+        """Wait for one creation less if the key has a new pod that its last step has not created (CreationObserved)."""
+        counted = [each for each in self._written.get(key, ()) if each.is_counted and each.resource == change.resource]
+        if not counted or not controller_of(change.value) or change.value["metadata"].get("deletionTimestamp"):
+            return
+        if all(each.key != key_of(change.value) for each in counted):
+            self._written[key].remove(counted[-1])
 
     def export(self, now: float) -> WorkerState:
         written = [
@@ -296,7 +309,8 @@ class _Worker:
             details = response.body.get("details") or {}
             written = Written(resource, 0, Key(namespace, details.get("name", "")), now, details.get("uid", ""))
         elif "name" in metadata and "resourceVersion" in metadata:
-            written = Written(resource, int(metadata["resourceVersion"]), key_of(response.body), now)
+            is_counted = request.method == "POST" and self.controller.counts_creations(self._workers.view.release)
+            written = Written(resource, int(metadata["resourceVersion"]), key_of(response.body), now, is_counted=is_counted)
         else:
             return
         self._written.setdefault(key, []).append(written)
