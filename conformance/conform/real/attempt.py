@@ -200,6 +200,8 @@ class Attempt:
             self._heartbeats.connected ^= {step.actor.removeprefix(f"{syncs.KUBELET}-")}
         for request in step.writes:
             self._write(request, is_delayed=step.action == ARRIVE)
+        if step.data.observed:
+            self._advance(self._get_component(step.actor), step.data.observed)
         self._hold_in_flight(step, later)
         if step.action == faults.REPLACE:
             self._replace_server()
@@ -217,6 +219,15 @@ class Attempt:
             elif cache.holder in self._components:
                 revision = get_version(self._client.require("GET", NODES.everywhere))
                 self._components[cache.holder].frozen.setdefault(cache.collection, revision)
+
+    def _advance(self, component: Component, observed: int) -> None:
+        """Let a frozen watch pass so many new pods with the owner of the latest one, and freeze it before the next."""
+        created = [change.after for change in self._writes.changes if change.before is None and change.after]
+        missed = [value for value in created if value["kind"] == "Pod" and get_version(value) > component.frozen.get("pods", 0)]
+        versions = [get_version(pod) for pod in missed if fields.owners(pod) == fields.owners(missed[-1])]
+        if observed not in range(len(versions)):
+            raise Refuted(f"the watch has missed only {len(versions)} new pods")
+        component.frozen["pods"] = versions[observed] - 1
 
     def _thaw(self, step: Step) -> None:
         """Let the caches that are no longer stale receive events again."""

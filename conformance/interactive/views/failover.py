@@ -57,17 +57,17 @@ def make_failover_view(names: Names, state: State, capacity: int | None) -> Fail
     nodes = []
     for node in select_collection(state.items, "nodes"):
         nodes.append(_show_node(names, state.items, node, pods.pop(node.name, []), capacity))
-    lagging = [delay for delay in state.delays if not delay.is_in_flight]
+    lagging = [(delay, holder) for delay, holder in names.holders if not delay.is_in_flight]
     return FailoverView(
         machines=_show_machines(names, state.past.roster),
         etcd=_show_roster(names, state.past.roster) if state.past.roster else _show_etcd(names),
-        leases=[_show_lease(names, state, task) for task in faults.LEADERS.values()],
+        leases=[_show_lease(names, task) for task in faults.LEADERS.values()],
         objects=[
             StoredObject(name=_name_object(names, item), kind=item.value["kind"], summary=_summarize(names, item))
             for item in others
         ],
-        caches=_number_repeats([_show_cache(names, state.items, delay) for delay in lagging]),
-        requests=_number_repeats([request for delay in state.delays for request in _show_requests(names, delay)]),
+        caches=_number_repeats([_show_cache(names, state.items, *held) for held in lagging]),
+        requests=_number_repeats([request for held in names.holders for request in _show_requests(names, *held)]),
         nodes=sorted(nodes, key=_order_by_name),
         # A finished pod whose node the search has forgotten is among them, too.
         unscheduled=sorted([pod for others in pods.values() for pod in others], key=_order_by_name),
@@ -117,13 +117,13 @@ def _show_etcd(names: Names) -> Etcd:
     )
 
 
-def _show_lease(names: Names, state: State, task: Task) -> Lease:
+def _show_lease(names: Names, task: Task) -> Lease:
     kind = task.process
     holder = names.name_process(task)
-    believers = [holder]
-    has_work = any(delay.holder == FORMER and delay.task.process == kind for delay in state.delays)
-    if kind in names.paused or has_work:
-        believers.append(names.name_process(task, FORMER))
+    former = {process for delay, process in names.holders if delay.holder == FORMER and delay.task.process == kind}
+    if kind in names.paused:
+        former.add(names.name_process(task, FORMER))
+    believers = [holder, *sorted(former)]
     processes = []
     for number in range(names.masters):
         name = f"{kind}-{number}"
@@ -136,11 +136,11 @@ def _show_lease(names: Names, state: State, task: Task) -> Lease:
     return Lease(name=kind, holder=holder, believers=believers, processes=processes)
 
 
-def _show_cache(names: Names, items: Items, delay: Delay) -> Cache:
+def _show_cache(names: Names, items: Items, delay: Delay, process: str) -> Cache:
     if delay.holder == BACKUP:
         objects = _compare(names, delay.items, select_stored(items))
         return Cache(name="the latest backup", kind="backup", holder=BACKUP, controller="", collection="", objects=objects)
-    holder = "an API server" if delay.holder == REPLICA else names.name_holder(delay)
+    holder = "an API server" if delay.holder == REPLICA else process
     controller = name_role(delay.task)
     collection = COLLECTIONS[delay.collection]
     return Cache(
@@ -167,10 +167,9 @@ def _compare(names: Names, cached: Items, stored: Items) -> list[Difference]:
     return sorted(differences, key=_order_by_name)
 
 
-def _show_requests(names: Names, delay: Delay) -> Iterator[Request]:
+def _show_requests(names: Names, delay: Delay, sender: str) -> Iterator[Request]:
     if not delay.is_in_flight:
         return
-    sender = names.name_holder(delay)
     controller = names.replace_tokens(name_role(delay.task))
     for summary in map(names.replace_tokens, describe_requests(names, delay)):
         is_sent = delay.holder == NETWORK

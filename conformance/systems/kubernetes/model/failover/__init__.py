@@ -16,6 +16,7 @@ component, a user's request, or a fault. Start reading at `system`, `state` and 
     workloads  users  controllers     the objects of each workload, and who acts on them
     syncs  effects                    the syncs that components can run, and the objects after them
     steps  faults  delays             the transitions, and what they do to delays
+    expectations                      stale caches with which a controller takes other pods for its own
     column_steps                      the same transitions for many states at once, in a large search
     history  work_queue               what a state records of earlier steps
     properties                        guarantees and hazards

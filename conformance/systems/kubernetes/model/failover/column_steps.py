@@ -24,11 +24,13 @@ from kubeproof.conformance.systems.kubernetes.model.failover.delays import are_c
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import (
     NO_EFFECT,
     Difference,
+    Effect,
     Outcomes,
     apply_difference,
     join_state,
     split_state,
 )
+from kubeproof.conformance.systems.kubernetes.model.failover.expectations import count_creations
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import Fault, Faults, Strike
 from kubeproof.conformance.systems.kubernetes.model.failover.history import History, is_recorded
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Items, Renaming
@@ -136,6 +138,8 @@ class ColumnSteps:
         )
         moves = self._complete(states, self._branch_on_misses(states, planned))
         moves = merge(moves, self._take_other_faults(states, other_faults))
+        if self._steps.expectations.kinds:
+            moves = merge(moves, self._complete(states, self._branch_on_misses(states, self._plan_advances(states))))
         if self._queue is not None:
             moves = self._track_queue(self._queue, states, moves)
         dropped = Dropped(*columns.expand(self._list_exhausted_budgets, left, operations))
@@ -162,6 +166,13 @@ class ColumnSteps:
         source, delay = columns.expand(tuple, states.delays)
         scope = self._narrow(states.items[source], columns.apply(_make_delays, delay))
         rows, plan = columns.expand(plan_delay_moves, delay, columns.apply(self._steps.list_uses, scope, delay))
+        planned = _make_planned(states, source[rows], plan)
+        return planned._replace(delays=columns.apply(end_delay, planned.delays, plan))
+
+    def _plan_advances(self, states: _States) -> _Planned:
+        columns = self.columns
+        source, delay = columns.expand(_select_with_backlog, states.delays)
+        rows, plan = columns.expand(self._steps.plan_advances, states.workloads[source], delay)
         planned = _make_planned(states, source[rows], plan)
         return planned._replace(delays=columns.apply(end_delay, planned.delays, plan))
 
@@ -233,6 +244,11 @@ class ColumnSteps:
         rows = np.flatnonzero(begun != NONE)
         begin = left[rows], kept[rows], begun[rows], delays[rows]
         left[rows], delays[rows], kept[rows] = columns.unpack(begin_delay, *begin, width=3)
+        if self._steps.expectations.kinds:
+            creating = columns.apply(_find_creating_effect, plan)
+            rows = np.flatnonzero(creating != NONE)
+            missed = delays[rows], creating[rows], states.workloads[source[rows]]
+            delays[rows] = columns.apply(self._steps.expectations.extend_backlogs, *missed)
 
         delays, touched = columns.unpack(_mark_outdated, delays, changed, width=2)
         delays = columns.apply(_rename, delays, kept, renaming)
@@ -312,6 +328,14 @@ def _is_blocked(blocked: frozenset[Hashable], sync: Sync) -> bool:
 
 def _make_delays(delay: Delay) -> Delays:
     return (delay,)
+
+
+def _select_with_backlog(delays: Delays) -> list[Delay]:
+    return [delay for delay in delays if delay.backlog]
+
+
+def _find_creating_effect(plan: Plan) -> Effect | None:
+    return plan.effect if count_creations(plan.effect) else None
 
 
 def _find_targets(delays: Delays) -> frozenset[str] | None:

@@ -62,7 +62,7 @@ class DelayCarrier:
         live = []
         beyond = None
         for delay in delays:
-            holder, task, collection, copies = delay
+            holder, task, collection, copies, _ = delay
             if collection:
                 if self._is_harmless(delay, items):
                     continue

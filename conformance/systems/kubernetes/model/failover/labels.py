@@ -28,7 +28,12 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import NO_RESPONSE, SCHEDULER, Task
 from kubeproof.conformance.systems.kubernetes.objects import fields
-from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, compose_sentence, describe_write_request
+from kubeproof.conformance.systems.kubernetes.objects.sentences import (
+    Clause,
+    compose_sentence,
+    describe_write_request,
+    format_count,
+)
 from kubeproof.impl.controllers.job import is_finished
 
 WRITES_LENGTH = 80
@@ -59,6 +64,8 @@ def _label_move(names: Names, state: State, move: Move) -> Label:
     else:
         actor, headline, variant = label._replace(headline=names.replace_tokens(label.headline))
     variants = [variant] if variant else []
+    if move.observed:
+        variants.append(f"and then observes only {format_count(move.observed, 'new pod')}")
     if move.begun is not None and not move.begun.is_in_flight:
         variants.append(f"but {_describe_miss(names, move, move.begun)}")
     if move.after.past.idle and not state.past.idle:
@@ -73,8 +80,8 @@ def _strikes_control_plane(move: Move) -> bool:
 def _word_step(names: Names, move: Move) -> Label | None:
     """Return the label of a step, or None if its whole sentence is short enough."""
     assert move.effect is not None
-    process = names.name_process(move.task, move.holder)
-    subject = _name_subject(names, move.task, move.holder)
+    process = names.name_mover(move)
+    subject = _name_subject(names, move.task, move.holder, process)
     writes = _abridge(move.task.kind, move.effect)
     if move.name == steps.BEGIN:
         assert move.begun is not None
@@ -84,8 +91,7 @@ def _word_step(names: Names, move: Move) -> Label | None:
             return Label(process, f"{subject} {writes}", f"but is delayed after write {written}, before it can {unsent}")
         return Label(process, f"{subject} decides to {unsent}", "but is delayed before it writes")
     if move.name == steps.ARRIVE and move.holder == NETWORK:
-        assert move.ended is not None
-        return Label("network", f"a late request of {names.name_holder(move.ended)} {writes}")
+        return Label("network", f"a late request of {process} {writes}")
     if move.name == steps.ARRIVE:
         return Label(process, f"{subject} resumes and {writes}")
     if move.name == steps.STALE:
@@ -171,13 +177,12 @@ def _describe_miss(names: Names, move: Move, delay: Delay) -> str:
         return f"an API server lags on the {COLLECTIONS[delay.collection]} of {delay.task.name}"
     if (delay.task, delay.holder) == (move.task, move.holder):
         return f"its cache of {COLLECTIONS[delay.collection]} stays stale"
-    subject = _name_subject(names, delay.task, delay.holder)
+    subject = _name_subject(names, delay.task, delay.holder, names.name_process(delay.task, delay.holder))
     return f"{subject} keeps stale {COLLECTIONS[delay.collection]}"
 
 
-def _name_subject(names: Names, task: Task, holder: str) -> str:
+def _name_subject(names: Names, task: Task, holder: str, process: str) -> str:
     """Return who acts. The process goes without saying, unless it is a former leader."""
-    process = names.name_process(task, holder)
     if task.kind == SCHEDULER:
         return f"the former leader {process}" if holder == FORMER else process
     role = _name_role(names, task)

@@ -7,7 +7,7 @@ changes of leader. Replicas are interchangeable, so the next leader is simply th
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -28,7 +28,8 @@ class Names(Struct, frozen=True):
     - `tokens` has the name of each pod and node, and `pods` counts the pods that have got one.
     - `leaders` has the number of the replica that leads each kind of process, and `former` that of the last one to be paused.
       The kinds in `paused` have a former leader that has not exited.
-    - `senders` has the process that has sent each request on the network. It may have exited since.
+    - `holders` has each delay of the state, in order, with the process that it belongs to, or else its kind of holder. The sender
+      of a request on the network may have exited since.
     - `lost` has the numbers of the lost control-plane nodes, and `lost_processes` the leaders that were lost with them.
     - `positions` has the numbers of the machines with which a roster has started: the leader first, and the lost ones last.
     """
@@ -41,7 +42,7 @@ class Names(Struct, frozen=True):
     leaders: Mapping[str, int] = {}
     former: Mapping[str, int] = {}
     paused: frozenset[str] = frozenset()
-    senders: Mapping[tuple[str, int], str] = {}
+    holders: tuple[tuple[Delay, str], ...] = ()
     lost: tuple[int, ...] = ()
     lost_processes: frozenset[str] = frozenset()
     etcd_leader: int = 0
@@ -59,11 +60,12 @@ class Names(Struct, frozen=True):
 
     def follow(self, state: State, move: Move) -> Names:
         """Return the names in the state after a move."""
-        names = self.include(state, move)._note_senders(state, move)._follow_leaders(move)._follow_machines(state, move)
+        during = self.include(state, move)
+        names = during._follow_leaders(move)._follow_machines(state, move)
         for renaming in filter(None, move.renamings):
             names = names._add(renaming)
             names = replace(names, tokens={new: names.tokens[old] for old, new in renaming.items()})
-        return names
+        return names._assign_holders(move.after, during._list_carried(move))
 
     def number_machine(self, position: int) -> int:
         """Return the number of a machine of the roster."""
@@ -89,11 +91,15 @@ class Names(Struct, frozen=True):
         """Return the process that takes over in a move of `TAKEOVERS`."""
         return self._follow_leaders(move).name_process(move.task)
 
+    def name_mover(self, move: Move) -> str:
+        """Return the process whose task acts in a move. Of several former leaders, that is the one whose delay it uses."""
+        if move.ended is not None and move.holder in (FORMER, NETWORK):
+            return self.name_holder(move.ended)
+        return self.name_process(move.task)
+
     def name_holder(self, delay: Delay) -> str:
-        """Return the process that a delay belongs to, or else its kind of holder."""
-        if delay.holder in (CURRENT, FORMER):
-            return self.name_process(delay.task, delay.holder)
-        return self.senders[_identify_request(delay)] if delay.holder == NETWORK else delay.holder
+        """Return the holder of a delay of the state. Of equal delays, a move uses the first."""
+        return next(holder for held, holder in self.holders if held == delay)
 
     def _add(self, tokens: Iterable[str]) -> Names:
         new = [token for token in dict.fromkeys(tokens) if token not in self.tokens]
@@ -109,24 +115,41 @@ class Names(Struct, frozen=True):
                 names[token] = f"{self.workload}-{pods}"
         return replace(self, tokens=names, pods=pods)
 
-    def _note_senders(self, state: State, move: Move) -> Names:
-        """Note who has sent the requests that a move leaves on the network."""
-        sent = []
-        if move.begun is not None and move.begun.holder == NETWORK:
-            sent.append(move.begun)
-        if move.name in TAKEOVERS and move.name not in (faults.CRASH, faults.PAUSE):
-            own = [delay for delay in state.delays if delay.holder == CURRENT and delay.task.process == move.task.process]
-            sent += [delay for delay in own if delay.is_in_flight]
-        if not sent:
-            return self
-        senders = {_identify_request(delay): self.name_process(delay.task) for delay in sent}
-        return replace(self, senders={**self.senders, **senders})
+    def _list_carried(self, move: Move) -> list[tuple[Hashable, str]]:
+        """Return the delays that the next state may have, each as what identifies it there, and its process."""
+        held = [*self.holders]
+        if move.ended is not None:
+            used = move.ended, self.name_holder(move.ended)
+            held.remove(used)
+            held.append((move.kept or move.ended, used[1]))
+        if move.name in TAKEOVERS and move.name != faults.CRASH:
+            heir = FORMER if move.name == faults.PAUSE else NETWORK
+            held = [(delay._replace(holder=heir) if delay.holder == CURRENT else delay, name) for delay, name in held]
+        if move.begun is not None:
+            held.append((move.begun, self.name_process(move.begun.task, move.begun.holder)))
+        return [(self._identify(delay), process) for delay, process in held]
+
+    def _assign_holders(self, state: State, carried: list[tuple[Hashable, str]]) -> Names:
+        holders = []
+        for delay in state.delays:
+            if delay.holder in (FORMER, NETWORK):
+                _, holder = carried.pop([identity for identity, _ in carried].index(self._identify(delay)))
+            else:
+                holder = self.name_process(delay.task) if delay.holder == CURRENT else delay.holder
+            holders.append((delay, holder))
+        return replace(self, holders=tuple(holders))
+
+    def _identify(self, delay: Delay) -> Hashable:
+        """Return what tells a delay from others, and stays the same when it is renamed, outdated or cut short."""
+        items = delay.items[:1] if delay.is_in_flight else delay.items
+        copies = frozenset([(item.outdated.shape, *map(self.name_token, item.tokens)) for item in items])
+        return delay.holder, delay.task.kind, self.name_token(delay.task.name), delay.collection, copies
 
     def _follow_leaders(self, move: Move) -> Names:
         kind = move.task.process
         if move.name == faults.RESTORE:
             return replace(self, paused=frozenset(), restores=self.restores + 1)
-        if move.name == EXIT:
+        if move.name == EXIT and self.name_mover(move) == self.name_process(move.task, FORMER):
             return replace(self, paused=self.paused - {kind})
         if move.name not in TAKEOVERS:
             return self
@@ -169,8 +192,3 @@ class Names(Struct, frozen=True):
         if self.lost and not move.after.past.lost_machines:
             return replace(self, lost=(), lost_processes=frozenset())
         return self
-
-
-def _identify_request(delay: Delay) -> tuple[str, int]:
-    """Return what tells the first request of a delay from others, and stays the same when it is renamed or outdated."""
-    return delay.task.kind, delay.items[0].outdated.shape

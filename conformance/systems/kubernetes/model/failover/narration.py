@@ -81,6 +81,9 @@ def narrate_move(names: Names, state: State, move: Move) -> Narrated:
     actor, text = _describe_move(during, state, move)
     if BUDGET_EXCEEDED in move.after.marks:
         text += f"; {_explain_eviction(state)}"
+    if move.observed:
+        pods = sentences.format_count(move.observed, "earlier creation")
+        text += f"; its watch still lags, but delivers {pods}, which it takes for what it expects"
     if move.begun is not None and not move.begun.is_in_flight:
         text += f"; {_describe_lag(during, move.begun)}"
     if (idle := move.after.past.idle) and not state.past.idle:
@@ -102,8 +105,8 @@ def _describe_move(names: Names, state: State, move: Move) -> tuple[str, str]:
     if move.change:
         return describe_change(names, state, move)
     assert move.effect is not None
-    process = names.name_process(move.task, move.holder)
-    subject = name_actor(names, move.task, move.holder)
+    process = names.name_mover(move)
+    subject = name_actor(move.task, process)
     writes = list_clauses(move.task.kind, move.effect)
     action = compose_sentence(subject, writes)
     match move.name:
@@ -216,13 +219,12 @@ def _describe_lag(names: Names, delay: Delay) -> str:
         return "the latest backup was taken before that"
     if delay.holder == REPLICA:
         return "one of the API servers lags, and misses that"
-    actor = name_actor(names, delay.task, delay.holder)
+    actor = name_actor(delay.task, names.name_process(delay.task, delay.holder))
     return f"{actor} does not see this yet, as its watch of {COLLECTIONS[delay.collection]} lags"
 
 
-def name_actor(names: Names, task: Task, holder: str) -> str:
+def name_actor(task: Task, process: str) -> str:
     """Return who runs a task, as the subject of a sentence."""
-    process = names.name_process(task, holder)
     if task.process == MANAGER:
         return f"{name_role(task)} in {process}"
     return process if task.kind == SCHEDULER else name_role(task)

@@ -41,7 +41,8 @@ FIRST_DELETED = 100
 class Delay(NamedTuple):
     """Old data that can still take effect. There are three forms:
 
-    - A stale cache has a `collection`. Its `items` are old versions of the task's objects in that collection.
+    - A stale cache has a `collection`. Its `items` are old versions of the task's objects in that collection. For its
+      `backlog`, see `expectations`.
     - A backup has the holder BACKUP. Its `items` are all objects that were stored at the time.
     - Otherwise the `items` are the requests of a sync that have not reached the API server yet.
     """
@@ -50,6 +51,7 @@ class Delay(NamedTuple):
     task: Task
     collection: str
     items: Items
+    backlog: tuple[Items | None, ...] = ()
 
     @property
     def is_in_flight(self) -> bool:
@@ -124,9 +126,18 @@ def count_missed(cached: Items, current: Items) -> int:
 def mark_outdated(delays: Delays, changed: frozenset[str]) -> tuple[Delays, bool]:
     """Mark the delays' copies of the changed objects as outdated. Also return whether a delay may now be void or too old."""
     if not _list_copied_keys(delays).isdisjoint(changed):
-        return intern_tuple([_mark_items_outdated(delay, changed) for delay in delays]), True
+        return intern_tuple([mark_items_outdated(delay, changed) for delay in delays]), True
     collections = _list_collections(changed)
     return delays, any(delay.holder == BACKUP or delay.collection in collections for delay in delays)
+
+
+def mark_items_outdated(delay: Delay, changed: frozenset[str]) -> Delay:
+    """Mark one delay's copies of the changed objects as outdated."""
+
+    def mark(items: Items) -> Items:
+        return tuple([item.outdated if item.key in changed else item for item in items])
+
+    return Delay(*delay[:3], mark(delay.items), tuple([pods and mark(pods) for pods in delay.backlog]))
 
 
 def rename_delays(delays: Delays, kept: Delay | None, renaming: Renaming) -> tuple[Delays, Renaming]:
@@ -148,7 +159,7 @@ def canonicalize_delays(delays: Delays, automorphisms: tuple[Renaming, ...]) -> 
         deleted = [token for delay in delays for token in _list_tokens(delay) if token not in automorphism]
         renaming = _extend_by_identity(automorphism, tuple(deleted))
         variants.append((intern_tuple([_rename_delay(delay, renaming) for delay in delays]), renaming))
-    return min(variants, key=lambda variant: [*map(_make_sort_key, variant[0])])
+    return min(variants, key=lambda variant: ([*map(_make_sort_key, variant[0])], _list_backlog_tokens(variant[0])))
 
 
 def rename_state(state: State, renaming: Renaming) -> State:
@@ -159,7 +170,7 @@ def rename_state(state: State, renaming: Renaming) -> State:
 
 @cache
 def _list_copied_keys(delays: Delays) -> frozenset[str]:
-    return intern_value(frozenset([item.key for delay in delays for item in delay.items]))
+    return intern_value(frozenset([item.key for delay in delays for items in _list_copies(delay) for item in items]))
 
 
 @cache
@@ -182,8 +193,8 @@ def _replace_tokens(delays: Delays, old: tuple[str, ...], new: tuple[str, ...]) 
     return intern_tuple([_rename_delay(delay, renaming) for delay in delays])
 
 
-def _mark_items_outdated(delay: Delay, changed: frozenset[str]) -> Delay:
-    return Delay(*delay[:3], tuple([item.outdated if item.key in changed else item for item in delay.items]))
+def _list_copies(delay: Delay) -> tuple[Items, ...]:
+    return delay.items, *filter(None, delay.backlog)
 
 
 @cache
@@ -200,7 +211,7 @@ def _extend_by_identity(renaming: Renaming, deleted: tuple[str, ...]) -> Renamin
 
 @cache
 def _list_tokens(delay: Delay) -> tuple[str, ...]:
-    mentions = [token for item in sorted(delay.items, key=BY_SHAPE) for token in item.tokens]
+    mentions = [token for items in _list_copies(delay) for item in sorted(items, key=BY_SHAPE) for token in item.tokens]
     return tuple(dict.fromkeys([*TOKEN.findall(delay.task.name), *mentions]))
 
 
@@ -209,7 +220,12 @@ def _rename_delay(delay: Delay, renaming: Renaming) -> Delay:
     kind, name, node = delay.task
     task = Task(kind, renaming.get(name, name), renaming.get(node, node))
     items = tuple(map(renaming.item, delay.items)) if delay.is_in_flight else rename_items(delay.items, renaming)
-    return Delay(delay.holder, task, delay.collection, items)
+    backlog = tuple([pods and rename_items(pods, renaming) for pods in delay.backlog])
+    return Delay(delay.holder, task, delay.collection, items, backlog)
+
+
+def _list_backlog_tokens(delays: Delays) -> list[tuple[tuple[str, ...], int]]:
+    return [(pod.tokens, pod.shape) for delay in delays for pods in delay.backlog for pod in pods or ()]
 
 
 @cache

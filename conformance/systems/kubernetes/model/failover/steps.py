@@ -4,7 +4,8 @@ Normally a component syncs one key atomically, with an up-to-date cache. Users a
 budgets. Asynchrony is bounded too, by the budget `delays`. Each unit of it allows one of two things:
 
 - A sync pauses before one of its writes (BEGIN). The remaining requests arrive one by one after other steps (ARRIVE).
-- A controller's cache misses a change. Later it syncs on that stale cache (STALE), or catches up (CATCH_UP).
+- A controller's cache misses a change. Later it syncs on that stale cache (STALE), or catches up (CATCH_UP). After
+  that sync the cache is up to date, unless it only advances as far as the `expectations` need.
 
 `Steps.generate_moves` enumerates these for a state. It makes a `Plan` of each from the syncs in `syncs`, and applies it with
 `effects`. `column_steps` calls the same functions for many states at once.
@@ -28,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.components import C
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import COLLECTORS, OWNERS, name_collector
 from kubeproof.conformance.systems.kubernetes.model.failover.delays import DelayCarrier
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, Outcome, Outcomes, compute_effect
+from kubeproof.conformance.systems.kubernetes.model.failover.expectations import Expectations
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     CLOCKS,
     OUTAGES,
@@ -109,6 +111,8 @@ class Move(Struct, frozen=True, gc=False):
     - `removals` are syncs of kubelets that follow the effect immediately.
     - `fault` is the kind of fault that the move is (`faults.NAMES`), or None for an ordinary step.
     - `change` is that of a move of `maintenance`.
+    - `kept` is what remains of `ended`: the other requests of its sync, or its cache in a later state that is still stale.
+    - `observed` counts the new pods that the watch has delivered up to that state.
     """
 
     name: str
@@ -124,14 +128,16 @@ class Move(Struct, frozen=True, gc=False):
     removals: tuple[Effect, ...] = ()
     fault: str | None = None
     change: Change | None = None
+    kept: Delay | None = None
+    observed: int = 0
 
 
 class Plan(Struct, frozen=True, gc=False):
     """What a move does, whatever state it starts in. Most fields are those of a `Move`.
 
     - `awaited` has the collections in which the task cannot miss its own writes. With None, no cache can miss the move.
-    - `kept` has the remaining requests of the same sync. They follow the move's own writes, so these do not outdate them. The
-      same holds for requests that the move leaves in flight.
+    - `kept` already takes the move's own writes into account, so these do not outdate it. The same holds for requests that the
+      move leaves in flight.
     - With `is_repeatable`, the delay that it has used remains.
     """
 
@@ -146,6 +152,7 @@ class Plan(Struct, frozen=True, gc=False):
     is_repeatable: bool = False
     costs: str | None = None
     fault: str | None = None
+    observed: int = 0
 
 
 Operations = tuple[tuple[str, str | None, Effect], ...]
@@ -187,6 +194,8 @@ class Steps:
         # A restore brings back pods, and then it matters what their kubelets still know of them.
         self._before_faults = outcomes(None, keeps_counted=True) if BACKUP in settings.keepers else self._after_faults
         self.carrier = share(DelayCarrier, self.syncs, settings.lag, has_scalings=has_scalings)
+        self.expectations = share(Expectations, self.syncs, settings.lag)
+        self._advance_plans = cache(self.plan_advances)
         self._has_garbage = isinstance(settings.workload, DeletedReplicaSet)
         self._unblocked = cache(self._select_unblocked)
         self._of_users = cache(self.list_user_operations)
@@ -222,7 +231,7 @@ class Steps:
         return self._before_faults.apply(items, effect).items
 
     def generate_moves(self, state: State) -> list[Move]:
-        """Return all moves of a state, except for faults of the control plane."""
+        """Return all moves of a state, except for faults of the control plane and those of `list_advances`."""
         if state.left.delays:
             plans = [plan for sync in self.list_enabled_syncs(state) for plan in self._sync_plans(state.left, sync)]
             moves = [move for plan in plans for move in self.follow(state, state, plan)]
@@ -236,6 +245,20 @@ class Steps:
             moves += self.follow(state, replace(state, left=left), plan)
         moves += over_budget
         return moves
+
+    def list_advances(self, state: State) -> list[Move]:
+        """Return the stale syncs after which a cache advances, but remains stale."""
+        moves = []
+        for delay in state.delays:
+            if delay.backlog:
+                for plan in self._advance_plans(scopes.select_for_workloads(state.items), delay):
+                    moves += self.follow(state, replace(state, delays=end_delay(state.delays, plan)), plan)
+        return moves
+
+    def plan_advances(self, items: Items, delay: Delay) -> list[Plan]:
+        """Return the plans of `list_advances` for one delay."""
+        advances = self.expectations.generate_advances(items, delay)
+        return [Plan(STALE, *sync, delay.holder, ended=delay, kept=later, observed=count) for sync, count, later in advances]
 
     def list_enabled_syncs(self, state: State) -> Sequence[Sync]:
         """Return the syncs that the current leaders and the kubelets can start with an up-to-date cache."""
@@ -257,7 +280,8 @@ class Steps:
         """Return the fresh syncs of a state in which no delay can begin. Most moves are such, so this skips `complete_move`."""
         moves = []
         for (task, effect, _), outcome in self._list_unblocked(state):
-            delays, renamings, beyond = self.carrier.carry(state.delays, effect, outcome)
+            delays = self.expectations.extend_backlogs(state.delays, effect, state.items)
+            delays, renamings, beyond = self.carrier.carry(delays, effect, outcome)
             past = state.past
             if effect.successes or past.former:
                 past = update_past(past, effect.successes, 0)
@@ -295,21 +319,33 @@ class Steps:
         `after` is the provisional next state: it has paid for the plan, but still has the objects of `state`.
         """
         move = Move(
-            plan.name, after, plan.task, plan.effect, (), plan.holder, plan.begun, plan.ended, plan.costs, fault=plan.fault
+            plan.name,
+            after,
+            plan.task,
+            plan.effect,
+            (),
+            plan.holder,
+            plan.begun,
+            plan.ended,
+            plan.costs,
+            fault=plan.fault,
+            kept=plan.kept,
+            observed=plan.observed,
         )
-        moves = [self.complete_move(move, plan.kept)]
+        moves = [self.complete_move(move)]
         if after.left.delays:
             for missing in self.list_missing(state, self._caches(scopes.select_for_workloads(state.items)), plan):
-                moves.append(self.complete_move(replace(move, begun=fill_delay(state.items, missing)), plan.kept))
+                moves.append(self.complete_move(replace(move, begun=fill_delay(state.items, missing))))
         return moves
 
-    def complete_move(self, move: Move, kept: Delay | None = None) -> Move:
+    def complete_move(self, move: Move) -> Move:
         """Apply the effect of a move to its provisional `after`, and charge the budget for a delay that it starts."""
         state = move.after
         effect = move.effect
         past = state.past
         assert effect is not None
-        left, delays, kept = begin_delay(state.left, kept, move.begun, state.delays)
+        left, delays, kept = begin_delay(state.left, move.kept, move.begun, state.delays)
+        delays = self.expectations.extend_backlogs(delays, effect, state.items)
         outcome = self.choose_outcomes(left).apply(state.items, effect)
         delays, renamings, beyond = self.carrier.carry(delays, effect, outcome, kept, move.begun is not None)
         if effect.successes or past.former:
@@ -339,7 +375,7 @@ class Steps:
         missing = []
         for task, collection in _select_affected(caches, plan.effect):
             for holder in holders:
-                # A controller with expectations cannot miss its own write, and each holder has at most one delay per task.
+                # With a fresh cache, only its own writes satisfy a controller's expectations. A holder has one delay per task.
                 is_awaited = holder == plan.holder and task == plan.task and collection in awaited
                 is_busy = any(delay.holder == holder and delay.task == task for delay in state.delays)
                 if holder != BACKUP and not is_awaited and not is_busy:
@@ -350,7 +386,7 @@ class Steps:
 
     def list_uses(self, items: Items, delay: Delay) -> tuple[Sync, ...]:
         """Return what a delay can do to these objects: the arrival of its next request, or the syncs on its stale cache."""
-        holder, task, collection, copies = delay
+        holder, task, collection, copies, _ = delay
         if delay.is_in_flight:
             return (Sync(task, self.syncs.send(items, copies[0]), self._awaited(task.kind)),)
         return self.syncs.list_stale(items, task, collection, copies) if holder in (CURRENT, FORMER) else ()
@@ -407,7 +443,7 @@ class Steps:
 
 def plan_delay_moves(delay: Delay, uses: Sequence[Sync]) -> list[Plan]:
     """Return the moves that use a delay in these ways, or end it."""
-    holder, task, collection, copies = delay
+    holder, task, collection, copies, _ = delay
     is_in_flight = delay.is_in_flight
     plans = []
     for _, effect, awaited in uses:
@@ -482,7 +518,7 @@ def begin_delay(left: Left, kept: Delay | None, begun: Delay | None, delays: Del
 
 def fill_delay(items: Items, missing: Delay) -> Delay:
     """Return a cache or a backup with what it has of these objects."""
-    holder, task, collection, _ = missing
+    holder, task, collection, *_ = missing
     copies = states.select_stored(items) if holder == BACKUP else select_relevant(items, task, collection)
     return Delay(holder, task, collection, copies)
 

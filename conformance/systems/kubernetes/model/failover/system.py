@@ -89,6 +89,8 @@ class Cluster:
         last, moves = self._last
         if state is not last:
             moves = self._list_ordinary_moves(state) + self._history.record(self._faults.generate_moves(state))
+            # Runs name a move by its position, and some were stored without these.
+            moves += self.steps.list_advances(state)
             if self._queue is not None:
                 moves = self._queue.track(state, moves)
             self._last = state, moves

@@ -79,7 +79,10 @@ class Containers(Struct):
 
 
 class Step(Struct, omit_defaults=True):
-    """The `requests` that reach the API server in a step, and what is delayed, running or stored after it."""
+    """The `requests` that reach the API server in a step, and what is delayed, running or stored after it.
+
+    After its requests, the sender may have `observed` some new pods, although its cache remains stale.
+    """
 
     requests: list[Request]
     objects: list[Object] = []
@@ -88,15 +91,16 @@ class Step(Struct, omit_defaults=True):
     stale: list[StaleCache] = []
     containers: list[Containers] = []
     stored: list[Object] = []
+    observed: int = 0
 
 
 def transcribe_move(names: Names, state: State, move: Move, is_first: bool) -> dict[str, Any]:
     """Return the fields of a move, given the names in the state before it. The first one of a path has the initial objects."""
     assert move.effect is not None
     names = names.include(state, move)
-    process = names.name_process(move.task, move.holder)
-    sender = names.name_holder(move.ended) if move.ended and move.ended.is_in_flight else process
-    step = Step([_describe_exchange(names, sender, move.task.kind, exchange) for exchange in move.effect.exchanges])
+    process = names.name_mover(move)
+    step = Step([_describe_exchange(names, process, move.task.kind, exchange) for exchange in move.effect.exchanges])
+    step.observed = move.observed
     for removal in move.removals:
         step.requests += _describe_removal(names, removal)
     if is_first:
@@ -109,8 +113,7 @@ def transcribe_move(names: Names, state: State, move: Move, is_first: bool) -> d
 
 
 def _add_state(step: Step, names: Names, state: State) -> None:
-    for delay in state.delays:
-        holder = names.name_holder(delay)
+    for delay, holder in names.holders:
         if delay.is_in_flight:
             step.in_flight += [_describe_request(names, holder, delay.task.kind, request) for request in delay.items]
         elif delay.holder == BACKUP:
