@@ -55,6 +55,12 @@ class Write(NamedTuple):
     revision: int = 0
     time: float = 0.0
     is_acknowledged: bool = True
+    process: str = ""
+    """The candidate of a leader election that has sent it, if that is known."""
+
+    def is_of_other_leader(self, other: Write) -> bool:
+        """Whether two writes are of the same controller, and certainly of different processes."""
+        return self.actor == other.actor and bool(self.process and other.process) and self.process != other.process
 
     @property
     def value(self) -> Object:

@@ -39,6 +39,8 @@ class Decision(NamedTuple):
     about: Object | None = None
     could_fail: bool = True
     """Whether the input shows a guard of the actions. If not, the write does not count as checked."""
+    is_unfenced: bool = False
+    """Whether the write is accepted only from a cache that lacks a write of another leader."""
 
 
 def make_step_checker(specification: Specification) -> StepChecker:

@@ -167,6 +167,13 @@ class Processes:
                 return role
         return None
 
+    def name_candidate(self, actor: int) -> str:
+        """Return a name for an actor's process, or "" unless an election shows that it has a rival."""
+        for role in self.roles(actor):
+            if role.has_rivals and not role.is_ambiguous:
+                return min(role.identities, default=self.actors[actor].process)
+        return ""
+
     def _find_roles(self, number: int) -> tuple[Role, ...]:
         """Return a role for each election in which an actor's process takes part."""
         if number == NO_ACTOR:

@@ -11,7 +11,7 @@ The rules accept whatever a stale cache justifies, but logs do not show caches. 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 from itertools import combinations
@@ -155,7 +155,9 @@ class Tallies:
 
     spare_writes = SPARE_WRITES
 
-    def __init__(self, settings: Settings, audited: Audited, clocks: Clocks) -> None:
+    def __init__(
+        self, settings: Settings, audited: Audited, clocks: Clocks, name_process: Callable[[int], str] | None = None
+    ) -> None:
         self.rules = settings.rules
         self._settings = settings
         self._audited = audited
@@ -166,7 +168,7 @@ class Tallies:
         self._store = RecordedStore(audited)
         flags = Flags(scheduler_names=("default-scheduler", *settings.profiles))
         self._cluster = History(flags=flags, skew_s=CLOCKS_DIFFER_S, store=self._store)
-        self._timing = Timing(self._cluster, self.spare_writes)
+        self._timing = Timing(self._cluster, self.spare_writes, name_process)
         self._writes = WriteReconstructor(clocks, self._cluster, self._timing, self._check, self._skip)
         self._ports = HostPorts()
         self._tallies = {rule.id: Tally() for rule in settings.rules}

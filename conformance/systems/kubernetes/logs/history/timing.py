@@ -14,7 +14,7 @@ hides a violation.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from math import inf
 
 from msgspec import Struct
@@ -46,7 +46,8 @@ def _is_swept(write: Write) -> bool:
 class Timing:
     """Adds writes to a history, remembers their requests, and moves the window of the states that caches may have."""
 
-    def __init__(self, history: History, spare_writes: int = SPARE_WRITES) -> None:
+    def __init__(self, history: History, spare_writes: int, name_process: Callable[[int], str] | None) -> None:
+        self._name_process = name_process
         self._spare_writes = spare_writes
         self._history = history
         self._timed = {0: _Timed(-inf, 0, None)}
@@ -57,6 +58,8 @@ class Timing:
 
     def add(self, write: Write, request: Request | None = None) -> Version:
         """Append a write to the history."""
+        if request and self._name_process:
+            write = write._replace(process=self._name_process(request.actor))
         version = self._history.add(write)
         revision = write.revision or self._timed[version.number - 1].revision
         self._timed[version.number] = _Timed(write.time, revision, request)

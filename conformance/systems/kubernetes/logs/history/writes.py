@@ -425,7 +425,7 @@ class WriteReconstructor:
         if is_unknown and not (request and write.change != UPDATES and write.change in _find_changes(request)):
             self._skip(kind, write.actor, (write.change,))
         else:
-            self._check(write, place)
+            self._check(added.write, place)
         if new is None:
             self._remove_companions(kind, key)
 

@@ -2,6 +2,7 @@
 
 An informer delivers the writes of one kind in their order, and nothing limits its lag. So a cache may have any earlier state of
 each kind, and only evidence rules one out: the controller has seen the object that it writes, and accounts for its own writes.
+Those of another process are not its own, since a former leader may act beside its successor.
 Only the objects that an oracle has read are taken back, so the work does not grow with the rest of the cluster.
 """
 
@@ -76,6 +77,8 @@ class _Caches:
         self._doubt = ""
         self._lag_s = 0.0
         """How far the latest alternative is behind."""
+        self._is_unfenced = False
+        """Whether it lacks a write of another leader."""
         self._written = self.store.latest[write.kind][make_object_key(write.value)]
         self._earlier = [each for each in iter_version_chain(self._written.previous) if uid(each.write.value) == uid(write.value)]
         self._observed = dict.fromkeys(kinds, history.observed)
@@ -88,7 +91,7 @@ class _Caches:
         alternatives = self._iter_alternatives()
         decision = decider.reconsider(rejected, islice(alternatives, MAX_STATES))
         if not decision.rejection:
-            return decision._replace(lag_s=self._lag_s)
+            return decision._replace(lag_s=self._lag_s, is_unfenced=self._is_unfenced)
         if next(alternatives, None):
             return decision._replace(doubt=f"its caches may have had more than {MAX_STATES:,} states; {SET_LAG}")
         return decision._replace(doubt=self._doubt)
@@ -108,6 +111,7 @@ class _Caches:
             count = len(missed)
             for lacking in _choose_lacking(missed):
                 self._lag_s = self._write.time - min(version.write.time or self._write.time for version in lacking)
+                self._is_unfenced = any(version.write.is_of_other_leader(self._write) for version in lacking)
                 undone: defaultdict[str, dict[Key, Object | None]] = defaultdict(dict)
                 for version in lacking:
                     undone[version.write.kind][version.key] = version.write.old
@@ -124,7 +128,7 @@ class _Caches:
         observed = self._observed[kind]
         may_lack_own = kind == self._unobserved
         for version in iter_version_chain(latest):
-            is_own = is_accounted_for(version.write, self._write.actor)
+            is_own = is_accounted_for(version.write, self._write.actor) and not version.write.is_of_other_leader(self._write)
             if is_own and may_lack_own and version.write.old and version.number > self._history.read:
                 may_lack_own = is_own = False
             if version.number <= observed or is_own:

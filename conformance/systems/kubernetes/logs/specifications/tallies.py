@@ -12,11 +12,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import cache, partial
 
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import DELETED
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
-from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Notice
@@ -43,6 +41,7 @@ from kubeproof.conformance.systems.kubernetes.rules.checker import Checker
 from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Check, Mismatch, Rule
 
 OVERTAKEN = "another request has changed the object during its deletion"
+UNFENCED = "its sender had not observed a write of another leader; the properties that assume fencing do not apply"
 CACHED_DECISIONS = 5000
 """A checker of steps keeps each state that it has seen, so it is replaced after so many."""
 _BUT = "\n"
@@ -60,6 +59,8 @@ class _Tally(Tally):
     """By their places, the suspects that break a hypothesis."""
     stalest: tuple[float, int] = (0.0, 0)
     """The greatest lag of a cache that an accepted write needs, and the place of that write."""
+    unfenced: int | None = None
+    """The place of the first accepted write whose sender has overlooked a write of another leader."""
 
     def list_latest(self, place: int) -> list[Suspect]:
         """Return the suspects that were just added for a line. There are none if too many are kept already."""
@@ -72,13 +73,11 @@ class _Tallies(Tallies):
 
     spare_writes = REMEMBERED
 
-    def __init__(
-        self, oracles: Sequence[WriteOracle], scores: Mapping[str, Score], lag_s: float | None, audited: Audited, clocks: Clocks
-    ) -> None:
+    def __init__(self, oracles: Sequence[WriteOracle], scores: Mapping[str, Score], lag_s: float | None, shared: Shared) -> None:
         self._get_step_checker = cache(lambda name: make_step_checker(scores[name].specification))
         self._decisions = 0
         rules = [*map(self._make_rule, oracles)]
-        super().__init__(Settings(rules, lag_s), audited, clocks)
+        super().__init__(Settings(rules, lag_s), shared.audited, shared.history.clocks, shared.processes.name_candidate)
         self._exhaustive = Checker([rule for rule, oracle in zip(rules, oracles, strict=True) if not oracle.is_selective])
         self._own = {rule.id: _Tally() for rule in rules}
         self._tallies = {**self._own}
@@ -172,6 +171,8 @@ class _Tallies(Tallies):
             tally.accepted += 1
             tally.actions.update(self._decision.actions)
             tally.stalest = max(tally.stalest, (self._decision.lag_s, place))
+            if self._decision.is_unfenced and tally.unfenced is None:
+                tally.unfenced = place
 
     def _reconsider(self, rule: Rule, write: Write) -> str | None:
         if self._settings.lag_s is not None:
@@ -194,7 +195,7 @@ class Writers(Controllers):
     """Has the oracles decide about the writes, and adds the outcome to the `scores` of their specifications."""
 
     def __init__(self, oracles: Sequence[WriteOracle], scores: Mapping[str, Score], lag_s: float | None, shared: Shared) -> None:
-        super().__init__(shared, _Tallies(oracles, scores, lag_s, shared.audited, shared.history.clocks))
+        super().__init__(shared, _Tallies(oracles, scores, lag_s, shared))
         self._scores = scores
 
     def _conclude(self) -> None:
@@ -210,6 +211,8 @@ class Writers(Controllers):
                 score.warnings.append(
                     (place, f"{name} allows this write only from a cache that is {lag_s:,.0f} s old; {SET_LAG}")
                 )
+            if tally.unfenced is not None:
+                score.warnings.append((tally.unfenced, f"{name} allows this write only because {UNFENCED}"))
             for lack, count in tally.skipped.items():
                 score.skip(lack, count)
             for caveat, count in tally.caveats.items():
