@@ -26,7 +26,7 @@ from kubeproof.conformance.run.ndjson import (
     read_chunks,
 )
 from kubeproof.conformance.run.verdict import InvalidInput, Result
-from kubeproof.conformance.validation.checking import check_logs
+from kubeproof.conformance.validation.conditional import check_as_released
 from kubeproof.conformance.validation.events import Event, Header
 from kubeproof.conformance.validation.formats.itf import is_itf, read_itf
 from kubeproof.conformance.validation.formats.ndjson import EVENT_FIELDS, HEADER_FIELDS, read_ndjson
@@ -80,7 +80,7 @@ def check_against(
             properties = [] if without else [*spec.properties.values()]
             if not is_file_name(name):  # The others only support proofs, and are proven.
                 properties = [claim for claim in properties if claim.source]
-            return check_logs(spec, [_read_log(spec, text, limits) for text in texts], limits, properties, suggests_header=True)
+            return check_as_released(spec, [_read_log(spec, text, limits) for text in texts], limits, properties)
 
     def check_real(traces: RealTraces) -> CheckedTrace:
         with limit_time(limits.check_time), ExitStack() as stack:

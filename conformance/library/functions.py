@@ -141,6 +141,7 @@ def prove(
     explain: bool = False,
     second_opinion: bool = False,
     update_hints: bool = False,
+    release: str | None = None,
     jobs: int | None = None,
     ray: str | None = None,
     time_limit_s: float | None = None,
@@ -154,7 +155,7 @@ def prove(
     from kubeproof.conformance.commands.prove.job import prove_specifications
     from kubeproof.conformance.commands.prove.presenter import ProofPresenter
 
-    options = ProveOptions(list_names(specs), only, mutants, explain, second_opinion, update_hints)
+    options = ProveOptions(list_names(specs), only, mutants, explain, second_opinion, update_hints, release)
     with open_execution(time_limit_s, memory_limit_mb, jobs, ray) as execution:
         results = prove_specifications(options, execution, execution.limits())
         return Outcomes(make_ci_outcome(Proved, ProofPresenter(result, explain)) for result in results)

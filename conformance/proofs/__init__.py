@@ -5,6 +5,7 @@ gives each to Z3. This package schedules that work and turns it into results.
 
 - prove.py proves properties, and mutants.py checks that broken protocols fail. work.py distributes their tasks, and
   second_opinion.py repeats obligations with cvc5. kept.py keeps finished proofs in the cache.
+  releases.py says which hypotheses a release meets, and needs.py whether a user's claims need theirs.
 - chain.py follows the links between specifications, and collects their obligations and hypotheses.
 - custom.py handles a user's specification, which may be wrong. custom_file.py loads it; precedence.py, discarded.py and
   undecorated.py find slips in its Python; and narration.py explains its counterexamples.

@@ -8,6 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import cache
 
+from msgspec import UNSET
+
+from kubeproof.conformance.proofs.releases import DEFAULT_RELEASES, Releases
 from kubeproof.conformance.run.details.proof import NamedHypothesis
 from kubeproof.models import catalogue
 from kubeproof.models.logic.hypotheses import Hypothesis
@@ -125,14 +128,16 @@ def list_hypotheses(spec: Specification, target: Property | Theorem | None = Non
     return [each for each in dict.fromkeys(found) if isinstance(each, Hypothesis)]
 
 
-def list_unmet(spec: Specification, target: Property | Theorem) -> list[str]:
+def list_unmet(spec: Specification, target: Property | Theorem, releases: Releases = DEFAULT_RELEASES) -> list[str]:
     """Return the names of the hypotheses of a property that a release can break by itself."""
-    return [hypothesis.name for hypothesis in list_hypotheses(spec, target) if hypothesis.unmet]
+    return [hypothesis.name for hypothesis in list_hypotheses(spec, target) if releases.can_break(hypothesis)]
 
 
-def name_hypothesis(hypothesis: Hypothesis) -> NamedHypothesis:
+def name_hypothesis(hypothesis: Hypothesis, releases: Releases = DEFAULT_RELEASES) -> NamedHypothesis:
     """Return a hypothesis as results have it."""
-    return NamedHypothesis(hypothesis.name, hypothesis.sentence, hypothesis.unmet, hypothesis.is_unproven_link)
+    fixes = [*map(str, hypothesis.list_fixes())] or UNSET
+    is_unmet = releases.can_break(hypothesis)
+    return NamedHypothesis(hypothesis.name, hypothesis.sentence, is_unmet, hypothesis.is_unproven_link, fixes)
 
 
 def list_foundations(spec: Specification) -> Iterator[str]:
@@ -175,6 +180,8 @@ def _list_branches(spec: Specification, links: list[Link], hypotheses: list[Hypo
     for hypothesis in hypotheses:
         kind = "unproven link" if hypothesis.is_unproven_link else "hypothesis"
         unmet = " (real clusters can break it)" if hypothesis.unmet else ""
+        if fixes := hypothesis.list_fixes():
+            unmet = f" (met since {', '.join(map(str, fixes))})"
         branches.append([f"{kind} {hypothesis.name}{unmet}: {hypothesis}"])
     return branches
 

@@ -12,15 +12,16 @@ tested: if a short search refutes what was proven, the prover has a bug, and the
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from itertools import filterfalse, groupby
+from itertools import filterfalse, groupby, product
 
 from kubeproof.conformance.proofs import narration
 from kubeproof.conformance.proofs.attempt import Attempt
 from kubeproof.conformance.proofs.custom_file import SpecificationFile, import_specification, is_file_name
 from kubeproof.conformance.proofs.mutants import check_mutants, check_shipped_mutants
+from kubeproof.conformance.proofs.needs import examine_needs
 from kubeproof.conformance.proofs.prove import attempt_proofs, check_controls, make_proof_details, prove
 from kubeproof.conformance.proofs.work import (
     ASSUMPTIONS,
@@ -45,12 +46,13 @@ from kubeproof.models import catalogue
 from kubeproof.models.logic.counterexamples import Counterexample, InSmallUniverses, ReadersDisagree
 from kubeproof.models.logic.deadline import limit_time
 from kubeproof.models.logic.fair_runs import search_lasso
+from kubeproof.models.logic.hypotheses import Hypothesis
 from kubeproof.models.logic.lassos import Lasso
 from kubeproof.models.logic.mistakes import Mistake, find_unwritten, require_elements, require_substance, require_well_formed
 from kubeproof.models.logic.obligations import AXIOM, names_below, names_for, obligation
 from kubeproof.models.logic.pictures import describe_lasso
 from kubeproof.models.logic.premises import deny_premises
-from kubeproof.models.logic.reachable import NeverTaken, Search, ViolatingRun, find_violation
+from kubeproof.models.logic.reachable import NeverTaken, Searches, ViolatingRun, find_violation
 from kubeproof.models.logic.satisfiable import Run
 from kubeproof.models.logic.satisfiable import run as run_script
 from kubeproof.models.logic.source import SourceWriter
@@ -60,6 +62,7 @@ from kubeproof.models.logic.teeth import Breaker, Change, ChangeOutcome
 from kubeproof.models.logic.theorems import Part, Theorem
 from kubeproof.models.logic.unbounded import Status
 from kubeproof.models.logic.unrolling import list_sizes
+from kubeproof.models.logic.variants import bind_guards
 
 # Processor times. Most bugs are shallow, so short searches come before the work that a bug would make futile.
 GLANCE_S = 0.3
@@ -119,11 +122,33 @@ def prove_file(name: str, wanted: str | None, how: ProofOptions, limits: Limits)
     """Return a result for each property and control of FILE.py[:NAME], or for the property `wanted`; or one for a mistake."""
     try:
         with limit_time(limits.check_time), import_specification(name) as file:
-            return _Proof(name, file, _disable_caches(how), limits).run(wanted)
+            proof = _Proof(name, file, _disable_caches(how), limits)
+            results = proof.run(wanted)
+            if completed := _complete_hypotheses(file.spec, proof.list_unproven()):
+                return _Proof(name, file._replace(spec=completed), _disable_caches(how), limits).run(wanted)
+            return results
     except LimitReached as limit:
         return [report_gap(name, "proof", make_gap(limit), make_proof_details(name, 0, 0))]
     except InvalidInput as error:
         return [error.make_result(name, "proof", make_proof_details(name, 0, 0) | _locate_error(error))]
+
+
+def _complete_hypotheses(spec: Specification, unproven: Collection[str]) -> Specification | None:
+    """Let the unproven invariants without a source inherit the assumed hypotheses that have `guards`, if they lack any.
+
+    Files that name their guards in that way have `assumes` only on what they promise.
+    """
+    named = tuple(each for each in spec.list_named_hypotheses() if each.unmet and each.guards and each in spec.mechanisms)
+    lacking = {each.name for each in spec.invariants() if each.name in unproven and not each.source and not each.hypotheses}
+    if not named or not lacking:
+        return None
+    completed = replace(spec, properties={}, lemmas={})
+    for name, claim in spec.properties.items():
+        inherits = (*completed.list_inherited(claim.using or ()), *(named if name in lacking else ()))
+        completed.properties[name] = replace(claim, inherits=inherits)
+    for name, lemma in spec.lemmas.items():
+        completed.lemmas[name] = replace(lemma, inherits=completed.list_inherited(lemma.using))
+    return completed
 
 
 def _check_mutants_of_file(name: str, how: ProofOptions, limits: Limits) -> list[Result]:
@@ -181,10 +206,11 @@ class _Proof:
         self._spec = file.spec
         self._how = how
         self._limits = limits
-        self._nevers = {NEVER + name: NeverTaken.of(NEVER + name, action) for name, action in file.spec.actions.items()}
+        actions = file.spec.select_for(None).actions
+        self._nevers = {NEVER + name: NeverTaken.of(NEVER + name, action) for name, action in actions.items()}
         self._premises = {name: [*deny_premises(file.spec, each)] for name, each in file.spec.properties.items()}
         self._forbidden = {name: mutant for name, mutant in file.spec.mutants.items() if mutant.forbidden}
-        self._search = Search(file.spec, limits.check)
+        self._search = Searches(file.spec, limits.check)
         self._violations: dict[str, ViolatingRun] = {}
         self._lassos: dict[str, Lasso] = {}
         self._attempts: dict[str, Attempt] = {}
@@ -195,6 +221,12 @@ class _Proof:
         self._doubts: dict[str, str] = {}
         """Why the proof of a property or theorem would say nothing."""
         self._stopped_by = ""
+        self._taken = {*file.spec.properties}
+        """The names of its properties, and of the invariants that were found."""
+
+    def list_unproven(self) -> list[str]:
+        """Return the properties that `run` has not proven, although it had the time."""
+        return [] if self._stopped_by else [*filterfalse(self._is_proven, self._spec.properties)]
 
     def run(self, wanted: str | None) -> list[Result]:
         """Decide what can be decided within the limits. Raises Mistake."""
@@ -209,6 +241,7 @@ class _Proof:
         # A witness may have the name of a property, so these are lists.
         claims = [self._assess_property(each, is_alone=wanted is not None) for each in self._spec.properties.values()]
         claims += map(self._assess_theorem, self._spec.theorems.values())
+        claims.sort(key=lambda claim: claim.holds and any(each.unmet for each in claim.details.hypotheses or ()))
         checks = [(name, self._assess_forbidden(mutant).conclude(self._subject)) for name, mutant in self._forbidden.items()]
         if not self._has_violation() or any(control.name == wanted for control in controls):
             checks += [(control.name, self._conclude_control(control)) for control in controls]
@@ -234,6 +267,32 @@ class _Proof:
         self._recheck()
         self._find_violations(LONG_SEARCH_S)
         self._find_lassos(LASSO_S)
+        with suppress(LimitReached, TimeoutError):
+            self._examine_needs()
+
+    def _examine_needs(self) -> None:
+        def prove_without(spec: Specification, false: Collection[str]) -> list[str]:
+            return [name for name, attempt in self._prove(_omit(spec, false), InProcess()).items() if attempt.holds]
+
+        spec = _omit(self._spec, self._violations)
+        claims: list[Property | Theorem] = [
+            *spec.properties.values(),
+            *(each for each in spec.theorems.values() if each.is_claim),
+        ]
+        proven = [claim for claim in claims if self._is_proven(claim.name)]
+        for name, need in examine_needs(spec, proven, prove_without, self._limits):
+            details = self._attempts[name].details
+            details.needs = [*(details.needs or ()), need]
+
+    def _list_switched_on(self, claim: Property | Theorem) -> tuple[Hypothesis, ...]:
+        """Return the hypotheses that select the variant of a claim."""
+        return tuple(each for each in self._spec.mechanisms if each.unmet and each in claim.hypotheses)
+
+    def _group_open(self) -> dict[tuple[Hypothesis, ...], list[Property]]:
+        groups: dict[tuple[Hypothesis, ...], list[Property]] = {}
+        for target in self._list_open().values():
+            groups.setdefault(self._list_switched_on(target), []).append(target)
+        return groups
 
     def _omit_refuted(self) -> Specification:
         theorems = {name: each for name, each in self._spec.theorems.items() if name not in self._lassos}
@@ -255,7 +314,7 @@ class _Proof:
 
     def _check_part(self, part: Part) -> str | None:
         """Treat a specification that a theorem relies on like a file of its own, and return what does not hold of it."""
-        inner = self._file._replace(spec=part.spec)
+        inner = self._file._replace(spec=bind_guards(part.spec))
         try:
             require_well_formed(part.spec)
             results = _Proof(part.spec.name, inner, self._how, self._limits).run(part.theorem.name)
@@ -267,16 +326,17 @@ class _Proof:
     def _replay_witnesses(self) -> None:
         """Search the declared runs, which may be longer than any that the search finds."""
         for witness in self._spec.witnesses.values():
-            if self._list_open() and (run := run_script(self._spec, witness.script, witness.reaches, WITNESS_S)):
-                for length in range(len(run.steps) + 1):
-                    for name, target in self._list_open().items():
-                        if violation := find_violation(self._spec, Run(run.initial, run.steps[:length]), target):
-                            self._violations[name] = violation
+            for targets in self._group_open().values():
+                variant = self._spec.select_for(targets[0])
+                if run := run_script(variant, witness.script, witness.reaches, WITNESS_S):
+                    for length, target in product(range(len(run.steps) + 1), targets):
+                        if violation := find_violation(variant, Run(run.initial, run.steps[:length]), target):
+                            self._violations.setdefault(target.name, violation)
 
     def _recheck(self) -> None:
         """Raise ReadersDisagree if a run with few elements, which the evaluator has replayed, refutes what was proven."""
         proven = [each for name, each in self._spec.properties.items() if self._is_proven(name)]
-        for violation in Search(self._spec, self._limits.check).find(lambda: proven, RECHECK_S):
+        for violation in Searches(self._spec, self._limits.check).find(lambda: proven, RECHECK_S):
             raise ReadersDisagree(f"{violation.target.name} was proven, but is false: {narration.summarize(violation)}")
         for name, theorem in self._spec.theorems.items():
             if theorem.is_claim and self._is_proven(name):
@@ -340,20 +400,35 @@ class _Proof:
             self._limits.check()
             check_share()
 
-        spec = _omit(self._spec, self._violations)
-        spec = replace(spec, properties=spec.properties | self._list_open(), witnesses={})
         with limit_time(check_share):
-            for guess in strengthen(spec, lambda name: name in self._list_open(), check_limits):
-                self._confirm(guess, [each for name, each in guess.properties.items() if name not in spec.properties])
-                if not self._list_open():
-                    return
+            for hypotheses, targets in self._group_open().items():
+                self._strengthen_under(hypotheses, targets, check_limits)
 
-    def _confirm(self, guess: Specification, clauses: list[Property]) -> None:
+    def _strengthen_under(
+        self, hypotheses: tuple[Hypothesis, ...], targets: Sequence[Property], check_limits: Callable[[], None]
+    ) -> None:
+        """Guess in the variant of some hypotheses. What is found needs them all, so it counts only for the claims of these."""
+        own = {target.name: target for target in targets}
+        spec = _omit(self._spec, self._violations).select_for(targets[0])
+        assumed = (*self._spec.list_hypotheses(), *hypotheses)
+        spec = replace(spec, properties=spec.properties | own, witnesses={}, hypotheses=assumed)
+
+        def is_open(name: str) -> bool:
+            return name in own and name in self._list_open()
+
+        for guess in strengthen(spec, is_open, check_limits, self._taken):
+            self._confirm(guess, [each for name, each in guess.properties.items() if name not in spec.properties], hypotheses)
+            if not any(map(is_open, own)):
+                return
+
+    def _confirm(self, guess: Specification, clauses: list[Property], hypotheses: tuple[Hypothesis, ...]) -> None:
         """Prove a guess for any number of elements. Raises Mistake if that proves an action to be never enabled."""
         attempts = self._prove(guess, InProcess())  # The processor time of workers would not count for the share.
-        source = SourceWriter(self._spec, self._file.namespace).write(clauses)
-        for name in [*self._list_open(), *filterfalse(self._is_proven, self._spec.theorems)]:
-            if name not in attempts or not attempts[name].holds:
+        source = SourceWriter(self._spec, self._file.namespace).write([replace(each, assumes=hypotheses) for each in clauses])
+        self._taken.update(clause.name for clause in clauses)
+        claims: dict[str, Property | Theorem] = {**self._list_open(), **self._spec.theorems}
+        for name in filterfalse(self._is_proven, claims):
+            if name not in attempts or not attempts[name].holds or self._list_switched_on(claims[name]) != hypotheses:
                 continue
             if name in self._nevers:
                 problem = "its guards hold in no reachable state, so the proof says nothing about it"
@@ -388,11 +463,11 @@ class _Proof:
             if self._is_proven(premise.name):
                 return f"its premise is never true: {premise.sentence}"
             if premise.name not in self._violations:
-                return f"found no run that makes its premise true: {premise.sentence}; {self._explain_search()}"
+                return f"found no run that makes its premise true: {premise.sentence}; {self._explain_search(target)}"
         return ""
 
-    def _explain_search(self) -> str:
-        return self._stopped_by or f"searched {self._search.describe()}; give a longer run with `sometimes`"
+    def _explain_search(self, target: Property | None = None) -> str:
+        return self._stopped_by or f"searched {self._search.select_for(target).describe()}; give a longer run with `sometimes`"
 
     def _add_doubt(self, attempt: Attempt, other_doubt: str) -> None:
         if doubt := self._doubts.get(attempt.name) or other_doubt:
@@ -428,7 +503,7 @@ class _Proof:
         self._add_evidence(attempt, lines, run)
 
     def _explain_unproven(self, target: Property, attempt: Attempt, *, is_alone: bool) -> None:
-        searched = self._stopped_by or f"no run violates it within {self._search.describe()}"
+        searched = self._stopped_by or f"no run violates it within {self._search.select_for(target).describe()}"
         found = None if self._stopped_by else self._find_failed_induction(target)
         if found is None:
             attempt.add_gap(GapKind.LIMIT, searched)

@@ -22,8 +22,10 @@ from kubeproof.conformance.proofs.undecorated import find_undecorated
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.models.logic.deadline import check_time
+from kubeproof.models.logic.hypotheses import select_named
 from kubeproof.models.logic.mistakes import Mistake, require_well_formed
 from kubeproof.models.logic.specification import Specification
+from kubeproof.models.logic.variants import bind_guards
 
 MODULE = "kubeproof_own_specification"
 DAY_S = 86_400
@@ -69,7 +71,8 @@ def import_specification(name: str) -> Iterator[SpecificationFile]:
     with redirect_stdout(sys.stderr), ExitStack() as stack:
         with _interrupt_at_time_limit():
             module = stack.enter_context(file.import_temporarily())
-        found = SpecificationFile(file, vars(module), choose_specification(file, vars(module), chosen))
+        spec = choose_specification(file, vars(module), chosen)
+        found = SpecificationFile(file, vars(module), bind_guards(spec, select_named(vars(module).values())))
         _lint_sources(file, found.spec)
         try:
             require_well_formed(found.spec)

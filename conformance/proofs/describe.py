@@ -18,12 +18,14 @@ from kubeproof.conformance.proofs.chain import (
     name_hypothesis,
 )
 from kubeproof.conformance.proofs.notation import explain_notation, format_assignment, format_formula, format_update, list_updates
-from kubeproof.conformance.run.details.proof import group_hypotheses, warn_of_unmet
+from kubeproof.conformance.proofs.releases import DEFAULT_RELEASES, Releases
+from kubeproof.conformance.run.details.proof import group_hypotheses, warn_of_fixes, warn_of_unmet
 from kubeproof.models.catalogue import THEOREM
 from kubeproof.models.guards import get_guard_sentence
 from kubeproof.models.logic import Hypothesis
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import TRUE, Expression, Function, Size, Sort, Symbol, Variable, name_of
+from kubeproof.models.logic.necessity import find_needed
 from kubeproof.models.logic.rewriting import prime, substitute, symbols_of
 from kubeproof.models.logic.specification import Kind, Mutant, Property, Release, Specification, Strength
 from kubeproof.models.logic.theorems import Shape, Theorem, Tuples
@@ -81,8 +83,17 @@ def _describe_foundations(spec: Specification) -> Iterator[str]:
     claims: list[Property | Theorem] = [*spec.properties.values(), *spec.theorems.values()]
     hypotheses = [*list_hypotheses(spec), *(each for claim in claims for each in list_hypotheses(spec, claim))]
     for title, group in group_hypotheses(map(name_hypothesis, hypotheses)).items():
-        yield from _format_section(title, (f"{each.name}: {each.sentence}" for each in group))
+        yield from _format_section(title, (each.describe() for each in group))
+    yield from _format_section("What goes wrong without an assumption", _describe_needs(spec))
     yield from _format_section("What the proofs take from other specifications, where it is proven", list_foundations(spec))
+
+
+def _describe_needs(spec: Specification) -> Iterator[str]:
+    stories: dict[tuple[str, str], list[str]] = {}
+    for mutant in spec.mutants.values():
+        if hypothesis := find_needed(spec, mutant):
+            stories.setdefault((hypothesis.name, mutant.sentence), []).append(mutant.breaks)
+    yield from (f"{name}: {story} This violates {', '.join(claims)}." for (name, story), claims in sorted(stories.items()))
 
 
 def _describe_model(spec: Specification) -> Iterator[str]:
@@ -102,6 +113,7 @@ def _describe_model(spec: Specification) -> Iterator[str]:
     yield from _format_section(
         "Initial state", (f"{name}: {format_formula(formula)}" for name, formula in spec.initially.items())
     )
+    yield from (f"  finitely many elements of {name_of(sort)} are in use" for sort in spec.sorts if sort in spec.used_initially)
     for action in spec.actions.values():
         yield from ("", f"Action {format_action_heading(action)}")
         yield from (f"  {line}" for line in _describe_action(spec, action))
@@ -118,6 +130,8 @@ def _describe_model(spec: Specification) -> Iterator[str]:
 def _describe_axioms(spec: Specification) -> Iterator[str]:
     for axiom in spec.axioms.values():
         yield from (f"{axiom.name}: {axiom.because}", f"  {format_formula(axiom.formula)}")
+        if axiom.under is not None:
+            yield f"  This axiom expresses the assumption {axiom.under.name}."
         if axiom.shown_by is not None:
             yield f"  justified by this arithmetic: {format_formula(axiom.shown_by)}"
 
@@ -125,6 +139,7 @@ def _describe_axioms(spec: Specification) -> Iterator[str]:
 def _describe_action(spec: Specification, action: Action) -> Iterator[str]:
     if action.says:
         yield action.says
+    yield from list_fault_remarks(action)
     for guard, formula in action.guards.items():
         assumed = " (assumed)" if f"{action.name}.{guard}" in spec.assumed else ""
         yield f"if {guard}{assumed}: {format_formula(formula)}"
@@ -141,6 +156,8 @@ def _summarize_claims(spec: Specification) -> Iterator[str]:
         yield from ("", "What it claims")
     for claim in told:
         yield f"  {claim.name}: {claim.sentence or 'It has no description; its formula is below.'}"
+        if isinstance(claim, Theorem) and claim.start is not None:
+            yield f"    {state_start(claim.start)}"
         if warning := warn_of_claim(spec, claim):
             yield f"    {warning}"
     if spec.name == THEOREM and is_shipped(spec):
@@ -184,6 +201,7 @@ def _describe_mutant(spec: Specification, mutant: Mutant) -> str:
 def describe_change(spec: Specification, mutant: Mutant) -> str:
     """Return how a mutant differs from its specification."""
     changes = [f"without the guard {guard}" for guard in mutant.without]
+    changes += [f"without the assumption {hypothesis.name}" for hypothesis in mutant.lacks]
     changes += [f"with {'a changed' if each.name in spec.actions else 'a further'} action {each.name}" for each in mutant.actions]
     for axiom in mutant.axioms:
         if axiom.formula is TRUE:
@@ -193,38 +211,48 @@ def describe_change(spec: Specification, mutant: Mutant) -> str:
     return "; ".join(changes)
 
 
+def list_fault_remarks(action: Action) -> Iterator[str]:
+    """Yield which hypotheses exclude an action."""
+    yield from (f"The assumption {hypothesis.name} excludes this fault." for hypothesis in action.violates)
+
+
 def list_guard_remarks(spec: Specification, guard: str) -> Iterator[str]:
     """Yield why ACTION.GUARD is there although no property needs it, and why it may read the store although caches lag."""
     if guard in spec.redundant:
         yield f"The safety properties do not need this guard: {spec.redundant[guard]}."
-    if is_shipped(spec) and guard in list_reads(spec) and (reason := explain_read(spec, guard)):
+    if hypothesis := spec.find_hypothesis(guard):
+        yield f"This guard expresses the assumption {hypothesis.name}."
+    elif is_shipped(spec) and guard in list_reads(spec) and (reason := explain_read(spec, guard)):
         yield f"This guard expresses the assumption {reason.name}." if isinstance(reason, Hypothesis) else reason.value
 
 
-def warn_of_claim(spec: Specification, claim: Property | Theorem) -> str:
+def warn_of_claim(spec: Specification, claim: Property | Theorem, releases: Releases = DEFAULT_RELEASES) -> str:
     """Return why a promised property is no guarantee of a release, or nothing."""
-    return warn_of_unmet(list_unmet(spec, claim)) if claim.source else ""
+    if not claim.source:
+        return ""
+    hypotheses = [name_hypothesis(each, releases) for each in list_hypotheses(spec, claim)]
+    return warn_of_unmet(list_unmet(spec, claim, releases)) or warn_of_fixes(hypotheses)
 
 
-def explain_unmet(spec: Specification) -> Iterator[str]:
+def explain_unmet(spec: Specification, releases: Releases = DEFAULT_RELEASES) -> Iterator[str]:
     """Yield the sentence of each hypothesis that `warn_of_claim` names."""
     claims: list[Property | Theorem] = [*spec.properties.values(), *spec.theorems.values()]
     for claim in claims:
         if claim.source:
-            yield from (f"{each.name}: {each.sentence}" for each in list_hypotheses(spec, claim) if each.unmet)
+            yield from (f"{each.name}: {each.sentence}" for each in list_hypotheses(spec, claim) if releases.can_break(each))
 
 
-def state_claim(spec: Specification, claim: Property | Theorem) -> str:
+def state_claim(spec: Specification, claim: Property | Theorem, releases: Releases = DEFAULT_RELEASES) -> str:
     """Return the sentence of a property, and a second one if it is no guarantee of a release."""
-    warning = warn_of_claim(spec, claim)
+    warning = warn_of_claim(spec, claim, releases)
     return f"{claim.sentence} That is {warning}." if warning else claim.sentence
 
 
-def state_specification(spec: Specification) -> str:
+def state_specification(spec: Specification, releases: Releases = DEFAULT_RELEASES) -> str:
     """Return the sentence of a specification, and a second one if a promised property is no guarantee of a release."""
     claims: list[Property | Theorem] = [*spec.properties.values(), *spec.theorems.values()]
     promised = [claim for claim in claims if claim.source]
-    count = sum(bool(list_unmet(spec, claim)) for claim in promised)
+    count = sum(bool(list_unmet(spec, claim, releases)) for claim in promised)
     if count == 0:
         return spec.sentence
     if count == len(promised):
@@ -279,6 +307,8 @@ def outline_specification(spec: Specification) -> dict[str, object]:
                 "signature": format_action_heading(action),
                 "description": action.says,
                 "guards": {guard: format_formula(formula) for guard, formula in action.guards.items()},
+                "assumes": {guard: each.name for guard in action.guards if (each := spec.find_hypothesis(f"{name}.{guard}"))},
+                "violates": [hypothesis.name for hypothesis in action.violates],
                 "updates": [format_update(*update) for update in list_updates(action)],
             }
             for name, action in spec.actions.items()
@@ -309,6 +339,11 @@ def _outline_claim(
 def define_size(size: Size) -> str:
     """Return the definition of a size."""
     parameters = f"({_list_variables(size.parameters)})" if size.parameters else ""
+    if size.is_total:
+        condition = "" if size.body is TRUE else f" with {format_formula(size.body)}"
+        return (
+            f"{size.name}{parameters} = the sum of {format_formula(size.weight)} over {_list_variables([size.member])}{condition}"
+        )
     return f"{size.name}{parameters} = the number of {_list_variables([size.member])} with {format_formula(size.body)}"
 
 
@@ -372,10 +407,18 @@ def state_theorem(theorem: Theorem) -> str:
     return f"{quantifiers}({format_formula(theorem.when)}) leads to ({format_formula(theorem.goal)})"
 
 
+def state_start(invariants: Iterable[str]) -> str:
+    """Return from which states a theorem of `start_anywhere` holds."""
+    condition = f" that satisfies {names}" if (names := ", ".join(invariants)) else ""
+    return f"from any state{condition}, reachable or not, with finitely many elements in use"
+
+
 def list_assumptions(spec: Specification, theorem: Theorem) -> Iterator[str]:
     """Yield everything that a theorem assumes besides the axioms."""
     assumptions = theorem.assumptions
     yield from map(str, theorem.assumes)
+    if theorem.start is not None:
+        yield f"a run {state_start(theorem.start)}"
     if finite := [name_of(sort) for sort in spec.sorts if sort in spec.finite_sorts]:
         yield f"finitely many elements of {', '.join(finite)}"
     if assumptions.faults:
@@ -387,7 +430,9 @@ def list_assumptions(spec: Specification, theorem: Theorem) -> Iterator[str]:
     for action, fair in assumptions.fair.items():
         each = f" for each {', '.join(fair.each)}" if fair.each else ""
         only = "" if fair.only.formula is TRUE else f" with {format_formula(fair.only.formula)}"
-        yield _add_reason(f"weak fairness to {action}{each}{only}", fair.because)
+        blockers = " or ".join(sorted(hypothesis.name for hypothesis in fair.despite))
+        despite = f", which {blockers} does not block for ever" if blockers else ""
+        yield _add_reason(f"weak fairness to {action}{each}{only}{despite}", fair.because)
 
 
 def list_ghost_guards(spec: Specification) -> list[str]:

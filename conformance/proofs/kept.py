@@ -36,7 +36,7 @@ _Outcomes = list[Outcome | ControlOutcome]
 
 def recall_or_prove(request: object, how: ProofOptions, prove: Callable[[], Iterable[Result]]) -> list[Result]:
     """Return the kept results of a request, or else those of `prove`. `repr(request)` must say what that proves."""
-    key = request, SOLVER, sorted(how.hints.items()), how.opinion is not None, how.has_all_controls
+    key = request, SOLVER, sorted(how.hints.items()), how.opinion is not None, how.has_all_controls, how.releases
     entry: Entry[_PackedResults] = Entry(key, _PackedResults, (*PROVER, "models"))
     if kept := entry.recall():
         for _, details in kept.value:

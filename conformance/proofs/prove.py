@@ -25,12 +25,14 @@ from kubeproof.conformance.proofs.chain import (
     list_links,
     list_omissions,
     list_open_guards,
+    list_unmet,
     name_hypothesis,
 )
-from kubeproof.conformance.proofs.describe import build_statement, list_assumptions, list_ghost_guards
+from kubeproof.conformance.proofs.describe import build_statement, list_assumptions, list_ghost_guards, state_start
 from kubeproof.conformance.proofs.kept import KeptOutcomes, recall_or_prove
 from kubeproof.conformance.proofs.notation import format_formula
 from kubeproof.conformance.proofs.refutation import refute_unproven
+from kubeproof.conformance.proofs.releases import Releases
 from kubeproof.conformance.proofs.work import (
     CONTROLS,
     SOLVER,
@@ -109,7 +111,7 @@ def attempt_proofs(
     specs: Mapping[str, Specification], wanted: str | None, how: ProofOptions, limits: Limits, *, with_controls: bool
 ) -> Iterator[tuple[str, Attempt]]:
     """Yield the attempt at each property and control, after the name of its specification."""
-    targets = {name: _list_obligations(spec, wanted) for name, spec in specs.items()}
+    targets = {name: _list_obligations(spec, wanted, how.releases) for name, spec in specs.items()}
     # controls first: they take long, and a long task at the end would leave the other processes idle
     tasks: list[Task | Control] = []
     if wanted is None and with_controls and how.has_all_controls:
@@ -134,7 +136,7 @@ def attempt_proofs(
     if how.update_hints:
         for spec in specs.values():
             save_hints(spec, [each for each in done if isinstance(each, Outcome) and each.task.spec == spec.name])
-    yield from _collect_attempts(specs, targets, tasks, done, missing, kept)
+    yield from _collect_attempts(specs, targets, tasks, done, missing, kept, how.releases)
 
 
 def select_targets(spec: Specification, wanted: str | None) -> list[Property | Theorem]:
@@ -161,8 +163,10 @@ def save_hints(spec: Specification, done: Iterable[Outcome]) -> None:
     hints.save(spec.name, Hints({name: proof for name, proof in proofs.items() if name in known}, old.breaks))
 
 
-def _list_obligations(spec: Specification, wanted: str | None) -> list[tuple[Property | Theorem, list[Task]]]:
-    return [(target, _list_tasks(spec, target)) for target in select_targets(spec, wanted)]
+def _list_obligations(spec: Specification, wanted: str | None, releases: Releases) -> list[tuple[Property | Theorem, list[Task]]]:
+    """Return the targets with their obligations, first the guarantees."""
+    targets = sorted(select_targets(spec, wanted), key=lambda target: bool(list_unmet(spec, target, releases)))
+    return [(target, _list_tasks(spec, target)) for target in targets]
 
 
 def _list_tasks(spec: Specification, target: Property | Theorem) -> list[Task]:
@@ -193,6 +197,7 @@ def _collect_attempts(
     done: Sequence[Outcome | ControlOutcome],
     missing: Gap,
     kept: KeptOutcomes,
+    releases: Releases,
 ) -> Iterator[tuple[str, Attempt]]:
     outcomes = {each.task: each for each in done if isinstance(each, Outcome)}
     checked = {task: ControlOutcome(task, missing.reason, True, 0.0) for task in tasks if isinstance(task, Control)}
@@ -200,6 +205,7 @@ def _collect_attempts(
     for name, spec in specs.items():
         for target, obligations in targets[name]:
             attempt = _assess_proof(spec, target, [*map(outcomes.get, obligations)], missing)
+            attempt.details.hypotheses = [name_hypothesis(each, releases) for each in list_hypotheses(spec, target)]
             for control in _list_inner_controls(target):
                 if attempt.holds and control in checked and checked[control].wrong is not None:
                     reason = f"it relies on {control.spec}, which fails {control.name}: {checked[control].wrong}"
@@ -266,7 +272,6 @@ def _describe_target(details: ProofDetails, spec: Specification, target: Propert
     """Set the fields that say what a property claims, and what its proof relies on."""
     details.sentence = target.sentence
     details.source = target.source
-    details.hypotheses = [*map(name_hypothesis, list_hypotheses(spec, target))]
     if not find_link(spec):
         details.ghost_guards = list_ghost_guards(spec)
     details.links = [link.name for link in list_links(spec)]
@@ -281,6 +286,9 @@ def _describe_target(details: ProofDetails, spec: Specification, target: Propert
         details.liveness = True
         details.strength = Strength.EVENTUAL.value
         details.assumes = list(list_assumptions(spec, target))
+        if target.start is not None:
+            details.start = state_start(target.start)
+            details.rests_on = [*target.start]
         details.rests_on += [lemma.name for lemma in target.lemmas]
         details.rests_on += [f"{part.spec.name}.{part.theorem.name}" for part in target.parts]
 

@@ -15,7 +15,7 @@ from kubeproof.conformance.proofs.work import WITNESS_S
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.models.logic.deadline import limit_time
-from kubeproof.models.logic.reachable import Search, ViolatingRun, find_violation
+from kubeproof.models.logic.reachable import Searches, ViolatingRun, find_violation
 from kubeproof.models.logic.satisfiable import violation
 from kubeproof.models.logic.specification import Property, Specification
 
@@ -45,4 +45,4 @@ def _find_runs(spec: Specification, unsettled: Mapping[str, Property], limits: L
             run = violation(spec, mutant.script, claim, WITNESS_S)
             if run is not None and (found := find_violation(spec, run, claim)):
                 yield found
-    yield from Search(spec, limits.check).find(lambda: [*unsettled.values()], SEARCH_S)
+    yield from Searches(spec, limits.check).find(lambda: [*unsettled.values()], SEARCH_S)

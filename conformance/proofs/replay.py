@@ -66,7 +66,7 @@ class _Replay:
     """Its methods raise ReplayMismatch, with the line of the latest event."""
 
     def __init__(self, spec: Specification, options: narration.RunOptions, limits: Limits) -> None:
-        self._spec = spec
+        self._spec = spec.select_for(spec.properties.get(options.property) or spec.theorems.get(options.property))
         self._options = options
         self._limits = limits
         self._universes = list_universes(spec, options.sizes)

@@ -17,6 +17,7 @@ import z3
 
 from kubeproof.conformance.proofs.chain import find_link
 from kubeproof.conformance.proofs.custom_file import import_specification, is_file_name
+from kubeproof.conformance.proofs.releases import DEFAULT_RELEASES, Releases
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
@@ -101,6 +102,8 @@ class ProofOptions:
     """Whether to reuse and keep finished proofs (kept.py). This, too, is only for the specifications that ship."""
     has_all_controls: bool = True
     """If false, only the controls run on which the verdict of a property depends."""
+    releases: Releases = DEFAULT_RELEASES
+    """What these have fixed is reported as met. No obligation depends on them."""
 
 
 def load_specification(name: str) -> Specification:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from itertools import islice
+from itertools import filterfalse, islice
 from operator import itemgetter
 from typing import Any
 
@@ -20,6 +20,7 @@ from kubeproof.conformance.validation.explanation.rejection import explain_missi
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.definitions import Majority, count_majorities
 from kubeproof.models.logic.formulas import Function, Relation, Symbol, name_of
+from kubeproof.models.logic.hypotheses import Hypothesis
 from kubeproof.models.logic.specification import MEMBERS_MAX, Property, Specification
 
 Choose = Callable[[Sequence[Any]], Any]
@@ -29,12 +30,22 @@ class Interpreter:
     """One state of a specification, at first an initial one. Steps change it in place.
 
     `choose` picks each value that the header, the axioms and `init` leave open. `properties` are those to watch, by default
-    all. Raises InvalidInput without an initial state.
+    all, each until the run breaks one of its hypotheses. If it `is_released`, the unmet ones restrict nothing. Raises
+    InvalidInput without an initial state.
     """
 
     def __init__(
-        self, spec: Specification, header: Header, choose: Choose = itemgetter(0), properties: Sequence[Property] | None = None
+        self,
+        spec: Specification,
+        header: Header,
+        choose: Choose = itemgetter(0),
+        properties: Sequence[Property] | None = None,
+        *,
+        is_released: bool = False,
     ) -> None:
+        self._declared = spec
+        if is_released:
+            spec = spec.relax(each for each in spec.mechanisms if each.unmet)
         if properties is None:
             properties = [*spec.properties.values()]
         trace = resolve_trace(spec, [[header]], takes_any_action=True)
@@ -62,8 +73,24 @@ class Interpreter:
         }
         sorts = {name_of(sort): [*trace.universes[sort]] for sort in trace.spec.list_free_sorts()}
         self._header = Header(header.file, header.line, sorts, initial)
-        self.violations = {claim.name: explain_property(start, claim).reason for claim in self._matcher.monitor.check_state()}
+        compile_ = start.compiler.compile_value
+        dropped = [axiom for name, axiom in self._declared.axioms.items() if name not in spec.axioms]
+        self._broken = {axiom.under: -1 for axiom in dropped if axiom.under and not compile_(axiom.formula)()}
+        """The hypotheses that the run has broken, each with the mark before that step."""
+        self._assumed = {name: [*self._compile_dropped_guards(name)] for name in spec.actions}
+        false = filterfalse(self.list_broken, self._matcher.monitor.check_state())
+        self.violations = {claim.name: explain_property(start, claim).reason for claim in false}
         """The properties that the last step has made false, or that the initial state violates, each with its values."""
+
+    def _compile_dropped_guards(self, name: str) -> Iterator[tuple[Hypothesis, Callable[..., bool]]]:
+        action = self._declared.actions[name]
+        for label, guard in action.guards.items():
+            if label not in self.spec.actions[name].guards and (hypothesis := self._declared.find_hypothesis(f"{name}.{label}")):
+                yield hypothesis, self._start.compiler.compile_value(guard, action.parameters)
+
+    def list_broken(self, claim: Property) -> list[str]:
+        """Return the names of the hypotheses of a property that the run has broken."""
+        return [each.name for each in self._broken if each in self._declared.list_hypotheses(claim)]
 
     def _decide_open_values(self, choose: Choose) -> None:
         """The rigid symbols come first, since the initial values of the others may be defined by them."""
@@ -113,13 +140,17 @@ class Interpreter:
     def apply(self, step: Step) -> dict[str, Any]:
         """Take a step, whether or not it is enabled. Return what it has changed, like the `changed` of an event."""
         action, arguments = self._resolve(step)
+        unmet = [hypothesis for hypothesis, holds in self._assumed[action.name] if not holds(*arguments)]
+        for hypothesis in (*unmet, *self._declared.actions[action.name].violates):
+            self._broken.setdefault(hypothesis, self.mark())
         monitor = self._matcher.monitor
         writes = self._matcher.transitions[action].list_writes(*arguments)
-        of_step = monitor.check_step(action, arguments, writes)
+        of_step = filterfalse(self.list_broken, monitor.check_step(action, arguments, writes))
         self.violations = {claim.name: explain_property(self._start, claim, action, arguments).reason for claim in of_step}
         mark = self.mark()
         self._state.write(writes)
-        self.violations |= {claim.name: explain_property(self._start, claim).reason for claim in monitor.check_changes(mark)}
+        of_state = filterfalse(self.list_broken, monitor.check_changes(mark))
+        self.violations |= {claim.name: explain_property(self._start, claim).reason for claim in of_state}
         return _nest(((table.symbol.name, *place), new) for table, place, _, new in self._state.trail[mark:])
 
     def read(self, symbol: str) -> Any:
@@ -143,6 +174,7 @@ class Interpreter:
     def undo(self, mark: int) -> None:
         """Return to an earlier state."""
         self._state.undo(mark)
+        self._broken = {hypothesis: before for hypothesis, before in self._broken.items() if before < mark}
         self.violations = {}
 
     def _resolve(self, step: Step) -> tuple[Action, Place]:

@@ -60,7 +60,7 @@ class _Plan(NamedTuple):
         """Run until a property is false, no action is enabled, or a limit is reached."""
         random = Random(self.seed)
         try:
-            interpreter = Interpreter(self.spec, self.header, random.choice)
+            interpreter = Interpreter(self.spec, self.header, random.choice, is_released=True)
         except LimitReached as limit:
             return conclude(Account(gaps=[limit.make_gap()]), SimulationDetails(events=0), "")
         writer = _ItfWriter(self.spec, interpreter, file) if self.as_itf else _LineWriter(interpreter, file)
@@ -80,6 +80,8 @@ class _Plan(NamedTuple):
             account.gaps.append(limit.make_gap())
         writer.finish()
         account.extend(_account_for_properties(self.spec, interpreter.violations, taken))
+        if broken := dict.fromkeys(name for claim in self.spec.properties.values() for name in interpreter.list_broken(claim)):
+            remarks.append(f"the run breaks {', '.join(broken)}, so what assumes that was checked only until then")
         if never_taken := [action for action in self.spec.actions if action not in taken]:
             remarks.append(f"actions that this run has never taken: {', '.join(never_taken)}")
         return conclude(account, SimulationDetails(events=taken.total(), actions=dict(taken)), "; ".join(remarks))

@@ -69,6 +69,7 @@ class Action:
         if not any(each in hypotheses for each in (*self.assumes.values(), *self.violates)):
             return self
         action = self.copy()
+        action.updates = self.updates  # `NeverTaken` knows an action by them, in every variant.
         action.guards = {name: guard for name, guard in self.guards.items() if self.assumes.get(name) not in hypotheses}
         action.assumes = {name: each for name, each in self.assumes.items() if each not in hypotheses}
         action.violates = [each for each in self.violates if each not in hypotheses]

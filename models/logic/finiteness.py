@@ -1,11 +1,15 @@
 """Finite sets in a logic that cannot say "finite": why a set is finite, and what a solver may assume of its size.
 
-A sort is either assumed to be finite, or has a condition `in_use`. That holds of no element initially, and a step adds at most
-its own parameters, so in every reachable state it holds of finitely many. A set is finite if all its tuples consist of elements
+A sort is either assumed to be finite, or has a condition `in_use`. That holds of no element initially, or of finitely many in
+an arbitrary first state. A step adds at most its own parameters, so in every reachable state it holds of finitely many.
+A set is finite if all its tuples consist of elements
 that are in use or of a finite sort.
 
 A solver takes a size for an unknown whole number, and is told only what is true of all finite sets: inclusion bounds sizes, and
 a change at one element changes the size by one. The proofs that the counted sets are finite assume none of this.
+
+A total is finite if finitely many of its terms are not 0. That proof may assume facts about the sizes inside of the terms, which
+were declared before. sums.py has the other facts about totals.
 """
 
 from __future__ import annotations
@@ -18,6 +22,9 @@ from typing import NamedTuple
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import (
     FALSE,
+    ONE,
+    ZERO,
+    Count,
     Formula,
     Size,
     Sort,
@@ -27,14 +34,17 @@ from kubeproof.models.logic.formulas import (
     iff,
     ite,
     name_of,
-    number,
 )
-from kubeproof.models.logic.rewriting import closed, count, for_some, substitute, symbols_of
+from kubeproof.models.logic.rewriting import closed, count, for_some, sizes_of, substitute, symbols_of
 from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.theorems import Tuples
 
-ZERO = number(0)
-ONE = number(1)
+SUM_FACT = "given (sum) "
+
+
+def is_counting_fact(hypothesis: str) -> bool:
+    """Whether a hypothesis of this name is a fact about sizes or totals, which is true in every finite structure."""
+    return hypothesis.startswith(("size ", "given next ", SUM_FACT))
 
 
 class Premise(NamedTuple):
@@ -45,6 +55,10 @@ class Premise(NamedTuple):
     goal: Formula
     step: Action | None = None
 
+    def list_stated(self) -> list[Formula]:
+        """Return the goal and the hypotheses, without the facts about sizes."""
+        return [self.goal, *(formula for name, formula in self.hypotheses.items() if not is_counting_fact(name))]
+
 
 Premises = dict[str, Callable[[], Premise]]
 """Premises by name. Each is built on demand, because a process proves only some of them."""
@@ -53,10 +67,16 @@ Premises = dict[str, Callable[[], Premise]]
 def is_bounded(spec: Specification, tuples: Tuples) -> Formula:
     """Return a formula which implies that the set is finite."""
     infinite = [each for each in tuples.variables if each.sort not in spec.finite_sorts]
-    return closed(tuples.variables, tuples.body >> conjunction(*(_is_in_use(spec, each) for each in infinite)))
+    return closed(tuples.variables, tuples.body >> conjunction(*(is_in_use(spec, each) for each in infinite)))
 
 
-def _is_in_use(spec: Specification, element: Variable) -> Formula:
+def contributes(size: Size | Count) -> Formula:
+    """Return the condition that its member adds something to a size or a total."""
+    return size.body if size.weight is ONE else conjunction(size.body, size.weight != ZERO)
+
+
+def is_in_use(spec: Specification, element: Variable) -> Formula:
+    """Return the condition that an element is among the finitely many in use."""
     return spec.used[element.sort](element) if element.sort in spec.used else FALSE
 
 
@@ -64,15 +84,16 @@ def list_premises(spec: Specification) -> Premises:
     """Return the premises by which finitely many elements are in use, and each size is that of a finite set."""
     premises: Premises = {}
     for sort in spec.used:
-        premises[f"no {name_of(sort)} is in use initially"] = partial(_starts_unused, spec, sort)
-        symbols = frozenset(symbols_of(_is_in_use(spec, Variable("x", sort))))
+        if spec.initially and sort not in spec.used_initially:
+            premises[f"no {name_of(sort)} is in use initially"] = partial(_starts_unused, spec, sort)
+        symbols = frozenset(symbols_of(is_in_use(spec, Variable("x", sort))))
         for action in spec.actions.values():
             if not symbols.isdisjoint(action.updates):
                 premises[f"{action.name} uses no other {name_of(sort)}"] = partial(_uses_parameters, spec, sort, action)
     for size in spec.sizes.values():
-        premises[f"{size.name} counts a finite set"] = partial(_counts_finite_set, spec, size, _reachable)
+        premises[f"{size.name} {COUNTS_FINITE_SET}"] = partial(_counts_finite_set, spec, size, _reachable)
         # The proofs that the invariants hold initially assume facts of sizes, so they need this without the invariants.
-        premises[f"{size.name} counts a finite set initially"] = partial(_counts_finite_set, spec, size, _initial)
+        premises[f"{size.name} {COUNTS_FINITE_SET} initially"] = partial(_counts_finite_set, spec, size, _initial)
     return premises
 
 
@@ -90,19 +111,22 @@ def _initial(spec: Specification) -> dict[str, Formula]:
 
 def _starts_unused(spec: Specification, sort: Sort) -> Premise:
     element = Variable("x", sort)
-    return Premise((element,), _initial(spec), ~_is_in_use(spec, element))
+    return Premise((element,), _initial(spec), ~is_in_use(spec, element))
 
 
 def _uses_parameters(spec: Specification, sort: Sort, action: Action) -> Premise:
     element = Variable("x", sort)
-    before = _is_in_use(spec, element)
+    before = is_in_use(spec, element)
     allowed = disjunction(before, *(element == each for each in action.parameters if each.sort is sort))
     hypotheses = _reachable(spec) | {f"guard {label}": guard for label, guard in action.guards.items()}
     return Premise((*action.parameters, element), hypotheses, substitute(before, {}, action.updates) >> allowed, action)
 
 
 def _counts_finite_set(spec: Specification, size: Size, states: Callable[[Specification], dict[str, Formula]]) -> Premise:
-    return Premise(size.parameters, states(spec), is_bounded(spec, Tuples((size.member,), size.body)))
+    counted = contributes(size)
+    inner = tuple(each for each in spec.sizes.values() if each in sizes_of(counted))
+    hypotheses = states(spec) | dict(_list_size_facts(inner))
+    return Premise(size.parameters, hypotheses, is_bounded(spec, Tuples((size.member,), counted)))
 
 
 # ---- sizes
@@ -118,9 +142,10 @@ def _list_size_facts(sizes: tuple[Size, ...]) -> tuple[tuple[str, Formula], ...]
     facts = []
     for size in sizes:
         term = count(size, size.parameters)
-        fact = (term >= ZERO) & iff(term > ZERO, for_some((size.member,), size.body))
+        has_member = for_some((size.member,), contributes(size))
+        fact = (term == ZERO) | has_member if size.is_total else (term >= ZERO) & iff(term > ZERO, has_member)
         facts.append((f"size {size.name}", closed(size.parameters, fact)))
-    for small, large in permutations(sizes, 2):
+    for small, large in permutations((size for size in sizes if not size.is_total), 2):
         if small.member.sort is large.member.sort:
             facts.append((f"size {small.name} within {large.name}", _bound(small, large)))
     return tuple(facts)
@@ -140,7 +165,8 @@ def _bound(small: Size, large: Size) -> Formula:
 
 def step_facts(spec: Specification, action: Action) -> dict[str, Formula]:
     """Return what is true of the sizes after a step of the action, as named hypotheses about its parameters."""
-    changed = (size for size in spec.sizes.values() if not action.updates.keys().isdisjoint(symbols_of(size.body)))
+    sizes = (size for size in spec.sizes.values() if not size.is_total)
+    changed = (size for size in sizes if not action.updates.keys().isdisjoint(symbols_of(size.body)))
     return {f"given next {size.name}": closed(size.parameters, conjunction(*_relate(size, action))) for size in changed}
 
 

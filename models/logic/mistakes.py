@@ -138,7 +138,7 @@ def require_substance(spec: Specification) -> None:
         raise Mistake("", f"{spec.name} has nothing to prove: declare a property with the decorator `invariant`")
     if not spec.actions:
         raise Mistake("", f"nothing ever happens in {spec.name}: declare a step with the decorator `action`")
-    if not spec.initially:
+    if not spec.initially and (spec.properties or any(theorem.start is None for theorem in spec.theorems.values())):
         raise Mistake("", f"{spec.name} may start in any state: say with `init` in which it starts")
     _require_start(spec)
     for action in spec.actions.values():

@@ -107,7 +107,7 @@ def _add_sizes(spec: Specification, plain: Obligation) -> Obligation:
 
 def _add_sums(spec: Specification, plain: Obligation) -> Obligation:
     """Add what is true of sums wherever the facts about sizes are assumed, except in the proofs that sums are finite."""
-    if plain.target == FINITENESS or not any(map(finiteness.is_counting_fact, plain.hypotheses)):
+    if finiteness.COUNTS_FINITE_SET in plain.action or not any(map(finiteness.is_counting_fact, plain.hypotheses)):
         return plain
     premise = finiteness.Premise(plain.variables, plain.hypotheses, plain.goal, plain.step)
     return replace(plain, hypotheses=plain.hypotheses | sum_facts(spec, premise))

@@ -26,9 +26,11 @@ def deny_premises(spec: Specification, claim: Property) -> Iterator[Property]:
     for number, (variables, premise) in enumerate(_list_premises(body, claim.variables, TRUE), start=1):
         name = f"(premise {number}) {claim.name}"
         if claim.kind is Kind.STEP:
-            yield Property(name, Kind.STEP, text(premise), variables, partial(_remove_primes, ~premise, primes))
+            yield Property(
+                name, Kind.STEP, text(premise), variables, partial(_remove_primes, ~premise, primes), inherits=claim.hypotheses
+            )
         else:  # No proof assumes a corollary, unless it names it.
-            yield Property(name, Kind.COROLLARY, text(premise), variables, ~premise)
+            yield Property(name, Kind.COROLLARY, text(premise), variables, ~premise, inherits=claim.hypotheses)
 
 
 def _list_premises(formula: Formula, variables: Variables, given: Formula) -> Iterator[tuple[Variables, Formula]]:

@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any
 
 from kubeproof.models.logic.actions import Action
@@ -257,3 +257,31 @@ class Search:
         """Say how far the search has come."""
         searched = [instance for instance in self._instances if instance.searched > 0]
         return "; ".join(f"{instance.searched} steps with {instance.runs.described() or 'no elements'}" for instance in searched)
+
+
+class Searches:
+    """A `Search` for each variant of a specification, so that each property is judged under its own hypotheses."""
+
+    def __init__(self, spec: Specification, check_limits: Callable[[], None]) -> None:
+        self._spec = spec
+        variants = {id(variant): variant for variant in map(spec.select_for, (None, *spec.properties.values()))}
+        self._searches = {key: Search(variant, check_limits) for key, variant in variants.items()}
+
+    def select_for(self, target: Property | None) -> Search:
+        """Return the search that is responsible for a property."""
+        return self._searches[id(self._spec.select_for(target))]
+
+    def deepen(self) -> None:
+        """From now on, also search for long runs that need not be shortest ones."""
+        for search in self._searches.values():
+            search.deepen()
+
+    def find(self, list_targets: Callable[[], Sequence[Property]], budget_s: float) -> Iterator[ViolatingRun]:
+        """Like `Search.find`. The variants that have targets share the time."""
+
+        def list_own(search: Search) -> list[Property]:
+            return [target for target in list_targets() if self.select_for(target) is search]
+
+        searches = dict.fromkeys(map(self.select_for, list_targets()))
+        for search in searches:
+            yield from search.find(partial(list_own, search), budget_s / len(searches))

@@ -30,7 +30,9 @@ class SourceWriter:
     """Writes source for a module with this namespace, which may call a symbol by another name than the specification does."""
 
     def __init__(self, spec: Specification, namespace: Mapping[str, object]) -> None:
-        self._spec = spec
+        # The module has the specification as it was declared, and this may be a variant.
+        same = (value for value in namespace.values() if isinstance(value, Specification) and value.symbols is spec.symbols)
+        self._spec = next((value for value in same if value.name == spec.name), spec)
         self._names = {id(value): name for name, value in reversed([*namespace.items()])}
         self._constants: dict[Symbol, str] = {value.symbol: name for name, value in namespace.items() if _is_constant(value)}
         self._namespace = namespace
@@ -46,6 +48,8 @@ class SourceWriter:
     def _write_invariant(self, invariant: Property) -> str:
         parameters = ", ".join(f"{each.name}: {self._name(each.sort, each.sort.__name__)}" for each in invariant.variables)
         decorator = f"@{self._name(self._spec, self._spec.name)}.invariant"
+        if invariant.assumes:
+            decorator += f"(assumes=[{', '.join(self._name(each, repr(each)) for each in invariant.assumes)}])"
         return f"{decorator}\ndef {invariant.name}({parameters}):\n    return {self._write(invariant.holds())}"
 
     def _name(self, value: object, default: str) -> str:

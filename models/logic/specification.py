@@ -800,7 +800,7 @@ class Specification:
         changed = {axiom.name for axiom in mutant.axioms}
         definitions = {sort: each for sort, each in self.definitions.items() if changed.isdisjoint(each.state_axioms())}
         wrong = replace(self, actions=actions, axioms=axioms, lemmas=lemmas, definitions=definitions)
-        return replace(wrong._variants.erase(mutant.lacks), lemmas={}) if mutant.lacks else wrong
+        return replace(wrong.relax(mutant.lacks), lemmas={}) if mutant.lacks else wrong
 
     # ---- hypotheses (variants.py)
 
@@ -842,6 +842,10 @@ class Specification:
     def without(self, *hypotheses: Hypothesis) -> Specification:
         """Return the variant in which these hypotheses are off. It lacks the claims that need them."""
         return self._variants.select(Switches(frozenset(), frozenset(hypotheses)))
+
+    def relax(self, hypotheses: Iterable[Hypothesis]) -> Specification:
+        """Like `without`, but it keeps all claims, which may then be false."""
+        return self._variants.erase(frozenset(hypotheses))
 
     def under(self, hypotheses: Iterable[Hypothesis]) -> Specification:
         """Return the variant in which these hypotheses and the met ones hold, and all others are off."""

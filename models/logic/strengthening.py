@@ -7,7 +7,7 @@ It is a guess, which the prover must confirm.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from itertools import count
 from random import Random
@@ -39,18 +39,20 @@ WALK_STEPS = 30
 _NOTHING = Property("nothing", Kind.INVARIANT, "Every state violates this.", (), FALSE)
 
 
-def strengthen(spec: Specification, is_open: Callable[[str], bool], check_limits: Callable[[], None]) -> Iterator[Specification]:
+def strengthen(
+    spec: Specification, is_open: Callable[[str], bool], check_limits: Callable[[], None], taken: Collection[str] = ()
+) -> Iterator[Specification]:
     """Yield specifications that have some of the properties and new invariants, and that seem to be inductive.
 
     If a property of one `is_open` even afterwards, the guess may rest on the few elements, and is repaired with more of them.
-    Later ones come from more candidates. Raises TimeoutError.
+    Later ones come from more candidates. No new invariant has a name that is `taken`. Raises TimeoutError.
     """
     every = list_sizes(spec)
     small = [sizes for sizes in every if max(sizes.values(), default=0) <= ELEMENTS_MAX or sizes in spec.universes]
     larger = [sizes for sizes in every if sizes not in small][:LARGER_SIZES_MAX]
     instances = [_Instance(spec, sizes) for sizes in small]
     # Properties may be proven by different guesses, which are then pasted into one file.
-    names = (name for number in count(1) if (name := f"auxiliary_{number}") not in spec.properties)
+    names = (name for number in count(1) if (name := f"auxiliary_{number}") not in (*spec.properties, *taken))
     for shape in SHAPES:
         if not list_widths(spec, shape.extra):
             continue

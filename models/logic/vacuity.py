@@ -29,7 +29,7 @@ def _has_run(spec: Specification, theorem: Theorem, limit_s: float) -> bool:
     if any(find_lasso(spec, theorem, script, limit_s, misses=False) for script in scripts):
         return True
     assumptions = theorem.assumptions
-    classes = (each for name in assumptions.fair for each in assumptions.class_parameters(spec.actions[name]))
+    classes = (each for action in assumptions.list_fair_actions(spec) for each in assumptions.class_parameters(action))
     may_block = any(fair.despite for fair in assumptions.fair.values())
     if not assumptions.stable and not may_block and all(each.sort is not Real for each in classes):
         # Fairness alone excludes no finite run: it can go on with the fair classes in turn (machine closure; Abadi and Lamport).

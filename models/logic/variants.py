@@ -10,7 +10,7 @@ the claims with no others. So all that its proof assumes is proven of all its ru
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
@@ -97,20 +97,25 @@ class Variants:
 
     def erase(self, hypotheses: Collection[Hypothesis]) -> Specification:
         """Return the specification without the mechanisms of these hypotheses. It still has the claims that need them."""
-        spec = self._spec
-        actions = dict(spec.actions)
-        for guard, hypothesis in self.guards.items():
-            name, _, label = guard.partition(".")
-            if label not in actions[name].assumes:  # The claim that names the hypothesis may be dropped.
-                actions[name] = actions[name].copy()
-                actions[name].assumes[label] = hypothesis
+        spec = bind_guards(self._spec)
         return replace(
             spec,
-            actions={name: action.without(hypotheses) for name, action in actions.items()},
+            actions={name: action.without(hypotheses) for name, action in spec.actions.items()},
             axioms={name: axiom for name, axiom in spec.axioms.items() if axiom.under not in hypotheses},
             theorems={name: theorem.without(hypotheses) for name, theorem in spec.theorems.items()},
             assumed=[guard for guard in spec.assumed if self.guards.get(guard) not in hypotheses],
         )
+
+
+def bind_guards(spec: Specification, unused: Iterable[Hypothesis] = ()) -> Specification:
+    """Return the specification whose actions know what `Hypothesis.guards` says, so that it outlasts the claims that name it."""
+    actions = dict(spec.actions)
+    for guard, hypothesis in _list_guards(spec, unused):
+        name, _, label = guard.partition(".")
+        if label not in actions[name].assumes:
+            actions[name] = actions[name].copy()
+            actions[name].assumes[label] = hypothesis
+    return spec if actions == spec.actions else replace(spec, actions=actions)
 
 
 def _list_declarations(spec: Specification) -> list[object]:
@@ -118,8 +123,8 @@ def _list_declarations(spec: Specification) -> list[object]:
     return [*spec.actions.values(), *spec.axioms.values(), *spec.assumed, *claims]
 
 
-def _list_guards(spec: Specification) -> Iterator[tuple[str, Hypothesis]]:
-    named = {guard: hypothesis for hypothesis in reversed(spec.list_named_hypotheses()) for guard in hypothesis.guards}
+def _list_guards(spec: Specification, unused: Iterable[Hypothesis] = ()) -> Iterator[tuple[str, Hypothesis]]:
+    named = {guard: hypothesis for hypothesis in (*unused, *spec.list_named_hypotheses()) for guard in hypothesis.guards}
     for name, action in spec.actions.items():
         for label in action.guards:
             if hypothesis := action.assumes.get(label) or named.get(f"{spec.name}.{name}.{label}"):

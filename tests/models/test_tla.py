@@ -7,7 +7,7 @@ import pytest
 import tree_sitter
 import tree_sitter_tlaplus
 
-from kubeproof.conformance.proofs.tla import export
+from kubeproof.conformance.proofs.tla import export, is_expressible
 from kubeproof.models import catalogue
 from kubeproof.models.logic import Element, Formula, Real, Script, Specification, exists, forall, ite, number
 from kubeproof.models.logic.text import text
@@ -92,13 +92,17 @@ def build_awkward():
 
 @pytest.mark.parametrize("name", catalogue.NAMES)
 def test_a_shipped_module_parses_and_its_configuration_checks_every_claim(name, tmp_path):
-    module, configuration = (path.read_text() for path in export(name, tmp_path))
-    defined = list_definitions(module)
-    checked = re.findall(r"(?m)^(?:INVARIANT|PROPERTY) (\w+)$", configuration)
+    texts = [path.read_text() for path in export(name, tmp_path)]
+    claims = set()
+    for module, configuration in zip(texts[::2], texts[1::2], strict=True):
+        defined = list_definitions(module)
+        checked = re.findall(r"(?m)^(?:INVARIANT|PROPERTY) (\w+)$", configuration)
+        assert len(set(defined)) == len(defined)
+        assert set(checked) <= set(defined)
+        claims.update(checked)
     spec = catalogue.load(name)
-    assert len(set(defined)) == len(defined)
-    assert set(checked) <= set(defined)
-    assert len(checked) >= len(spec.properties) + sum(bool(theorem.source) for theorem in spec.theorems.values())
+    theorems = [theorem for theorem in spec.theorems.values() if theorem.source and is_expressible(theorem)]
+    assert len(claims) >= len(spec.properties) + len(theorems)
 
 
 def test_the_parser_rejects_a_broken_module():

@@ -9,6 +9,7 @@ from kubeproof.conformance.proofs.describe import (
     STRENGTHS,
     build_statement,
     describe_change,
+    list_fault_remarks,
     list_guard_remarks,
     state_specification,
     warn_of_claim,
@@ -46,6 +47,7 @@ def tabulate_specification(spec: Specification) -> Iterator[str]:
     yield table(("axiom", "because", "formula"), axioms)
     for action in spec.actions.values():
         yield f"## {action.name}\n"
+        yield from (f"{remark}\n" for remark in list_fault_remarks(action))
         yield table(("guard", "what it says", "action", "remark", "formula"), _list_guard_rows(spec, action))
     yield "## Lemmas\n"
     lemmas = [(code(lemma.name), lemma.sentence or format_formula(lemma.formula), lemma.action) for lemma in spec.lemmas.values()]

@@ -10,9 +10,9 @@ from tools.manual.markdown import code, table
 
 METHODS = {
     "Specification": "relation function constant natural integer enumeration majorities quorums size axiom init action "
-    "invariant corollary step lemma finite in_use picture sometimes admits mutant never needs_not",
-    "Action": "require add remove assign set",
-    "Liveness": "every stop calms fair assume settles leads_to the",
+    "invariant corollary step lemma finite in_use picture sometimes admits mutant never needs needs_not",
+    "Action": "require assume violate add remove assign set",
+    "Liveness": "every start_anywhere start_initially stop calms fair assume settles leads_to the",
     "View": "all holds those value",
 }
 """What a specification's file calls. The other methods serve the readers."""

@@ -27,8 +27,10 @@ from kubeproof.conformance.commands.prove.job import prove_specifications
 from kubeproof.conformance.commands.prove.options import ProveOptions
 from kubeproof.conformance.commands.prove.presenter import ProofPresenter
 from kubeproof.conformance.commands.prove.text import format_strengthenings, summarize_proofs
+from kubeproof.impl.release import DEFAULT_RELEASE
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.proofs.releases import Releases
     from kubeproof.conformance.run.verdict import Result
     from kubeproof.conformance.workers.cluster import Cluster
 
@@ -44,6 +46,11 @@ complete_specification = make_id_completer("specification", manual.SPECIFICATION
     metavar="NAME",
     shell_complete=make_id_completer("property"),
     help="Prove only this property and its dependencies.",
+)
+@click.option(
+    "--release",
+    metavar="VERSION",
+    help=f"Count what this Kubernetes or etcd has fixed as met, such as 1.34 or 3.5.12 (default: {DEFAULT_RELEASE}).",
 )
 @jobs_option
 @click.option("--mutants", is_flag=True, help="Check incorrect protocols instead: each must violate the expected property.")
@@ -67,9 +74,13 @@ def prove(list_: bool, jobs: int | None, cluster: Cluster | None, report: Report
     """
     options = fill_options(ProveOptions, values)
     if list_:
-        print_listing(_list_properties(options.specs) if options.specs else _list_specifications(), as_json=report.as_json)
+        from kubeproof.conformance.proofs.releases import read_releases
+
+        releases = read_releases(options.release)
+        rows = _list_properties(options.specs, releases) if options.specs else _list_specifications(releases)
+        print_listing(rows, as_json=report.as_json)
         if options.specs and not report.as_json:
-            for line in _explain_listing(options.specs):
+            for line in _explain_listing(options.specs, releases):
                 print_note(line)
         return 0
     pending = prove_specifications(options, report.make_execution(jobs, cluster), report.make_limits(), resumes=True)
@@ -117,7 +128,7 @@ def spec(name: str, folder: Path | None, as_json: bool) -> int:
     return 0
 
 
-def _list_properties(names: Iterable[str]) -> Iterator[dict[str, str]]:
+def _list_properties(names: Iterable[str], releases: Releases) -> Iterator[dict[str, str]]:
     """Yield the properties and theorems that have a sentence. The others only serve their proofs."""
     from kubeproof.conformance.proofs.describe import state_claim
     from kubeproof.conformance.proofs.work import load_specification
@@ -127,22 +138,22 @@ def _list_properties(names: Iterable[str]) -> Iterator[dict[str, str]]:
         for claims in (specification.properties, specification.theorems):
             for id_, claim in claims.items():
                 if claim.sentence:
-                    yield {"spec": name, "property": id_, "description": state_claim(specification, claim)}
+                    yield {"spec": name, "property": id_, "description": state_claim(specification, claim, releases)}
 
 
-def _explain_listing(names: Iterable[str]) -> Iterator[str]:
+def _explain_listing(names: Iterable[str], releases: Releases) -> Iterator[str]:
     """Yield what follows a list of properties: the sentence of each assumption that it names."""
     from kubeproof.conformance.proofs.describe import explain_unmet
     from kubeproof.conformance.proofs.work import load_specification
 
-    if sentences := dict.fromkeys(line for name in names for line in explain_unmet(load_specification(name))):
+    if sentences := dict.fromkeys(line for name in names for line in explain_unmet(load_specification(name), releases)):
         yield from ("Assumed, although real clusters can break it:", *(f"  {line}" for line in sentences))
     yield "These are the claims; nothing was checked. `kubeproof spec SPEC` lists all their assumptions."
 
 
-def _list_specifications() -> Iterator[dict[str, str]]:
+def _list_specifications(releases: Releases) -> Iterator[dict[str, str]]:
     from kubeproof.conformance.proofs.describe import state_specification
     from kubeproof.models import catalogue
 
     for spec in map(catalogue.load, catalogue.NAMES):
-        yield {"spec": spec.name, "description": state_specification(spec)}
+        yield {"spec": spec.name, "description": state_specification(spec, releases)}

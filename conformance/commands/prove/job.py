@@ -37,12 +37,14 @@ def prove_specifications(
     from kubeproof.conformance.proofs.custom import check_all_mutants, prove_all
     from kubeproof.conformance.proofs.custom_file import is_file_name
     from kubeproof.conformance.proofs.prove import load_hints
+    from kubeproof.conformance.proofs.releases import read_releases
     from kubeproof.conformance.proofs.second_opinion import check_satisfiability, require_cvc5
     from kubeproof.conformance.proofs.work import ProofOptions
     from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
     from kubeproof.models.catalogue import LINKS, NAMES
 
     options.require_valid(has_cluster=execution.cluster is not None)
+    releases = read_releases(options.release)
     opinion = None
     if options.second_opinion:
         require_cvc5()
@@ -57,7 +59,9 @@ def prove_specifications(
 
     # A user's file may change a shipped specification that it imports.
     keeps = resumes and not options.update_hints and not any(map(is_file_name, names))
-    how = ProofOptions(execution.make_executor(), hints, options.update_hints, opinion, count, resumes=resumes, keeps=keeps)
+    how = ProofOptions(
+        execution.make_executor(), hints, options.update_hints, opinion, count, resumes=resumes, keeps=keeps, releases=releases
+    )
     if options.mutants:
         return _require_mutant(check_all_mutants(names, how, limits), " ".join(names))
     return prove_all(names, options.property, how, limits, find_ids(options.property or ""))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from kubeproof.conformance.commands.options import Options, reject_option
+from kubeproof.conformance.run.releases import GivenRelease
 
 
 class ProveOptions(Options):
@@ -14,6 +15,7 @@ class ProveOptions(Options):
     explain: bool = False
     second_opinion: bool = False
     update_hints: bool = False
+    release: GivenRelease = None
 
     kind = "proof"
     patterns = ("specs",)

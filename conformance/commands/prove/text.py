@@ -19,6 +19,7 @@ from kubeproof.conformance.run.details.proof import (
     ProofDetails,
     SolverDetails,
     group_hypotheses,
+    warn_of_fixes,
     warn_of_unmet,
 )
 from kubeproof.conformance.run.gaps import GapKind
@@ -28,6 +29,12 @@ from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 NAME_WIDTH = 44
 ASSUMPTIONS_SHOWN = 20
 INVARIANTS_SHOWN = 10
+NEEDS = {
+    "needed": "without {}, a run violates it",
+    "needless": "{} is needless: it is also proven without that, so remove it from `assumes`",
+    "label": "{} is only a label, which no proof uses: say what it stands for with `do.assume` or `do.violate`",
+    "unknown": "without {}, neither a counterexample nor a proof was found: `needs` declares a run",
+}
 
 
 def is_exception(result: Result) -> bool:
@@ -133,8 +140,11 @@ def format_proof(result: Result, explain: bool, named: Collection[str] = (), ear
         explanation = detail(explanation, "proof outline", 1)
     shown = [each for each in earlier if not _is_auxiliary(each, named)]
     told = {name for each in shown for name in list_unmet(each)}
-    body = [*_state_claim(result), *_format_failure(result), *_explain_states(details), *_warn(result, told), *explanation]
+    body = [*_state_claim(result), *_format_failure(result), *_explain_states(details), *_warn(result, told)]
+    body += [*_format_needs(details, explain), *explanation]
     lines = [*abridge([full_row], [row]), *indent(body)]
+    if list_unmet(result) and not _is_auxiliary(result, named) and _follows_guarantee(result, shown):
+        lines = ["", f"What further assumptions would add to {make_printable(details.spec or '')}:", *lines]
     if explain or not _is_auxiliary(result, named):
         return lines
     if result.verdict is Verdict.HOLDS:
@@ -142,6 +152,20 @@ def format_proof(result: Result, explain: bool, named: Collection[str] = (), ear
     if _is_cut_short(result) and any(map(_is_cut_short, shown)):
         return detail(lines, "unfinished supporting check", 1)
     return lines
+
+
+def _follows_guarantee(result: Result, shown: Sequence[Result]) -> bool:
+    """Return whether the previous row is a guarantee of the same specification."""
+    if not shown or shown[-1].verdict is not Verdict.HOLDS or list_unmet(shown[-1]):
+        return False
+    return shown[-1].subject.rpartition(" ")[0] == result.subject.rpartition(" ")[0]
+
+
+def _format_needs(details: ProofDetails, explain: bool) -> Iterator[str]:
+    for need in details.needs or ():
+        yield NEEDS[need.status].format(need.hypothesis)
+        if picture := indent(need.picture, "  "):
+            yield from picture if explain else detail(picture, "counterexample", 1)
 
 
 def _state_claim(result: Result) -> Iterator[str]:
@@ -154,12 +178,16 @@ def _state_claim(result: Result) -> Iterator[str]:
             yield f"sanity check of the model: {details.sentence}" if details.strength is UNSET else details.sentence
     elif details.formula and result.verdict is Verdict.HOLDS:
         yield f"This is always true, for all values of its variables: {details.formula}"
+    if details.start:
+        yield details.start
 
 
 def _warn(result: Result, told: Collection[str]) -> Iterator[str]:
     """Yield why a proof is no guarantee, with the sentence of each hypothesis that has not been `told`."""
     names = list_unmet(result)
     if not names:
+        if result.verdict is Verdict.HOLDS and (fixes := warn_of_fixes(result.get_details(ProofDetails).hypotheses or ())):
+            yield fixes
         return
     new = [each for each in result.get_details(ProofDetails).hypotheses or () if each.unmet and each.name not in told]
     if len(new) == len(names):
@@ -167,7 +195,7 @@ def _warn(result: Result, told: Collection[str]) -> Iterator[str]:
         yield f"proven only under {which}, which real clusters can break:"
     else:
         yield f"{warn_of_unmet(names)} {'(see above, and here):' if new else '(see above)'}"
-    yield from (f"  {each.name}: {each.sentence}" for each in new)
+    yield from (f"  {each.describe()}" for each in new)
 
 
 def _explain_states(details: ProofDetails) -> Iterator[str]:
@@ -303,7 +331,7 @@ def format_assumptions(results: Sequence[Result], explain: bool) -> Iterator[str
     told = {name for result in results if not is_supporting(result) for name in list_unmet(result)}
     lines = []
     for title, group in group_assumptions(results).items():
-        if sentences := indent([f"{each.name}: {each.sentence}" for each in group if each.name not in told], "  "):
+        if sentences := indent([each.describe() for each in group if each.name not in told], "  "):
             lines += [f"{title}:", *keep_first(sentences, ASSUMPTIONS_SHOWN, "more assumption")]
     # Without any proof, they are no limit of a result.
     yield from lines if explain or any(results) else detail(lines, "assumption list", 1)

@@ -90,6 +90,8 @@ def make_entry_jobs(entry: Entry, project: Project, given: VerifyOptions, execut
     make_jobs: Callable[..., Iterable[Job]] = import_module(f"{package}.job").make_jobs
     if given.release and isinstance(options, FailoverOptions | CampaignOptions | ScheduleOptions):
         options = structs.replace(options, release=given.release)
+    if isinstance(options, ProveOptions):
+        options = structs.replace(options, release=given.release or options.release or project.release)
     match options:
         case SimulateOptions(system="cluster") if given.release:
             return make_jobs(structs.replace(options, release=given.release), execution)

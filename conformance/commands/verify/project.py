@@ -75,7 +75,7 @@ class Project(msgspec.Struct, forbid_unknown_fields=True):
     kinds: list[Description] = []
     operators: list[OperatorOptions] = []
     release: GivenRelease = None
-    """The release of Kubernetes for all manifests, scenarios and operators that name none themselves."""
+    """The release of Kubernetes for all manifests, scenarios, proofs and operators that name none themselves."""
     custom_controllers: list[str] = []
     """The controllers in the audit logs of `check` that are not compared with the reference."""
     failover: list[str | FailoverOptions] = []

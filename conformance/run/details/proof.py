@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from typing import Literal
 
 from msgspec import UNSET, Struct, UnsetType
 
@@ -27,9 +28,27 @@ class NamedHypothesis(Struct):
     sentence: str
     """What it says."""
     unmet: bool
-    """Whether a release can break it by itself, with its default settings."""
+    """Whether the selected release can break it by itself, with its default settings."""
     unproven_link: bool = False
     """Whether it is a claim about a layer below that no link proves. Other hypotheses are about the world."""
+    fixed_in: list[str] | UnsetType = UNSET
+    """The first releases that meet it, such as `etcd 3.5.13`."""
+
+    def describe(self) -> str:
+        """Return its name, its sentence and its fixes."""
+        fixes = f" (met since {', '.join(self.fixed_in)})" if self.fixed_in else ""
+        return f"{self.name}: {self.sentence}{fixes}"
+
+
+class Need(Struct):
+    """Whether a property of a custom specification needs one of its unmet hypotheses."""
+
+    hypothesis: str
+    """The name of the hypothesis."""
+    status: Literal["needed", "needless", "label", "unknown"]
+    """Without it the property is violated, or proven; or the hypothesis stands for nothing; or neither was shown."""
+    picture: list[str] = []
+    """The counterexample without it, as lines of text."""
 
 
 def warn_of_unmet(names: Sequence[str]) -> str:
@@ -40,12 +59,19 @@ def warn_of_unmet(names: Sequence[str]) -> str:
     return f"proven only under the {noun} {', '.join(names)}, which real clusters can break"
 
 
+def warn_of_fixes(hypotheses: Iterable[NamedHypothesis]) -> str:
+    """Return what stands beside a guarantee that older releases do not give. For any other it is empty."""
+    fixes = [f"{each.name} (since {', '.join(each.fixed_in)})" for each in hypotheses if each.fixed_in]
+    return f"proven for the releases that meet {' and '.join(fixes)}" if fixes else ""
+
+
 def group_hypotheses(hypotheses: Iterable[NamedHypothesis]) -> dict[str, list[NamedHypothesis]]:
     """Return each hypothesis once, under the title of its kind, first those that a release does not meet."""
     distinct = {hypothesis.name: hypothesis for hypothesis in hypotheses}.values()
-    met = [each for each in distinct if not each.unmet]
+    met = [each for each in distinct if not each.unmet and not each.fixed_in]
     groups = {
         "Assumed, although real clusters can break it": [each for each in distinct if each.unmet],
+        "Met by the selected release, but not by older ones": [each for each in distinct if each.fixed_in and not each.unmet],
         "Assumed of the underlying systems, without a proof": [each for each in met if each.unproven_link],
         "Assumed of the system and its users": [each for each in met if not each.unproven_link],
     }
@@ -84,6 +110,10 @@ class ProofDetails(SolverDetails):
     """The assumptions under which it holds."""
     hypotheses: list[NamedHypothesis] | UnsetType = UNSET
     """The named hypotheses on which it rests, also those of other specifications, through all links."""
+    needs: list[Need] | UnsetType = UNSET
+    """For a custom specification, what happens without each of its own unmet hypotheses."""
+    start: str | UnsetType = UNSET
+    """For a theorem that needs no initial state, the states from which it holds."""
     links: list[str] | UnsetType = UNSET
     """The links to other specifications, whose obligations are among its own."""
     graph: list[str] | UnsetType = UNSET

@@ -85,8 +85,8 @@ class TheoremWriter:
     def _define_fairness(self, theorem: Theorem, scope: Scope) -> str:
         assumptions = theorem.assumptions
         items = []
-        for name, fair in assumptions.fair.items():
-            action = self._writer.spec.actions[name]
+        for action in assumptions.list_fair_actions(self._writer.spec):
+            fair = assumptions.fair[action.name]
             classes = assumptions.class_parameters(action)
             inner = self._writer.bind(classes, scope)
             others = [parameter for parameter in action.parameters if parameter not in inner]

@@ -1,0 +1,53 @@
+"""Checks logs against a system as it is released, so that a step may break an unmet hypothesis.
+
+A property that assumes the hypothesis says nothing from that step on.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from kubeproof.conformance.run.format import CheckedTrace
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.validation.checking import check_logs
+from kubeproof.conformance.validation.events import Log
+from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
+from kubeproof.models.logic.formulas import FALSE
+from kubeproof.models.logic.specification import Property, Specification
+
+
+def check_as_released(spec: Specification, logs: Sequence[Log], limits: Limits, properties: Sequence[Property]) -> CheckedTrace:
+    """Like `check_logs`, for logs that a user has written."""
+    if not spec.mechanisms:
+        return check_logs(spec, logs, limits, properties, suggests_header=True)
+    logs = [[*log] for log in logs]
+    released = spec.relax(each for each in spec.mechanisms if each.unmet)
+    judged = {claim.name: claim for claim in properties}
+    excused: dict[str, str] = {}
+    while True:
+        checked = check_logs(released, logs, limits, [*judged.values()], suggests_header=True)
+        claim = judged.pop(_name_violated(checked), None)
+        if claim is None or not (assumed := [each.name for each in spec.list_hypotheses(claim) if each in spec.mechanisms]):
+            break
+        strict = check_logs(_enforce_hypotheses(spec, claim), logs, limits, [claim])
+        if not strict.account.findings and strict.account.gaps:
+            return strict
+        if _name_violated(strict) != FOLLOWS:
+            break
+        excused[claim.name] = f"the trace violates it, but is outside of what it assumes: {', '.join(assumed)}"
+    checked.account.outside.update(excused)
+    return checked._replace(remarks=[*checked.remarks, *(f"{name}: {reason}" for name, reason in excused.items())])
+
+
+def _name_violated(checked: CheckedTrace) -> str:
+    return next((finding.property for finding in checked.account.findings), "")
+
+
+def _enforce_hypotheses(spec: Specification, claim: Property) -> Specification:
+    """Return the variant of a claim. An excluded fault is never enabled, since a log may still name it."""
+    variant = spec.select_for(claim)
+    excluded = {name: action.copy() for name, action in spec.actions.items() if name not in variant.actions}
+    for action in excluded.values():
+        action.guards = {"excluded": FALSE}
+    return replace(variant, actions=variant.actions | excluded)
