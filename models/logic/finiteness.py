@@ -39,6 +39,8 @@ from kubeproof.models.logic.rewriting import closed, count, for_some, sizes_of, 
 from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.theorems import Tuples
 
+COUNTS_FINITE_SET = "counts a finite set"
+"""Is in the names of the premises on which the facts about sizes rest, also for an arbitrary first state."""
 SUM_FACT = "given (sum) "
 
 
