@@ -6,6 +6,7 @@ structures, `alternation` checks for EPR, `smtlib` writes SMT-LIB, and `text` wr
 """
 
 from kubeproof.models.logic.actions import ANY, Action
+from kubeproof.models.logic.booleans import Boolean
 from kubeproof.models.logic.formulas import (
     FALSE,
     TRUE,
@@ -33,6 +34,7 @@ __all__ = [
     "FALSE",
     "TRUE",
     "Action",
+    "Boolean",
     "Element",
     "Formula",
     "Function",

@@ -6,6 +6,7 @@ import inspect
 from collections.abc import Callable, Collection
 from typing import Any
 
+from kubeproof.models.logic.booleans import read_parameter
 from kubeproof.models.logic.formulas import (
     Formula,
     Function,
@@ -49,7 +50,7 @@ class Action:
         """Create the action that a function declares. Its parameters are the function's annotated ones, without `do`."""
         parameters = annotated_variables(function, besides="do")
         action = cls(function.__name__, parameters, sentence_of(function))
-        if function(action, *parameters) is not None:
+        if function(action, *map(read_parameter, parameters)) is not None:
             raise LanguageError(
                 f"{action.name}: an action returns nothing; state guards with do.require, and updates with do.add"
             )

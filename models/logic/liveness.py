@@ -24,6 +24,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from kubeproof.models.logic.booleans import read_parameter
 from kubeproof.models.logic.composition import Interface, connect
 from kubeproof.models.logic.formulas import (
     TRUE,
@@ -164,7 +165,7 @@ class Liveness:
 
     def _restrict(self, action: str, function: OfParameters, variables: Sequence[Variable]) -> Restriction:
         parameters = find_parameters(self._spec.find_action(action), tuple(inspect.signature(function).parameters))
-        formula = check_formula(function(*parameters))
+        formula = check_formula(function(*map(read_parameter, parameters)))
         _check_variables(f"a condition on {action}", formula, [*variables, *parameters])
         return Restriction(parameters, formula)
 

@@ -12,6 +12,7 @@ from traceback import walk_stack
 from typing import Any, TypeVar, overload
 
 from kubeproof.models.logic.actions import Action, annotated_variables, sentence_of
+from kubeproof.models.logic.booleans import BOOLEANS, Boolean, read_parameter
 from kubeproof.models.logic.definitions import MAJORITIES_MEET, Definition, Enumeration, Majorities, count_majorities
 from kubeproof.models.logic.formulas import (
     TRUE,
@@ -358,11 +359,14 @@ class Specification:
         if any(definition.among is sort for definition in self.definitions.values() if isinstance(definition, Majorities)):
             raise LanguageError(f"enumeration: declare the values of {name_of(sort)} before its majorities")
         definition = Enumeration(sort, tuple(self.function(name, to=sort, rigid=True) for name in names))
-        for name, formula in definition.state_axioms().items():
-            self.axiom(name, formula, "it is an enumeration")
-        self.definitions[sort] = definition
-        self.finite(sort)
+        self._define(definition)
         return tuple(constant() for constant in definition.symbols)
+
+    def _define(self, enumeration: Enumeration) -> None:
+        for name, formula in enumeration.state_axioms().items():
+            self.axiom(name, formula, "it is an enumeration")
+        self.definitions[enumeration.sort] = enumeration
+        self.finite(enumeration.sort)
 
     def majorities(self, name: str, among: Sort, sort: Sort, says: str = "") -> Relation:
         """Declare that `sort` has all sets with more than half of the finite sort `among`; returns the relation "is in"."""
@@ -499,6 +503,11 @@ class Specification:
             raise LanguageError(f"expected one word as the name of an action, got {action.name!r}")
         if action.name in self.actions:
             raise LanguageError(f"{self.name} declares the action {action.name} twice")
+        if Boolean not in self.definitions and any(parameter.sort is Boolean for parameter in action.parameters):
+            object.__setattr__(self, "sorts", tuple(dict.fromkeys((*self.sorts, Boolean))))
+            for constant in BOOLEANS.symbols:
+                self._declare(constant)
+            self._define(BOOLEANS)
         self.note(f"action {action.name}")
         self.actions[action.name] = action
         return action
@@ -574,7 +583,7 @@ class Specification:
             if name in self.lemmas:
                 raise LanguageError(f"{self.name} declares the lemma {name} twice")
             self._known_states(name, using)
-            formula = body(*(self._parameter(action, each) for each in annotated_variables(body)))
+            formula = body(*(read_parameter(self._parameter(action, each)) for each in annotated_variables(body)))
             if not isinstance(formula, Formula):
                 raise LanguageError(f"{name} returns a formula, got {formula!r}")
             self.note(f"lemma {name}")

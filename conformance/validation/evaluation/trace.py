@@ -17,6 +17,7 @@ from kubeproof.conformance.validation.evaluation.majorities import AllMajorities
 from kubeproof.conformance.validation.evaluation.tables import OPEN, Cell, Place, Rows, Universes
 from kubeproof.conformance.validation.events import Event, Header, Log, Named
 from kubeproof.models.logic.actions import Action
+from kubeproof.models.logic.booleans import Boolean
 from kubeproof.models.logic.definitions import Definition, Enumeration, Majorities, Majority
 from kubeproof.models.logic.formulas import Function, Integer, Quantified, Real, Relation, Sort, Symbol, name_of
 from kubeproof.models.logic.rewriting import symbols_of, walk
@@ -461,6 +462,10 @@ class _Resolver:
             if not isinstance(number, int):
                 raise ValueError(f"{field_}: expected an integer, got {_show(value)}")
             return number
+        if sort is Boolean:
+            if not isinstance(value, bool):
+                raise ValueError(f"{field_}: expected true or false, got {_show(value)}")
+            return value
         definition = self._definitions[sort]
         if isinstance(definition, Enumeration):
             name = value if isinstance(value, str) else _show(value)

@@ -19,6 +19,7 @@ from kubeproof.conformance.refinement.judge import Abstract, Call, Facts, Known,
 from kubeproof.conformance.refinement.maps import Progress
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.models.logic.booleans import Boolean
 from kubeproof.models.logic.formulas import Function, Real, Relation, Sort, Symbol
 from kubeproof.models.logic.specification import Specification
 
@@ -179,7 +180,7 @@ def find_elements(specification: Specification, steps: Iterable[MappedStep], fix
             arguments = dict(call.arguments)
             for parameter in specification.actions[call.action].parameters:
                 found[parameter.sort].add(arguments.get(parameter.name))
-    return {sort: tuple(sorted(found[sort] - {None})) for sort in specification.sorts if sort is not Real}
+    return {sort: tuple(sorted(found[sort] - {None})) for sort in specification.sorts if sort not in (Real, Boolean)}
 
 
 def _get_column_sorts(symbol: Symbol | PartialRelation) -> Sequence[Sort]:
