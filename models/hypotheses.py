@@ -21,6 +21,11 @@ ATOMIC_WRITES = Hypothesis(
     " the write",
     like=("api.no_lost_update", "api.deletion_hits_uid"),
 )
+UNDISTURBED_REMOVALS = Hypothesis(
+    "undisturbed_removals",
+    "an object is not written between an API server's decision to remove it and the removal itself",
+    unmet=True,
+)
 FENCING_TOKENS = Hypothesis(
     "fencing_tokens",
     "each write carries a fencing token, a number that grows with each new leader, and the store rejects writes with an older"
@@ -52,6 +57,7 @@ LISTS = Hypothesis(
     "an informer's cache never goes back to an older state, because its lists are consistent reads",
     unmet=True,
     like=("api.view_never_goes_back",),
+    fixed_in="1.35",  # WatchListClient is on by default (client-go, features/known_features.go).
 )
 CURRENT_CACHES = Hypothesis("caches_become_current", "the controller's caches eventually catch up with the stored objects")
 

@@ -16,19 +16,16 @@ from typing import Any
 
 from kubeproof.models import api
 from kubeproof.models.api import Name, Uid, Version
+from kubeproof.models.environment import Cache
+from kubeproof.models.hypotheses import UNDISTURBED_REMOVALS
 from kubeproof.models.links.versions import Objects, Versions, add_invariant
-from kubeproof.models.logic import Action, Formula, Hypothesis, Script, Specification, exists
+from kubeproof.models.logic import Action, Formula, Script, Specification, exists
 from kubeproof.models.logic.formulas import Sort, Symbol, Variable, conjunction, name_of
 from kubeproof.models.logic.links import Call, Joint, Link
 from kubeproof.models.logic.rewriting import substitute
 
 __all__ = ["Objects", "ObjectsOnApi"]
 
-UNDISTURBED_REMOVALS = Hypothesis(
-    "undisturbed_removals",
-    "an object is not written between an API server's decision to remove it and the removal itself",
-    unmet=True,
-)
 WRITES = (api.create, api.update, api.remove_unchanged, api.remove_overtaken)
 OTHER_FORMS = (api.update_unconditionally, api.patch, api.delete, api.delete_by_name)
 """An API server carries these requests out by the actions WRITES (api_on_end_to_end.py)."""
@@ -46,6 +43,7 @@ class ObjectsOnApi:
         """
         self._upper = upper
         self._below: list[str] = []
+        self._above: list[str] = []
         sorts = {sort: own for sort in api.api.sorts for own in upper.sorts if name_of(own) == name_of(sort)}
         if names is not None:
             sorts[Name] = names
@@ -83,9 +81,24 @@ class ObjectsOnApi:
         add_invariant(self.link.product, "ended_was_written", (u,), lower.ended(u) >> was_written)
         self._below.append("uid_has_one_name")
 
+    def link_cache(self, versions: Versions, cache: Cache, using: Sequence[str] = ()) -> None:
+        """Prove that the environment can deliver each outdated version that a client of api.py may have.
+
+        A client has only versions that were written (api.seen_is_written). The proof may assume the upper invariants `using`.
+        """
+        _, *key = cache.make_variables()
+        v = Variable("v", Version)
+        target = versions.objects.find_object(key)
+        is_outdated = self.link.below.written(v) & versions.writes(v, target) & (v != versions.latest(*target))
+        state = [versions.evaluate_at(value, v) for value in cache.get_stored(*key)]
+        add_invariant(
+            self.link.product, f"{cache.name}_has_each_version", (v, *key), is_outdated >> cache.was_stored(*key, *state)
+        )
+        self._above += using
+
     def close(self) -> Link:
         """Complete the link, with the upper witnesses and a mutant in which the store does not compare versions."""
-        self.link.close(below=self._below, omits=OTHER_FORMS)
+        self.link.close(below=self._below, above=self._above, omits=OTHER_FORMS)
         for name, witness in self.link.list_upper_witnesses().items():
             self.link.product.sometimes(
                 name, witness.sentence, self._adapt(witness.script), witness.reaches, without=witness.without
