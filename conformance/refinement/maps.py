@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.explore.system import Local, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Facts, Known, World
 from kubeproof.models.logic.formulas import TRUE, Formula, Sort, Variable
+from kubeproof.models.logic.hypotheses import Hypothesis
 from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.structures import Structure
 
@@ -79,3 +80,9 @@ class RefinementMap(NamedTuple):
     """Lists the components that the liveness theorems need, and the model lacks. The theorems then do not apply to it."""
     hazards: Mapping[str, Sequence[str]] = {}
     """For a theorem that a release does not meet, the hazards that refute it. In a model with any, its goal is a hazard, too."""
+    breaks: Callable[[Model], Sequence[Hypothesis]] = lambda _: ()
+    """Lists the hypotheses that a model does not meet. Its steps must obey the guards of all others."""
+
+    def adapt_to(self, model: Model) -> RefinementMap:
+        """Return the mapping to the specification without the hypotheses that a model breaks, and the theorems that need them."""
+        return self._replace(specification=self.specification.without(*self.breaks(model)))

@@ -11,6 +11,8 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Set
 from dataclasses import dataclass, field
 
+from msgspec import UNSET
+
 from kubeproof.conformance.catalogue import MAPS, load_mappings
 from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
@@ -40,11 +42,12 @@ class Refinement:
     judged: int = 0
     actions: Counter[str] = field(default_factory=Counter)
     refused: list[Refused] = field(default_factory=list)
+    without: list[str] = field(default_factory=list)
 
     def make_details(self) -> RefinementCounts:
         """Return the numbers of steps checked and rejected, of steps by action, and of rejections by reason."""
         refused_by = Counter(step.why.reason for step in self.refused)
-        return RefinementCounts(self.judged, len(self.refused), dict(self.actions), dict(refused_by))
+        return RefinementCounts(self.judged, len(self.refused), dict(self.actions), dict(refused_by), self.without or UNSET)
 
     def describe_rejection(self, model: Model) -> list[str]:
         """Describe the first rejected step, line by line."""
@@ -59,9 +62,8 @@ class Refinement:
 def explain_hypotheses(spec: Specification, refinement: Refinement) -> Iterator[str]:
     """Yield a sentence for each guard that has rejected a step and stands for a named hypothesis."""
     for reason in dict.fromkeys(step.why.reason for step in refinement.refused):
-        for hypothesis in spec.list_own_hypotheses():
-            if f"{spec.name}.{reason}" in hypothesis.guards:
-                yield f"The guard {reason} is the hypothesis {hypothesis.name}: {hypothesis}."
+        if hypothesis := spec.find_hypothesis(reason):
+            yield f"The guard {reason} is the hypothesis {hypothesis.name}: {hypothesis}."
 
 
 def find_refinement_map(name: str, model: Model) -> RefinementMap:
@@ -71,7 +73,7 @@ def find_refinement_map(name: str, model: Model) -> RefinementMap:
     uncovered = []
     for mapping in load_mappings(name):
         if not (unsupported := mapping.leaves_out(model)):
-            return mapping
+            return mapping.adapt_to(model)
         uncovered.append(", ".join(unsupported))
     # A mapping of the model's own system says best what is missing.
     reason = min(uncovered, key=lambda text: text.startswith("other systems"))
@@ -90,7 +92,11 @@ def refine(
     Raises LimitReached, and InvalidInput if an axiom of the specification does not hold or there are no steps to check.
     """
     with pause_collector():
-        return _check_steps(mapping, mapping.read(model, taken), limits, ignoring)
+        result = _check_steps(mapping.adapt_to(model), mapping.read(model, taken), limits, ignoring)
+    taken_actions = (action for name, action in mapping.specification.actions.items() if result.actions[name])
+    broken = *mapping.breaks(model), *(hypothesis for action in taken_actions for hypothesis in action.violates)
+    result.without = [*dict.fromkeys(hypothesis.name for hypothesis in broken)]
+    return result
 
 
 def _check_steps(mapping: RefinementMap, reading: Reading, limits: Limits, ignoring: Set[Symbol]) -> Refinement:

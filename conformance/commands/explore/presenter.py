@@ -322,7 +322,8 @@ def _format_bounds(bounds: Mapping[str, SearchBound]) -> list[str]:
 
 
 def _format_refinement(spec: str, counts: RefinementCounts) -> str:
-    line = f"compared with the specification {spec}: {counts.local_steps:,} distinct steps, {counts.refused:,} rejected"
+    without = f", without assuming {', '.join(counts.without)}" if counts.without else ""
+    line = f"compared with the specification {spec}{without}: {counts.local_steps:,} distinct steps, {counts.refused:,} rejected"
     if counts.refused_by:
         return f"{line}: {', '.join(f'{count:,} by {reason}' for reason, count in counts.refused_by.items())}"
     unused = [name for name, count in counts.actions.items() if not count]

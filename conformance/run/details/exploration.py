@@ -32,6 +32,8 @@ class RefinementCounts(Struct):
     """For each action of the specification, the number of steps that took it."""
     refused_by: dict[str, int] = {}
     """The number of rejected steps for each reason, such as a guard."""
+    without: list[str] | UnsetType = UNSET
+    """The hypotheses that the explored system breaks. The properties that need one of them do not carry over to it."""
 
 
 class LastStep(Struct):

@@ -25,6 +25,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WO
 from kubeproof.conformance.systems.kubernetes.model.leadership import LEASES
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, MappedStep
+from kubeproof.models.hypotheses import DURABLE_LOG, KNOWN_OUTCOMES, LISTS, ONE_WRITER
+from kubeproof.models.logic import Hypothesis
 
 
 class FailoverStep(NamedTuple):
@@ -37,10 +39,15 @@ class FailoverStep(NamedTuple):
 
 
 def build_failover_mapping(
-    mapping_class: type[Abstraction], leaves_out: Callable[[Cluster], list[str]], *, stops_at_rejections: bool = False
+    mapping_class: type[Abstraction],
+    leaves_out: Callable[[Cluster], list[str]],
+    *,
+    breaks: Callable[[Cluster], list[Hypothesis]] = lambda _: [],
+    stops_at_rejections: bool = False,
 ) -> RefinementMap:
     """Return the RefinementMap for a mapping class. A state's objects count as created in the order of the class's `kinds`.
 
+    The restore of a backup is no step of a specification. It starts another run, to which only theorems from any state apply.
     With `stops_at_rejections`, it omits the states that only rejected steps lead to. Other guards fail there as a consequence.
     """
     # Each fault of this model takes from a budget. Other moves with such an action have to happen, as when a kubelet reports that
@@ -79,6 +86,9 @@ def build_failover_mapping(
 
         world = mapping_class(()).build_world()
         steps = [*taken]
+        assert isinstance(cluster, Cluster)
+        if list_restores(cluster):
+            steps = [step for step in steps if not _is_restore(cluster, step)]
         if stops_at_rejections:
             steps = [*_select_until_rejected(model, steps, translate, StepChecker(mapping_class.specification, world))]
         return Reading(world, [], steps, translate, progress=progress)
@@ -88,7 +98,18 @@ def build_failover_mapping(
             return ["the failover model with informers, which has no workload, or every_order, or a bug of the scheduler"]
         return leaves_out(model.system) if isinstance(model.system, Cluster) else ["other systems than failover"]
 
-    return RefinementMap(mapping_class.specification, list_uncovered, read)
+    def list_broken(model: Model) -> list[Hypothesis]:
+        assert isinstance(model.system, Cluster)
+        return breaks(model.system)
+
+    return RefinementMap(mapping_class.specification, list_uncovered, read, breaks=list_broken)
+
+
+def _is_restore(cluster: Cluster, transition: Transition) -> bool:
+    _, state, event, _ = transition
+    assert isinstance(state, State)
+    assert isinstance(event, Event)
+    return cluster.get_move(state, event).name == faults.RESTORE
 
 
 def _select_until_rejected(
@@ -116,6 +137,20 @@ def _make_write(old: Item | None, new: Item | None) -> Write:
 def list_restores(cluster: Cluster) -> list[str]:
     """Name what breaks the assumption that the store loses no write."""
     return ["the restore of a backup"] if BACKUP in cluster.settings.keepers else []
+
+
+def list_broken_hypotheses(cluster: Cluster) -> list[Hypothesis]:
+    """Return the hypotheses about the environment that the faults of a cluster break."""
+    kinds = {*cluster.kinds}
+    is_broken = {
+        ONE_WRITER: not kinds.isdisjoint((faults.PAUSE, faults.PARTITION, faults.MACHINE)),
+        KNOWN_OUTCOMES: not kinds.isdisjoint((faults.API_SERVER, faults.ETCD_LEADER, faults.MACHINE)),
+        LISTS: REPLICA in cluster.settings.keepers,
+        DURABLE_LOG: BACKUP in cluster.settings.keepers,
+    }
+    if is_broken[KNOWN_OUTCOMES] and faults.CRASH in kinds:  # A request that has timed out can outlive its sender.
+        is_broken[ONE_WRITER] = True
+    return [hypothesis for hypothesis, breaks in is_broken.items() if breaks]
 
 
 def list_other_writers(cluster: Cluster) -> list[str]:
