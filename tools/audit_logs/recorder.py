@@ -44,7 +44,7 @@ class Recorder:
         self._log = log
         self._objects = ObjectCache(cluster)
         self._unfinished = b""
-        self._beginning = [line for line in self._read_lines() if _begins_cluster(line)]
+        self._beginning = [line for line in self._read_lines() if begins_cluster(line)]
         """It tells `check` that no object is older than the log. Those of earlier scenarios are removed."""
 
     def record(self, scenario: Scenario, path: Path) -> None:
@@ -150,7 +150,8 @@ def _fill_in(request: Request, namespace: PlanNamespace) -> Request:
     return request._replace(body=re.sub(r"\$\((/\S+) (\w+)\)", read_field, request.body.decode()).encode())
 
 
-def _begins_cluster(line: bytes) -> bool:
+def begins_cluster(line: bytes) -> bool:
+    """Whether an event is the creation of the namespace kube-system."""
     event = json.loads(line)
     created = event.get("responseObject") or {}
     return event["verb"] == "create" and created.get("kind") == "Namespace" and name(created) == SYSTEM_NAMESPACE
