@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from kubeproof.models.logic.evaluator import after, evaluate
+from kubeproof.models.logic.finiteness import is_counting_fact
 from kubeproof.models.logic.formulas import Formula, Relation, Variable
 from kubeproof.models.logic.grounded import Grounding, either
 from kubeproof.models.logic.obligations import Obligation, is_closed
@@ -44,6 +45,7 @@ class InSmallUniverses:
 
         The smallest universe is searched first. Raises TimeoutError if none was found but a search was not completed.
         """
+        obligations = [*map(_omit_counting_facts, obligations)]
         deadline = time.monotonic() + limit_s
         late: TimeoutError | None = None
         for grounding, known in self._groundings:
@@ -71,6 +73,12 @@ class InSmallUniverses:
         chosen = {each: grounding.chosen(model, cases) for each, cases in values.items()}
         broken = next((each for each in obligations if not evaluate(each.goal, before, chosen)), obligations[0])
         return counterexample(broken, before, {each: chosen[each] for each in broken.variables})
+
+
+def _omit_counting_facts(obligation: Obligation) -> Obligation:
+    """Omit the facts about sizes, which take long to expand, and say nothing where sizes are computed."""
+    stated = {name: formula for name, formula in obligation.hypotheses.items() if not is_counting_fact(name)}
+    return obligation if len(stated) == len(obligation.hypotheses) else replace(obligation, hypotheses=stated)
 
 
 def _written_out(

@@ -42,7 +42,7 @@ from kubeproof.models.logic.formulas import (
     conjunction,
     disjunction,
 )
-from kubeproof.models.logic.reals import list_test_points
+from kubeproof.models.logic.reals import list_known_terms, list_test_points
 from kubeproof.models.logic.rewriting import Update, free_variables
 from kubeproof.models.logic.structures import Lazily, Structure, Tuples
 
@@ -358,16 +358,20 @@ class _Compiler:
         certainly = self.formula(term.body, True)
         possibly = self.formula(term.body, False)
         place = self._place(term.member)
+        weigh: Value = self.term(term.weight) if term.size.is_total else lambda _s, _f: 1
 
         def run(structure: Structure, frame: Frame) -> Any:
-            members = 0
+            total = 0
             for element in structure.universes[term.member.sort]:
                 frame[place] = element
                 if certainly(structure, frame):
-                    members += 1
+                    weight = weigh(structure, frame)
+                    if weight is UNKNOWN:
+                        return UNKNOWN
+                    total += weight
                 elif not structure.is_known and possibly(structure, frame):
                     return UNKNOWN
-            return members
+            return total
 
         return run
 
@@ -504,10 +508,10 @@ class _Compiler:
         if sort is not Real:
             return lambda structure, frame: _each(structure.universes[sort], place, later, structure, frame)
         whole = conjunction(*(formula for formula, _ in literals))
-        places = {each: self._place(each) for each in free_variables(whole) - _ids(unbound)}
+        known = {each: self.term(each) for each in list_known_terms(whole, unbound)}
 
         def run(structure: Structure, frame: Frame) -> bool:
-            points = list_test_points(variable, whole, structure, {each: frame[at] for each, at in places.items()})
+            points = list_test_points(variable, whole, structure, {each: read(structure, frame) for each, read in known.items()})
             return _each(points, place, later, structure, frame)
 
         return run

@@ -177,6 +177,10 @@ class Number(Element):
         self.value = value
 
 
+ZERO: Element = Number(Fraction(0))
+ONE: Element = Number(Fraction(1))
+
+
 class Arithmetic(Element):
     """`left operator right`, on reals."""
 
@@ -209,19 +213,22 @@ class Choice(Element):
 
 
 class Count(Element):
-    """The number of values of `member` for which the body holds: a declared size, for these arguments.
+    """The sum of `weight` over the values of `member` for which the body holds: a size or a total, for these arguments.
 
-    If `is_next`, it is the size after a step, and the body says that in terms of the state before.
+    If `is_next`, it is the size after a step, and body and weight say that in terms of the state before.
     """
 
-    __slots__ = ("arguments", "body", "is_next", "member", "size")
+    __slots__ = ("arguments", "body", "is_next", "member", "size", "weight")
     sort = Real
 
-    def __init__(self, size: Size, arguments: tuple[Element, ...], member: Variable, body: Formula, is_next: bool) -> None:
+    def __init__(
+        self, size: Size, arguments: tuple[Element, ...], member: Variable, body: Formula, weight: Element, is_next: bool
+    ) -> None:
         self.size = size
         self.arguments = arguments
         self.member = member
         self.body = body
+        self.weight = weight
         self.is_next = is_next
 
 
@@ -238,7 +245,7 @@ def is_whole(term: Element) -> bool:
             return is_whole(term.left) and is_whole(term.right)
         case Choice():
             return is_whole(term.yes) and is_whole(term.no)
-    return isinstance(term, Count)
+    return isinstance(term, Count) and is_whole(term.size.weight)
 
 
 def can_be(variable: Variable, term: Element) -> bool:
@@ -366,8 +373,8 @@ def _quantified(universal: bool, sorts_and_body: tuple[Any, ...]) -> Formula:
 
 
 def variables_of(body: Callable[..., object], sorts: Sequence[Sort]) -> tuple[Variable, ...]:
-    """Return one variable for each parameter of `body` without a default value, or for each argument of a relation."""
-    if isinstance(body, Relation):
+    """Return one variable for each parameter of `body` without a default value, or for each argument of a symbol."""
+    if isinstance(body, Symbol):
         names = [f"x{place}" for place in range(len(body.sorts))]
     else:
         names = [name for name, each in inspect.signature(body).parameters.items() if each.default is each.empty]
@@ -436,10 +443,21 @@ class Function(Symbol):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Size:
-    """The definition of a size: for each value of the parameters, the number of values of `member` for which the body holds."""
+    """A size or a total: for given parameters, the sum of `weight` over the values of `member` for which the body holds."""
 
     name: str
     parameters: tuple[Variable, ...]
     member: Variable
     body: Formula
     says: str
+    weight: Element = ONE
+
+    @property
+    def is_total(self) -> bool:
+        """Whether it adds up a term, instead of counting."""
+        return self.weight is not ONE
+
+    @property
+    def is_declared(self) -> bool:
+        """Whether a specification has declared it. The prover marks the names of its own with a parenthesis."""
+        return not self.name.startswith("(")

@@ -244,7 +244,8 @@ class Grounding:
                 return _merged(term.sort, options)
             case Count():
                 members = ({**values, term.member: [(element, True)]} for element in self.universes[term.member.sort])
-                return z3.Sum([z3.If(self._formula(term.body, each, state), z3.RealVal(1), z3.RealVal(0)) for each in members])
+                terms = ((self._formula(term.body, each, state), self._term(term.weight, each, state)) for each in members)
+                return z3.Sum([z3.If(is_member, weight, z3.RealVal(0)) for is_member, weight in terms])
             case Apply():
                 arguments = self._combinations(term.arguments, values, state)
                 return _merged(term.sort, [(condition, self._atom(term.symbol, at, state)) for at, condition in arguments])

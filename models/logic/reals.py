@@ -9,7 +9,7 @@ For an integer, the whole numbers around these points are tried. That is exact f
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from itertools import combinations, pairwise, product
 from math import floor
@@ -20,6 +20,7 @@ from kubeproof.models.logic.formulas import (
     Arithmetic,
     Choice,
     Count,
+    Element,
     Equal,
     Expression,
     Formula,
@@ -42,7 +43,14 @@ def is_linear(formula: Formula, variables: frozenset[Variable]) -> bool:
     return not any(free_variables(part.left) & variables and free_variables(part.right) & variables for part in products)
 
 
-def list_test_points(variable: Variable, formula: Formula, state: Structure, known: Mapping[Variable, Any]) -> list[Fraction]:
+def list_known_terms(formula: Formula, unknown: Iterable[Variable]) -> list[Element]:
+    """Return the terms whose values `list_test_points` wants: the other free variables, and the totals that they determine."""
+    variables = free_variables(formula).difference(unknown)
+    totals = (part for part in walk(formula) if isinstance(part, Count) and part.size.is_total)
+    return [*variables, *(total for total in totals if free_variables(total) <= variables)]
+
+
+def list_test_points(variable: Variable, formula: Formula, state: Structure, known: Mapping[Any, Any]) -> list[Fraction]:
     """Return values of the variable that stand for all. The formula must be linear in the real variables that are not known."""
     reals = (part for part in walk(formula) if isinstance(part, Variable) and part.sort is Real and part not in known)
     unknowns = [*dict.fromkeys((variable, *reals))]
@@ -64,9 +72,7 @@ def _eliminate_last(forms: set[Linear]) -> set[Linear]:
     return {form[:-1] for form in forms if not form[-1]} | {_calculate("-", *pair) for pair in combinations(roots, 2)}
 
 
-def _linearize(
-    term: Expression, unknowns: Sequence[Variable], state: Structure, known: Mapping[Variable, Any]
-) -> Iterator[Linear]:
+def _linearize(term: Expression, unknowns: Sequence[Variable], state: Structure, known: Mapping[Any, Any]) -> Iterator[Linear]:
     def make_constant(value: Any) -> Linear:
         return (Fraction(value), *[Fraction(0)] * len(unknowns))
 
@@ -79,6 +85,14 @@ def _linearize(
             yield make_constant(term.value)
         case Apply():
             yield from map(make_constant, set(state.values[term.symbol].values()))
+        case Count() if known.get(term) is not None:
+            yield make_constant(known[term])
+        case Count() if term.size.is_total:
+            weights = set(_linearize(term.weight, unknowns, state, known))
+            sums = {make_constant(0)}
+            for _ in state.universes[term.member.sort]:
+                sums |= {_calculate("+", *pair) for pair in product(sums, weights)}
+            yield from sums
         case Count():
             yield from map(make_constant, range(len(state.universes[term.member.sort]) + 1))
         case Choice():

@@ -58,6 +58,8 @@ def children(expression: Expression) -> tuple[Expression, ...]:
             return (expression.condition, expression.yes, expression.no)
         case Quantified():
             return (expression.body,)
+        case Count() if expression.size.is_total:
+            return (*expression.arguments, expression.body, expression.weight)
         case Count():
             return (*expression.arguments, expression.body)
     return ()
@@ -85,8 +87,10 @@ def with_children(expression: Expression, parts: tuple[Any, ...]) -> Any:
             return type(expression)(parts)
         case Quantified():
             return Quantified(expression.universal, expression.variables, *parts)
+        case Count() if expression.size.is_total:
+            return Count(expression.size, parts[:-2], expression.member, parts[-2], parts[-1], expression.is_next)
         case Count():
-            return Count(expression.size, parts[:-1], expression.member, parts[-1], expression.is_next)
+            return Count(expression.size, parts[:-1], expression.member, parts[-1], expression.weight, expression.is_next)
     return expression
 
 
@@ -115,13 +119,14 @@ def substitute(expression: Any, variables: Mapping[Variable, Element], updates: 
 
 
 def _substitute_in_count(term: Count, variables: Mapping[Variable, Element], updates: Updates) -> Count:
-    changes = bool(updates) and not updates.keys().isdisjoint(symbols_of(term.size.body))
+    changes = bool(updates) and not updates.keys().isdisjoint(symbols_of(term.size.body) + symbols_of(term.size.weight))
     if changes and term.is_next:
         raise LanguageError(f"{term.size.name}: a formula cannot look two steps ahead")
     member = Variable(term.member.name, term.member.sort)
     arguments = tuple(substitute(each, variables, updates) for each in term.arguments)
     body = substitute(term.body, {**variables, term.member: member}, updates)
-    return Count(term.size, arguments, member, body, term.is_next or changes)
+    weight = substitute(term.weight, {**variables, term.member: member}, updates)
+    return Count(term.size, arguments, member, body, weight, term.is_next or changes)
 
 
 def count(size: Size, arguments: tuple[Element, ...]) -> Any:
@@ -130,8 +135,14 @@ def count(size: Size, arguments: tuple[Element, ...]) -> Any:
         raise LanguageError(f"{size.name} wants {len(size.parameters)} arguments, got {len(arguments)}")
     for argument, parameter in zip(arguments, size.parameters, strict=True):
         check_sort(f"argument of {size.name}", argument, parameter.sort)
-    general = Count(size, size.parameters, size.member, size.body, is_next=False)
+    general = Count(size, size.parameters, size.member, size.body, size.weight, is_next=False)
     return substitute(general, dict(zip(size.parameters, arguments, strict=True)))
+
+
+@lru_cache(maxsize=10_000)
+def sizes_of(expression: Expression) -> frozenset[Size]:
+    """Return the sizes and totals in the expression, including those inside of totals."""
+    return frozenset(part.size for part in walk(expression) if isinstance(part, Count))
 
 
 def has_count(expression: Expression) -> bool:

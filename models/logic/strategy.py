@@ -6,11 +6,12 @@ from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from itertools import zip_longest
 
+from kubeproof.models.logic.finiteness import SUM_FACT, is_counting_fact
 from kubeproof.models.logic.formulas import Formula, Symbol
 from kubeproof.models.logic.hints import Hints
 from kubeproof.models.logic.matching import Matcher
 from kubeproof.models.logic.obligations import Obligation
-from kubeproof.models.logic.rewriting import symbols_of
+from kubeproof.models.logic.rewriting import sizes_of, symbols_of
 from kubeproof.models.logic.translation import Translator
 from kubeproof.models.logic.unbounded import FROM_ALL, Answer, Status, Try, prove
 
@@ -38,6 +39,9 @@ class Strategy:
                 return answer
         near = _within(NEAR, each)
         sets = [_within(0, each), near, tuple(each.hypotheses)]
+        if any(map(is_counting_fact, each.hypotheses)):
+            narrow = [_omit_unrelated(each, _omit_other_sizes(each))] if each.step else []
+            sets = [*dict.fromkeys([*narrow, *(_omit_unrelated(each, names) for names in sets), sets[-1]])]
         return self._attempt(each, sets, [FROM_ALL[0], Try(NEAR_S[0], near)], ask_used)
 
     def _attempt(self, each: Obligation, sets: Sequence[Sequence[str]], tries: Sequence[Try], ask_used: bool) -> Answer:
@@ -72,8 +76,21 @@ def _within(distance: int, each: Obligation) -> tuple[str, ...]:
     )
 
 
+def _omit_other_sizes(each: Obligation) -> list[str]:
+    """Return the nearest hypotheses, except the invariants with sizes that neither goal nor guards mention."""
+    names = _within(0, each)
+    known = sizes_of(each.goal).union(*(sizes_of(each.hypotheses[name]) for name in names if name.startswith("guard ")))
+    return [name for name in names if not name.startswith("invariant ") or sizes_of(each.hypotheses[name]) <= known]
+
+
+def _omit_unrelated(each: Obligation, names: Sequence[str]) -> tuple[str, ...]:
+    """Omit the facts about declared sizes that neither the goal nor the other named hypotheses mention."""
+    known = sizes_of(each.goal).union(*(sizes_of(each.hypotheses[name]) for name in names if not is_counting_fact(name)))
+    return tuple(name for name in names if not any(size.is_declared for size in sizes_of(each.hypotheses[name]) - known))
+
+
 def _is_guard(hypothesis: str) -> bool:
-    return hypothesis.startswith(("guard ", "given "))
+    return hypothesis.startswith(("guard ", "given ")) and not hypothesis.startswith(SUM_FACT)
 
 
 @lru_cache(maxsize=1000)  # hypotheses occur in many obligations

@@ -49,6 +49,8 @@ def _written(expression: Expression) -> tuple[str, int]:
             name = expression.size.name + ("'" if expression.is_next else "")
             arguments = ", ".join(map(text, expression.arguments))
             return f"{name}({arguments})" if arguments else name, _ATOM
+        case Arithmetic(operator="*", left=Arithmetic(operator="+" | "-")):
+            return f"({text(expression.left)}) * {_in(expression.right, _ATOM)}", _SUM
         case Arithmetic():
             return f"{_in(expression.left, _SUM)} {expression.operator} {_in(expression.right, _ATOM)}", _SUM
         case Choice():

@@ -33,6 +33,7 @@ from kubeproof.models.logic.formulas import (
     Sort,
     Symbol,
     Variable,
+    is_whole,
     name_of,
 )
 
@@ -118,7 +119,8 @@ class Translator:
     def _size(self, term: Count) -> Any:
         """Return the function that stands for a size. One suffices for the next state, as an obligation has one step."""
         name = f"{term.size.name}!next" if term.is_next else f"{term.size.name}!size"
-        return z3.Function(name, *(self.sort(each.sort) for each in term.size.parameters), z3.IntSort())
+        result = self.sort(Integer if is_whole(term) else Real)
+        return z3.Function(name, *(self.sort(each.sort) for each in term.size.parameters), result)
 
     def _order(self, sort: Sort) -> Any:
         if sort not in self._orders:

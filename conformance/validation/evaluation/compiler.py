@@ -35,8 +35,8 @@ from kubeproof.models.logic.formulas import (
     Real,
     Variable,
 )
-from kubeproof.models.logic.reals import list_test_points
-from kubeproof.models.logic.rewriting import for_some, free_variables, substitute, symbols_of
+from kubeproof.models.logic.reals import list_known_terms, list_test_points
+from kubeproof.models.logic.rewriting import for_some, substitute, symbols_of
 from kubeproof.models.logic.structures import Structure
 
 Query = Callable[..., Iterator[Place]]
@@ -128,7 +128,11 @@ class Compiler:
                 condition = self.write_value(expression.condition)
                 return f"({self.write(expression.yes)} if {condition} else {self.write(expression.no)})"
             case Count():
-                return f"len({{{self.write(expression.member)} {self.write_loops(expression.body, [expression.member])}}})"
+                member = self.write(expression.member)
+                members = f"{{{member} {self.write_loops(expression.body, [expression.member])}}}"
+                if expression.size.is_total:
+                    return f"sum({self.write(expression.weight)} for {member} in {members})"
+                return f"len({members})"
             case Not():
                 return f"(not {self.write(expression.part)})"
             case And():
@@ -150,7 +154,7 @@ class Compiler:
     def write_samples(self, variable: Variable, formula: Formula, unknown: Collection[Variable]) -> str:
         """Return the source of some numbers that stand for all values of a real variable in the formula."""
         self.sampled.add(variable)
-        known = [*free_variables(formula).difference(unknown)]
+        known = list_known_terms(formula, unknown)
         return f"{self.refer_to(partial(_sample_reals, self.state, variable, formula, known))}({self.write_tuple(known)})"
 
 
@@ -172,7 +176,7 @@ def _list_distinct(rows: Iterable[Place]) -> Iterator[Place]:
             yield row
 
 
-def _sample_reals(state: State, variable: Variable, formula: Formula, known: list[Variable], values: Place) -> list[Any]:
+def _sample_reals(state: State, variable: Variable, formula: Formula, known: list[Element], values: Place) -> list[Any]:
     """Return numbers that stand for all reals in the formula."""
     numbers: dict[Function, dict[Place, Any]] = {}
     for symbol in symbols_of(formula):

@@ -9,6 +9,7 @@ from itertools import groupby
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.definitions import Definition, Enumeration
 from kubeproof.models.logic.formulas import (
+    ONE,
     And,
     Apply,
     Arithmetic,
@@ -55,6 +56,7 @@ IMPORTED_NAMES = (
     *("Any", "Assert", "Cardinality", "Int", "IsFiniteSet", "JavaTime", "Nat", "Permutations", "Print", "PrintT"),
     *("RandomElement", "SortSeq", "TLCEval", "TLCGet", "TLCSet", "ToString"),
 )
+SUM = "SumOfValues"
 
 Scope = Mapping[Variable, str]
 """The names of the variables that are bound at some place."""
@@ -67,7 +69,7 @@ class Writer:
         self.spec = spec
         self.names: dict[object, str] = {Real: "Real"}
         """By sort, symbol, helper, size or action, and by the name of a property or theorem."""
-        self.definitions: dict[Helper | Size, str] = {}
+        self.definitions: dict[Helper | Size | str, str] = {}
         """Each comes after those that it uses."""
         self._helpers = helpers
         self._taken = {*OWN_NAMES, *IMPORTED_NAMES}
@@ -164,7 +166,7 @@ class Writer:
             case Count(is_next=False):
                 return write_call(self._define_size(expression.size), self._write_all(expression.arguments, scope))
             case Count():
-                return self._write_count(expression.member, expression.body, scope)
+                return self._write_count(expression.member, expression.body, expression.weight, scope)
             case Apply(arguments=()) | Holds(arguments=()):
                 return self.names[expression.symbol]
             case Apply():
@@ -229,9 +231,27 @@ class Writer:
             return f" {sign} ".join(self._write_clause(part, scope) for part in junction.parts)
         return write_bullets(sign, items)
 
-    def _write_count(self, member: Variable, body: Formula, scope: Scope) -> str:
+    def _write_count(self, member: Variable, body: Formula, weight: Expression, scope: Scope) -> str:
         inner = self.bind([member], scope)
-        return join("Cardinality({", attach(f"{self.write_bounds([member], inner)} :", self._write(body, inner)), "})")
+        members = attach(f"{self.write_bounds([member], inner)} :", self._write(body, inner))
+        if weight is ONE:
+            return join("Cardinality({", members, "})")
+        terms = attach(join(f"[{inner[member]} \\in {{", members, "} |->"), self._write(weight, inner))
+        return join(f"{self._define_sum()}(", terms, "])")
+
+    def _define_sum(self) -> str:
+        if SUM not in self.definitions:
+            self.names[SUM] = self.reserve(SUM)
+            terms, add, rest, x = self.bind([Variable(name, Real) for name in ("terms", "add", "rest", "x")], {}).values()
+            lines = (
+                f"LET {add}[{rest} \\in SUBSET DOMAIN {terms}] ==",
+                f"      IF {rest} = {{}} THEN 0",
+                f"      ELSE LET {x} == CHOOSE {x} \\in {rest} : TRUE IN {terms}[{x}] + {add}[{rest} \\ {{{x}}}]",
+                f"IN {add}[DOMAIN {terms}]",
+            )
+            head = write_call(self.names[SUM], [terms])
+            self.definitions[SUM] = write_definition(head, "\n".join(lines), "The sum of the values of a function.")
+        return self.names[SUM]
 
     def _define_helper(self, helper: Helper) -> str:
         if helper not in self.definitions:
@@ -245,7 +265,7 @@ class Writer:
         if size not in self.definitions:
             scope = self.bind(size.parameters, {})
             head = self.write_head(self.names[size], size.parameters, scope)
-            body = self._write_count(size.member, fold(size.body, self._helpers), scope)
+            body = self._write_count(size.member, fold(size.body, self._helpers), fold(size.weight, self._helpers), scope)
             self.definitions[size] = write_definition(head, body, size.says)
         return self.names[size]
 
