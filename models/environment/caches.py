@@ -24,7 +24,7 @@ from kubeproof.models.logic.specification import Kind, Property
 
 @dataclass(eq=False)
 class Cache:
-    """Some fields of the objects of one kind. A `key` is what tells the objects apart, such as a pod, or nothing for one object."""
+    """Some fields of the objects of one kind. A `key` is what tells the objects apart, such as a pod. One object has none."""
 
     spec: Specification
     leads: Relation

@@ -107,7 +107,7 @@ class Environment:
     # ---- actions, whose first parameter is the process
 
     def start(self, handler: Handler) -> Action:
-        """Declare that a process becomes leader (decorator). It lists all objects, and has no memory but what the handler sets."""
+        """Declare that a process becomes leader (decorator). It lists all objects, and remembers only what the handler sets."""
         action = declare_event(self._spec, handler)
         process = action.parameters[0]
         action.require(~self.has_led(process), "new_process")
