@@ -118,7 +118,8 @@ def list_hypotheses(spec: Specification, target: Property | Theorem | None = Non
     found: list[str | Hypothesis] = []
     own = find_link(spec)
     for link in [own] if own else _list_first_proofs(spec):
-        found += (*list_hypotheses(link.lower), *link.product.list_hypotheses())
+        found += (*list_hypotheses(link.lower), *link.product.hypotheses)
+        found += (each for each in link.product.list_hypotheses() if each not in link.upper.mechanisms)
         found += link.list_used_hypotheses()
     found += (*spec.list_hypotheses(), *_list_unlinked(spec))
     if target is not None:

@@ -204,7 +204,7 @@ def _needs_finiteness(spec: Specification, target: Property | Theorem) -> bool:
 def names_below(spec: Specification, target: Property | Theorem) -> list[str]:
     """Return the names of all obligations on which the property depends."""
     properties = rests_on(spec, target)
-    inductive = [each for each in properties if each.kind is not Kind.COROLLARY]
+    inductive = {each.hypotheses: each for each in properties if each.kind is not Kind.COROLLARY}.values()
     lemmas = dict.fromkeys(_name_lemma(lemma) for each in inductive for lemma in spec.select_for(each).lemmas.values())
     names = [*axiom_names(spec), *lemmas, *(name for each in properties for name in names_for(spec, each))]
     if _needs_finiteness(spec, target):

@@ -41,15 +41,16 @@ def list_impossible(spec: Specification, limit_s: float) -> Iterator[str]:
     """Yield what a proof of liveness speaks of, but what no small universe has. Raises TimeoutError."""
     universes = InSmallUniverses(spec, spec.universes)
     for theorem in spec.theorems.values():
-        is_corollary = bool(theorem.lemmas) and not theorem.helpful
-        if theorem.shape is not Shape.CHOOSES and theorem.part is None and not is_corollary:
+        if theorem.shape is not Shape.CHOOSES and theorem.part is None:
             for what, impossible in _list_denials(spec, theorem):
                 if universes.search([impossible], limit_s, shrinks=False) is None:
                     yield f"{what} under the assumptions of {theorem.name}"
 
 
 def _list_denials(spec: Specification, theorem: Theorem) -> Iterator[tuple[str, Obligation]]:
-    yield "a state without the goal", replace(obligation(spec, f"exists: {theorem.name}"), goal=theorem.goal)
+    # The lemmas of a corollary imply its goal, so any state has to do.
+    goal = FALSE if theorem.lemmas and not theorem.helpful else theorem.goal
+    yield "a state without the goal", replace(obligation(spec, f"exists: {theorem.name}"), goal=goal)
     for helper in theorem.helpful:
         lowers = obligation(spec, f"lowers {helper}: {theorem.name}")
         # The last helpful step ends the wait. One that changes the inputs of a part may undo that part's goal for a while.

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
+from operator import is_
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from kubeproof.models.logic.hypotheses import Hypothesis
@@ -58,7 +59,8 @@ class Variants:
 
     def is_about(self, spec: Specification) -> bool:
         """Whether these are the variants of a specification as it is now."""
-        return spec is self._spec and [*map(id, _list_declarations(spec))] == [*map(id, self._declarations)]
+        now = _list_declarations(spec)
+        return spec is self._spec and len(now) == len(self._declarations) and all(map(is_, now, self._declarations))
 
     def _list_mechanisms(self) -> Iterator[tuple[Hypothesis, Mechanism]]:
         spec = self._spec

@@ -5,6 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.proofs.releases import read_releases
+from kubeproof.spec import Hypothesis
 from tests.commands import run
 
 FENCED = Path(__file__).parents[3] / "docs/reference/fenced.py"
@@ -46,6 +48,7 @@ def test_each_hypothesis_is_examined(prove):
     result = prove(source.replace("do.require(", "do.assume(IDLE, "))["one_writer"]
     statuses = {need["hypothesis"]: need["status"] for need in result["needs"]}
     assert statuses == {"fencing": "needed", "memory": "needed", "idle": "needless", "word": "label"}
+    assert [each["name"] for each in result["hypotheses"] if not each["unmet"]] == ["memory"]
 
 
 @pytest.mark.parametrize(
@@ -72,9 +75,13 @@ def test_a_found_invariant_has_the_hypotheses_and_an_older_file_need_not_repeat_
     ("fix", "release", "unmet"),
     [("1.36", "1.35", True), ("1.36", "v1.36.1", False), ("etcd 3.5.13", "1.34", False), ("etcd 3.5.13", "3.5.12", True)],
 )
-def test_a_release_meets_what_it_has_fixed(prove, fix, release, unmet):
-    result = prove(SAFETY.replace("1.36", fix), "--release", release)["one_writer"]
-    assert [each["unmet"] for each in result["hypotheses"]] == [True, unmet]
+def test_a_release_meets_what_it_has_fixed(fix, release, unmet):
+    assert read_releases(release).can_break(Hypothesis("fixed", "", unmet=True, fixed_in=fix)) == unmet
+
+
+def test_an_older_release_lacks_a_fix(prove):
+    result = prove(SAFETY, "--release", "1.35")["one_writer"]
+    assert [each["unmet"] for each in result["hypotheses"]] == [True, True]
 
 
 def test_an_unknown_release_is_invalid():
