@@ -64,6 +64,7 @@ def build_awkward():
     total = spec.function("größe", to=Real)
     least = spec.constant("n", INIT)
     degree = spec.size("cardinality", Int, Int, lambda n, m: edge(n, m))
+    edges = spec.total("SumOfValues", Int, lambda terms: degree(terms))
     spec.axiom("least", forall(INIT, lambda n: least <= n), "it is the least")
     spec.init("start", forall(Int, lambda n, m: ~edge(n, m) & (level(n) == least)) & (total() == -1))
     spec.init("either", flag() | exists(INIT, lambda n: n != least))
@@ -82,7 +83,7 @@ def build_awkward():
         do.set(edge, lambda n, m: edge(m, n))
 
     def grows(n: Int, after):
-        return (level(n) <= after(level(n))) & (after(degree(n)) <= degree(n) + 2)
+        return (level(n) <= after(level(n))) & (after(degree(n)) <= degree(n) + 2) & (after(edges()) <= edges() + 2)
 
     spec.action(turn)
     spec.action(init)
