@@ -29,6 +29,8 @@ class Attempt:
     """The property whose obligation has failed, which may be one that the proof assumes."""
     failed_in: str | None = None
     """The specification or link of that obligation."""
+    lacks_facts: bool = False
+    """Whether the solver has refuted that obligation although no small state does, so that more time will not prove it."""
 
     @property
     def holds(self) -> bool:

@@ -505,8 +505,12 @@ class _Proof:
     def _explain_unproven(self, target: Property, attempt: Attempt, *, is_alone: bool) -> None:
         searched = self._stopped_by or f"no run violates it within {self._search.select_for(target).describe()}"
         found = None if self._stopped_by else self._find_failed_induction(target)
+        if found is None and self._attempts.get(target.name, attempt).lacks_facts:
+            advice = "declare larger universes, or state what the solver lacks, such as a finite sort or a bound for each element"
+            attempt.add_gap(GapKind.UNSETTLED, f"no small state shows why: {advice}; {searched}")
+            return
         if found is None:
-            attempt.add_gap(GapKind.LIMIT, searched)
+            attempt.add_gap(GapKind.LIMIT if self._stopped_by else GapKind.UNSETTLED, searched)
             return
         failed = found.obligation
         if failed.target == target.name:

@@ -262,6 +262,7 @@ def _add_failure(attempt: Attempt, spec: Specification, target: Property | Theor
         message += f", in {outcome.task.spec}"
     elif failed in spec.theorems and spec.theorems[failed].shape is not Shape.CHOOSES:
         message += f"; {explain_premise(premise)}"
+    attempt.lacks_facts = outcome.status is Status.REFUTED and not outcome.picture
     attempt.failed = failed
     attempt.failed_in = outcome.task.spec
     attempt.details.picture = list(outcome.picture)
