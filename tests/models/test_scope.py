@@ -156,7 +156,7 @@ def test_a_guard_without_its_hypothesis_is_noticed() -> None:
     spec = catalogue.load("ownership")
     assert explain_read(spec, "finish_orphaning.no_references").name == "dependents_observed"
     properties = {name: replace(claim, assumes=claim.assumes[:1]) for name, claim in spec.properties.items()}
-    assert list_unexplained_reads(replace(spec, properties=properties)) == ["ownership.finish_orphaning.no_references"]
+    assert list_unexplained_reads(replace(spec, properties=properties, theorems={})) == ["ownership.finish_orphaning.no_references"]
 
 
 def test_a_guard_that_is_no_longer_assumed_is_noticed() -> None:
