@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.effects import (
     join_state,
     split_state,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.expectations import count_creations
+from kubeproof.conformance.systems.kubernetes.model.failover.expectations import count_creations, has_backlog
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import Fault, Faults, Strike
 from kubeproof.conformance.systems.kubernetes.model.failover.history import History, is_recorded
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Items, Renaming
@@ -139,7 +139,7 @@ class ColumnSteps:
         moves = self._complete(states, self._branch_on_misses(states, planned))
         moves = merge(moves, self._take_other_faults(states, other_faults))
         if self._steps.expectations.kinds:
-            moves = merge(moves, self._complete(states, self._branch_on_misses(states, self._plan_advances(states))))
+            moves = merge(moves, self._complete(states, self._branch_on_misses(states, self._plan_backlog_moves(states))))
         if self._queue is not None:
             moves = self._track_queue(self._queue, states, moves)
         dropped = Dropped(*columns.expand(self._list_exhausted_budgets, left, operations))
@@ -169,12 +169,12 @@ class ColumnSteps:
         planned = _make_planned(states, source[rows], plan)
         return planned._replace(delays=columns.apply(end_delay, planned.delays, plan))
 
-    def _plan_advances(self, states: _States) -> _Planned:
+    def _plan_backlog_moves(self, states: _States) -> _Planned:
         columns = self.columns
-        source, delay = columns.expand(_select_with_backlog, states.delays)
-        rows, plan = columns.expand(self._steps.plan_advances, states.workloads[source], delay)
-        planned = _make_planned(states, source[rows], plan)
-        return planned._replace(delays=columns.apply(end_delay, planned.delays, plan))
+        source = np.flatnonzero(columns.test(has_backlog, states.delays))
+        rows, planned = columns.expand(self._steps.plan_backlog_moves, states.workloads[source], states.delays[source])
+        plan, delays = columns.unpack(tuple, planned, width=2)
+        return _make_planned(states, source[rows], plan)._replace(delays=delays)
 
     def _plan_operations(self, states: _States, operations: Column) -> _Planned:
         source, charged = self.columns.expand(self._list_affordable, states.left, operations)
@@ -328,10 +328,6 @@ def _is_blocked(blocked: frozenset[Hashable], sync: Sync) -> bool:
 
 def _make_delays(delay: Delay) -> Delays:
     return (delay,)
-
-
-def _select_with_backlog(delays: Delays) -> list[Delay]:
-    return [delay for delay in delays if delay.backlog]
 
 
 def _find_creating_effect(plan: Plan) -> Effect | None:

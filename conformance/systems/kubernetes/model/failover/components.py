@@ -185,6 +185,15 @@ def reconcile(
     return SyncResult(awaited, is_requeued=workers.next_time() is not None)
 
 
+def reconcile_in_backoff(release: Release, controller: Controller, key: Hashable, ask: Ask) -> SyncResult:
+    """Let a controller sync a key once, at a time when no backoff has ended."""
+    session = _Session(ask, release=release)
+    # A deleted pod counts as failed from the start of its grace period, which is before the stored time.
+    session.now = START - (NOW - START)
+    session.run(Workers([controller], release=release), key, "kube-controller-manager", waits=0)
+    return SyncResult()
+
+
 def monitor_nodes(release: Release, controller: Controller, ask: Ask) -> SyncResult:
     """Let the node lifecycle controller, which has known all nodes while they were healthy, watch them for a grace period."""
     session = _Session(ask, release=release)

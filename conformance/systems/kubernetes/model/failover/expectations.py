@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.controllers import 
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Exchange, apply_difference, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Items, intern_tuple
 from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, FORMER, Delay, Delays, mark_items_outdated
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Sync, Syncs, select_relevant
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Sync, Syncs, Task, select_relevant
 from kubeproof.impl.controllers.job_pods import is_tracked
 from kubeproof.impl.controllers.pods import is_active, is_deleted
 
@@ -51,11 +51,20 @@ class Expectations:
             for observed, pods in enumerate(backlog[expected:], expected):
                 if pods is None or any(_is_still_expected(exchange, pods) for exchange in sync.effect.exchanges):
                     continue
-                if self._creates_pods(items, delay, pods):
+                if self._creates_pods(items, delay.task, pods):
                     yield sync, observed, delay._replace(items=pods, backlog=(None, *backlog[observed + 1 :]))
 
-    def _creates_pods(self, items: Items, delay: Delay, pods: Items) -> bool:
-        return any(count_creations(sync.effect) for sync in self._syncs.list_stale(items, delay.task, "pods", pods))
+    def list_backoffs(self, items: Items, task: Task) -> list[Sync]:
+        """Return the syncs in which a Job counts a failed pod before it replaces it.
+
+        Otherwise one sync does both, the creation first. Each entry of a backlog would then have a pod that is counted twice.
+        """
+        if task.kind != "jobs" or not self._creates_pods(items, task, select_relevant(items, task, "pods")):
+            return []
+        return [sync for sync in self._syncs.list_in_backoff(items, task) if not count_creations(sync.effect)]
+
+    def _creates_pods(self, items: Items, task: Task, pods: Items) -> bool:
+        return any(count_creations(sync.effect) for sync in self._syncs.list_stale(items, task, "pods", pods))
 
     def _extend(self, delay: Delay, effect: Effect, items: Items) -> Delay:
         if delay.collection != "pods" or delay.task.kind not in self.kinds:
@@ -69,6 +78,12 @@ class Expectations:
                 backlog.append(pods if backlog and has_lost_pod else None)  # Entry 0 satisfies no expectation.
             pods = after
         return delay._replace(backlog=tuple(backlog[: self._lag + 1]))
+
+
+@cache
+def has_backlog(delays: Delays) -> bool:
+    """Whether a cache has missed a creation that its controller would count."""
+    return any(delay.backlog for delay in delays)
 
 
 @cache

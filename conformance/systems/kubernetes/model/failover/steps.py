@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.components import C
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import COLLECTORS, OWNERS, name_collector
 from kubeproof.conformance.systems.kubernetes.model.failover.delays import DelayCarrier
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, Outcome, Outcomes, compute_effect
-from kubeproof.conformance.systems.kubernetes.model.failover.expectations import Expectations
+from kubeproof.conformance.systems.kubernetes.model.failover.expectations import Expectations, has_backlog
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     CLOCKS,
     OUTAGES,
@@ -195,7 +195,7 @@ class Steps:
         self._before_faults = outcomes(None, keeps_counted=True) if BACKUP in settings.keepers else self._after_faults
         self.carrier = share(DelayCarrier, self.syncs, settings.lag, has_scalings=has_scalings)
         self.expectations = share(Expectations, self.syncs, settings.lag)
-        self._advance_plans = cache(self.plan_advances)
+        self._backlog_plans = cache(self.plan_backlog_moves)
         self._has_garbage = isinstance(settings.workload, DeletedReplicaSet)
         self._unblocked = cache(self._select_unblocked)
         self._of_users = cache(self.list_user_operations)
@@ -231,7 +231,7 @@ class Steps:
         return self._before_faults.apply(items, effect).items
 
     def generate_moves(self, state: State) -> list[Move]:
-        """Return all moves of a state, except for faults of the control plane and those of `list_advances`."""
+        """Return all moves of a state, except for faults of the control plane and those of `list_backlog_moves`."""
         if state.left.delays:
             plans = [plan for sync in self.list_enabled_syncs(state) for plan in self._sync_plans(state.left, sync)]
             moves = [move for plan in plans for move in self.follow(state, state, plan)]
@@ -246,19 +246,26 @@ class Steps:
         moves += over_budget
         return moves
 
-    def list_advances(self, state: State) -> list[Move]:
-        """Return the stale syncs after which a cache advances, but remains stale."""
+    def list_backlog_moves(self, state: State) -> list[Move]:
+        """Return the moves that exist only while a cache has a backlog."""
+        if not has_backlog(state.delays):
+            return []
         moves = []
-        for delay in state.delays:
-            if delay.backlog:
-                for plan in self._advance_plans(scopes.select_for_workloads(state.items), delay):
-                    moves += self.follow(state, replace(state, delays=end_delay(state.delays, plan)), plan)
+        for plan, delays in self._backlog_plans(scopes.select_for_workloads(state.items), state.delays):
+            moves += self.follow(state, replace(state, delays=delays), plan)
         return moves
 
-    def plan_advances(self, items: Items, delay: Delay) -> list[Plan]:
-        """Return the plans of `list_advances` for one delay."""
-        advances = self.expectations.generate_advances(items, delay)
-        return [Plan(STALE, *sync, delay.holder, ended=delay, kept=later, observed=count) for sync, count, later in advances]
+    def plan_backlog_moves(self, items: Items, delays: Delays) -> list[tuple[Plan, Delays]]:
+        """Return the stale syncs after which a cache only advances, and the syncs in a backoff, each with the other delays."""
+        plans = []
+        for delay in delays:
+            for sync, observed, later in self.expectations.generate_advances(items, delay):
+                plan = Plan(STALE, *sync, delay.holder, ended=delay, kept=later, observed=observed)
+                plans.append((plan, end_delay(delays, plan)))
+        for task in dict.fromkeys([delay.task for delay in delays if delay.backlog]):
+            if not is_blocked(task, find_blocked(delays, None)):
+                plans += [(Plan(SYNC, *sync), delays) for sync in self.expectations.list_backoffs(items, task)]
+        return plans
 
     def list_enabled_syncs(self, state: State) -> Sequence[Sync]:
         """Return the syncs that the current leaders and the kubelets can start with an up-to-date cache."""

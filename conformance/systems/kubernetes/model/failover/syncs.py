@@ -82,6 +82,8 @@ EVICTION = "taint eviction"
 HEARTBEAT = "heartbeat"
 RELEASE = "release"
 """The Job controller's key for a pod that no Job counts any more."""
+_BACKOFF = "backoff"
+"""The kind of task under which the syncs of `list_in_backoff` are memoized."""
 NO_RESPONSE = Served(504, Item.intern({"kind": "Status", "message": "its outcome is unknown"}), None)
 REMOVAL_SYNCS = 2
 """A kubelet may report the status of a terminating pod before it stops its containers and deletes it."""
@@ -156,6 +158,11 @@ class Syncs:
     def list_stale(self, items: Items, task: Task, collection: str, cached: Items) -> tuple[Sync, ...]:
         """Return the syncs of a task that has older states of its objects in one collection."""
         return self._with_cache(scopes.select_for_workloads(items), task, collection, cached)
+
+    def list_in_backoff(self, items: Items, task: Task) -> tuple[Sync, ...]:
+        """Return the fresh syncs of a Job that may not replace its failed pods yet."""
+        syncs = self._sync_with_ties(Task(_BACKOFF, task.name), _Reader(items, _group_by_collection(items)))
+        return tuple([Sync(task, sync.effect, self.find_awaited(task.kind)) for sync in syncs])
 
     def is_done(self, items: Items, task: Task) -> bool:
         """Whether a fresh sync of a workload's controller changes nothing, and does not requeue its key."""
@@ -303,6 +310,8 @@ class Syncs:
             return partial(components.sync_pod, self._bugs.apply_to(NodeBugs()), task.node, task.name)
         if task.kind == HEARTBEAT:
             return partial(components.report_node, task.node)
+        if task.kind == _BACKOFF:
+            return partial(components.reconcile_in_backoff, self.release, self.make_controller("jobs"), _make_queue_key(task))
         controller = self.make_controller(task.kind)
         if task.kind == NODE_MONITOR:
             return partial(components.monitor_nodes, self.release, controller)

@@ -90,7 +90,7 @@ class Cluster:
         if state is not last:
             moves = self._list_ordinary_moves(state) + self._history.record(self._faults.generate_moves(state))
             # Runs name a move by its position, and some were stored without these.
-            moves += self.steps.list_advances(state)
+            moves += self.steps.list_backlog_moves(state)
             if self._queue is not None:
                 moves = self._queue.track(state, moves)
             self._last = state, moves

@@ -98,8 +98,9 @@ class UnboundedCluster:
         """Return all moves of a state."""
         unlimited = replace(state, left=PLENTY)
         moves = [*self._full.list_moves(unlimited), *self._generate_forced_deletions(unlimited)]
-        # Saved paths name a move by its position, and some were saved without those that advance a cache.
-        moves = sorted(add_maintenance(self.names, unlimited, moves), key=lambda move: move.observed > 0)
+        # Saved paths name a move by its position, and some were saved without these.
+        last = self._full.steps.list_backlog_moves(unlimited)
+        moves = sorted(add_maintenance(self.names, unlimited, moves), key=lambda move: move in last)
         return [replace(move, after=self._charge(state, move)) for move in moves]
 
     def _generate_forced_deletions(self, state: State) -> Iterator[Move]:
