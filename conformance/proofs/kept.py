@@ -100,7 +100,8 @@ def list_sources(name: str) -> list[Path]:
     catalogue = MODELS / "catalogue.py"
     folder = MODELS / "links" if name in LINKS else MODELS
     found = set()
-    waiting = [folder / "__init__.py", folder / f"{name}.py"]
+    package = folder / name / "__init__.py"
+    waiting = [folder / "__init__.py", package if package.exists() else folder / f"{name}.py"]
     while waiting:
         path = waiting.pop()
         if path not in found:

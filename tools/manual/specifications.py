@@ -92,7 +92,9 @@ def index(specs: list[Specification]) -> Iterator[str]:
 def page(spec: Specification) -> Iterator[str]:
     """The blocks of a specification's page."""
     yield from (MADE, f"# {spec.name}", state_specification(spec))
-    yield f"[Source](../../models/{spec.name}.py). `kubeproof spec {spec.name}` prints its actions, guards and formulas."
+    is_package = Path(catalogue.__file__).with_name(spec.name).is_dir()
+    source = f"{spec.name}/__init__.py" if is_package else f"{spec.name}.py"
+    yield f"[Source](../../models/{source}). `kubeproof spec {spec.name}` prints its actions, guards and formulas."
     yield "## Properties"
     promises = (_describe_claim(spec, each) for each in spec.properties.values() if each.source)
     yield _table(("property", "what it says", "source", "also assumes"), promises)
