@@ -9,7 +9,7 @@ applied at any later time or never, and its response may be lost. What a better 
 
 A specification says what its component does on each of these events, but cannot prevent one. `Environment.close` checks that.
 
-- processes.py has the `Environment`. Start there, and then read ../replica_set.py.
+- processes.py has the `Environment`. Start there, and then read ../replica_set.
 - caches.py has what a process knows of the store, and requests.py how it changes the store.
 - ../links/objects.py proves that the store and the caches of api.py behave like these.
 """

@@ -1,40 +1,32 @@
-"""The ReplicaSet and the pods of replica_set.py are objects of api.py."""
+"""The ReplicaSet and the pods of replica_set/ are objects of api.py, and its caches can have each of their versions."""
 
-from kubeproof.models import replica_set as upper
 from kubeproof.models.links.objects import Objects, ObjectsOnApi
 from kubeproof.models.logic import Formula
+from kubeproof.models.replica_set import actions, state
 
 store = ObjectsOnApi(
-    upper.replica_set,
-    Objects("replica_set", None, [upper.wanted]),
+    state.replica_set,
+    Objects("replica_set", None, [state.wanted]),
     Objects(
         "pod",
-        upper.Pod,
-        [upper.created, upper.removed],
-        creations=[upper.apply_creation],
-        removals=[upper.evict, upper.apply_deletion],
-        overtaken=upper.evict,
+        state.Pod,
+        [state.created, state.removed],
+        creations=[actions.apply_creation],
+        removals=[actions.evict, actions.apply_deletion],
+        overtaken=actions.evict,
     ),
-    unstored=[
-        upper.creating,
-        upper.deleting,
-        upper.leads,
-        upper.queued,
-        upper.sees_wanted,
-        upper.sees,
-        upper.sees_removed,
-        upper.expects,
-        upper.expects_removal,
-    ],
+    unstored=state.environment.list_unstored(),
 )
 api = store.link.below
-pods = store.versions[1]
+specs, pods = store.versions
+store.link_cache(specs, state.spec_cache, using=["spec_is_recorded"])
+store.link_cache(pods, state.pod_cache)
 
 
 @store.link.product.invariant
-def stored_pod_exists(p: upper.Pod) -> Formula:
+def stored_pod_exists(p: state.Pod) -> Formula:
     is_stored = pods.was_created(p) & ~api.ended(api.uid(pods.latest(p)))
-    return (is_stored >> upper.created(p)) & (upper.removed(p) >> (pods.was_created(p) & ~is_stored))
+    return (is_stored >> state.created(p)) & (state.removed(p) >> (pods.was_created(p) & ~is_stored))
 
 
 link = store.close()

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from enum import Enum
 from importlib import import_module
 
-from kubeproof.models import accounts, admission, availability, catalogue, endpoints, filters, rolling_update, surge
-from kubeproof.models.hypotheses import CURRENT_CACHES, KNOWN_OUTCOMES, OWN_SIZES
+from kubeproof.models import accounts, admission, availability, catalogue, endpoints, rolling_update, surge
+from kubeproof.models.hypotheses import CURRENT_CACHES, OWN_SIZES
 from kubeproof.models.logic import Hypothesis, Specification
 from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.scope.rows import list_paths
@@ -49,9 +49,10 @@ READS: dict[str, dict[Reason | Hypothesis, str]] = {
     "scheduling": {
         Reason.CACHED: "send_binding: assumed",
         Reason.FINAL: "observe_deletion: deleted",
-        KNOWN_OUTCOMES: "reject_binding: not_bound observe_unbound: not_bound",
+        Reason.OWN_OBJECT: "reject_binding: not_bound",
+        Reason.OBSERVATION: "observe_pod: was_stored observe_unbound: not_bound",
     },
-    "filters": {filters.COUNTED: "forget: is_not_bound"},
+    "filters": {},
     "conditional_binding": {
         Reason.CACHED: "request: fits",
         Reason.OWN_OBJECT: "bind: not_bound",
@@ -61,7 +62,7 @@ READS: dict[str, dict[Reason | Hypothesis, str]] = {
         Reason.NEW_UID: "create: new_pod",
         Reason.CACHED: "done: nothing_to_do",
         Reason.FINAL: "observe: created observe_removal: removed",
-        Reason.OBSERVATION: "observe_spec: differs",
+        Reason.OBSERVATION: "observe_spec: differs relist: was_stored",
     },
     "surge": {
         Reason.NO_CONTROLLER: "lower_limit: sizes_are_reduced",

@@ -40,12 +40,12 @@ def _explain(event: Object) -> Run | None:
     sender = event["user"]["username"].rpartition(":")[2]
     match sender, event["verb"], at(event, "objectRef", "subresource") or at(event, "objectRef", "resource"):
         case "replicaset-controller", "create", "pods":
-            return Run.of(replica_set.replica_set, {replica_set.creating: ["pod"]}, [("reject", {"p": "pod"})])
+            return Run.of(replica_set.replica_set, {replica_set.state.creating: ["pod"]}, [("reject", {"p": "pod"})])
         case "replicaset-controller", "delete", "pods":
-            return Run.of(replica_set.replica_set, {replica_set.deleting: ["pod"]}, [("reject_deletion", {"p": "pod"})])
+            return Run.of(replica_set.replica_set, {replica_set.state.deleting: ["pod"]}, [("reject_deletion", {"p": "pod"})])
         case "kube-scheduler", "create", "binding":
             binding = {"s": "scheduler", "p": "pod", "n": "node"}
-            return Run.of(scheduling.scheduling, {scheduling.in_flight: [("pod", "node")]}, [("reject_binding", binding)])
+            return Run.of(scheduling.scheduling, {scheduling.in_flight: [(*binding.values(),)]}, [("reject_binding", binding)])
         case "node-controller", "patch", "nodes" if at(event, "requestObject", "spec", "podCIDR"):
             assignment = {"c": "controller", "n": "node", "r": "range"}
             return Run.of(cloud.cloud, {cloud.assigning: [("node", "range")]}, [("reject_range", assignment)])

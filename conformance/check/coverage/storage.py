@@ -73,9 +73,9 @@ def _explain_replica_set(change: Succession) -> Run | None:
     old = uid(change.old)
     pod = {"p": uid(change.new)}
     state: Tuples = {
-        replica_set.created: [old],
-        replica_set.removed: list_if(change.was_removed, old),
-        replica_set.wanted: [0, 1],
+        replica_set.state.created: [old],
+        replica_set.state.removed: list_if(change.was_removed, old),
+        replica_set.state.wanted: [0, 1],
     }
     return Run.of(replica_set.replica_set, state, wrap_in_new_leader(("create", pod)) if change.creates else [("evict", pod)])
 

@@ -1,7 +1,7 @@
-"""The refinement mapping from the ReplicaSet controller to models/replica_set.py.
+"""The refinement mapping from the ReplicaSet controller to models/replica_set.
 
-The specification proves that a controller with a work queue, a lagging informer cache and expectations reaches its replicas and
-never exceeds them. There are two mappings (see abstraction.py). `ReplicaSetWrites` observes only writes, and serves `kubeproof
+The specification has controllers with a work queue, a lagging informer cache and expectations, which reach their
+replicas. There are two mappings (see abstraction.py). `ReplicaSetWrites` observes only writes, and serves `kubeproof
 conform` for a real controller. `ReplicaSetController` also reads the local state of an explored controller: its cache, its
 queue, and the writes that it waits for. Its cache plus its pending watch events also give the stored objects.
 
@@ -12,7 +12,7 @@ cache, since no guard counts them.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Sequence, Set
+from collections.abc import Collection, Iterable, Iterator, Sequence, Set
 from dataclasses import replace
 from functools import lru_cache
 from typing import Any, NamedTuple
@@ -25,10 +25,17 @@ from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Mana
 from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Program, Suspended
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_active, is_deleted, name, owners, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Elements, MappedStep, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
+    STUTTER,
+    Elements,
+    MappedStep,
+    PartialRelation,
+    Proposal,
+    Tuples,
+)
 from kubeproof.conformance.systems.kubernetes.refinement.store import ApiServerStep, StoreAbstraction, build_store_mapping
-from kubeproof.models import replica_set as spec
 from kubeproof.models.logic import Structure
+from kubeproof.models.replica_set import state as spec
 
 CONTROLLER = "controller"
 AGENT = "replicaset-controller"
@@ -61,10 +68,7 @@ class _StoredPods(StoreAbstraction):
         if write.kind == "replicasets":
             old = self._replicas
             self._replicas = at(write.new, "spec", "replicas") or 0
-            for replica in range(old, self._replicas):
-                yield "scale_up", {"x": replica}
-            for replica in range(self._replicas, old):
-                yield "scale_down", {"x": replica}
+            yield from explain_scaling(old, self._replicas)
         elif _is_own(write.old) != _is_own(write.new):
             pod = name(write.value)
             self._is_present[pod] = _is_own(write.new)
@@ -212,6 +216,7 @@ def _explain_leader(old: _Controller, new: _Controller, requested: Sequence[str]
     proposals: list[Proposal] = [
         *[("observe", {"p": pod}) for pod in sorted(old.upcoming & new.cached)],
         *[("observe_removal", {"p": pod}) for pod in sorted(old.cached - new.cached - new.upcoming)],
+        *[("relist", {"p": pod, "is_created": True, "is_removed": True}) for pod in sorted(missed)],
         *[("expire", {"p": pod}) for pod in sorted(missed & old.written)],
         *explain_cached_spec(old.cached_replicas, new.cached_replicas, new.stored_replicas),
         *[("create" if pod == NEW else "delete_surplus", {"p": pod}) for pod in requested],
@@ -220,14 +225,19 @@ def _explain_leader(old: _Controller, new: _Controller, requested: Sequence[str]
         proposals.append(("enqueue" if new.is_queued else "done", {}))
     before = {**_describe_store(new, pods), **_describe_controller(old, delivered)}
     sent = new._replace(written=new.written | {*requested}, upcoming=new.upcoming | {NEW})
-    return _explain(before, proposals, _describe_controller(sent, (delivered | new.cached) - new.upcoming))
+    return _explain(before, proposals, _describe_controller(sent, pods - new.upcoming))
+
+
+def explain_scaling(old: int, new: int) -> list[Proposal]:
+    """Return the actions by which the stored replicas change from `old` to `new`."""
+    return [("scale_up" if old < new else "scale_down", {"x": replica}) for replica in range(min(old, new), max(old, new))]
 
 
 def explain_cached_spec(old: int, new: int, stored: int) -> Iterator[Proposal]:
     """Yield the actions by which the cached replicas change from `old` to `new`."""
     for replica in range(min(old, new), max(old, new)):
         is_current = (replica < new) == (replica < stored)
-        yield "observe_spec" if is_current else "observe_outdated_spec", {"x": replica}
+        yield "observe_spec" if is_current else "observe_outdated_spec", {"x": replica, "is_wanted": replica < new}
 
 
 def _describe_store(controller: _Controller, pods: Set[str]) -> Tuples:
@@ -240,22 +250,33 @@ def _describe_store(controller: _Controller, pods: Set[str]) -> Tuples:
 
 
 def _describe_controller(controller: _Controller, delivered: Set[str]) -> Tuples:
-    of_pods = {
-        spec.sees: delivered,
-        spec.sees_removed: delivered - controller.cached,
-        spec.expects: controller.written & controller.upcoming,
-        spec.expects_removal: controller.written & controller.cached,
-    }
+    created = controller.written & controller.upcoming
+    deleted = controller.written & controller.cached
     return {
         spec.leads: [CONTROLLER],
-        spec.queued: [()] if controller.is_queued else [],
-        spec.sees_wanted: range(controller.cached_replicas),
-        **{relation: [(CONTROLLER, pod) for pod in pods] for relation, pods in of_pods.items()},
+        spec.sees: [(CONTROLLER, pod) for pod in delivered],
+        spec.sees_removed: [(CONTROLLER, pod) for pod in delivered - controller.cached],
+        **describe_memory(CONTROLLER, controller.cached_replicas, created, deleted, is_queued=controller.is_queued),
     }
+
+
+def describe_memory(process: str, replicas: int, created: Collection[str], deleted: Iterable[str], *, is_queued: bool) -> Tuples:
+    """Return the cached replicas of a process, its queue, and that it expects just these creations and deletions."""
+    members = {spec.sees_wanted: range(replicas), spec.expects: created, spec.expects_removal: deleted}
+    return {
+        PartialRelation(spec.queued): [(process, is_queued)],
+        spec.expected: [(process, len(created))],
+        **{PartialRelation(relation, process): [(process, each, True) for each in some] for relation, some in members.items()},
+    }
+
+
+def assign_to(process: str, proposals: Iterable[Proposal]) -> list[Proposal]:
+    """Return the actions as those of a process."""
+    return [(action, {"c": process} | arguments) for action, arguments in proposals]
 
 
 def _explain(before: Tuples, proposals: Iterable[Proposal], after: Tuples) -> MappedStep:
-    return MappedStep.of(before, [(action, {"c": CONTROLLER} | arguments) for action, arguments in proposals], after)
+    return MappedStep.of(before, assign_to(CONTROLLER, proposals), after)
 
 
 def _find_requested_pod(sent: Sent) -> str | None:
@@ -268,8 +289,7 @@ def _find_requested_pod(sent: Sent) -> str | None:
 
 def wrap_in_new_leader(*proposals: Proposal) -> list[Proposal]:
     """Return the actions as those of a new leader, which starts just before them and stops right after."""
-    controller = {"c": CONTROLLER}
-    return [("start", controller), *[(action, controller | arguments) for action, arguments in proposals], ("stop", controller)]
+    return assign_to(CONTROLLER, [("start", {}), *proposals, ("stop", {})])
 
 
 def _is_own(pod: Object | None) -> bool:
