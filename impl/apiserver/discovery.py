@@ -9,6 +9,7 @@ import json
 import re
 from base64 import b64encode
 from collections.abc import Iterable, Iterator
+from functools import cached_property
 from hashlib import sha256
 from typing import Any, NamedTuple
 
@@ -71,13 +72,22 @@ class Discovery:
     """Answers requests that are not about objects. The documents are made from the registry."""
 
     def __init__(self, kinds: Iterable[Kind], release: Release = DEFAULT_RELEASE) -> None:
+        self._kinds = tuple(kinds)
         self._release = release
-        rank = {group: number for number, group in enumerate(ORDER)}
-        self._groups: dict[str, dict[str, list[Kind]]] = {}
-        for kind in sorted(kinds, key=lambda kind: (rank.get(kind.group, len(rank)), _age(kind.version), kind.plural)):
-            self._groups.setdefault(kind.group, {}).setdefault(kind.version, []).append(kind)
         self._described: dict[tuple[str, str], list[Object]] = {}
-        self._openapi = openapi.Documents(self._groups, release)
+
+    @cached_property
+    def _groups(self) -> dict[str, dict[str, list[Kind]]]:
+        """The kinds by group and version. A search starts thousands of servers that nobody asks for them."""
+        rank = {group: number for number, group in enumerate(ORDER)}
+        groups: dict[str, dict[str, list[Kind]]] = {}
+        for kind in sorted(self._kinds, key=lambda kind: (rank.get(kind.group, len(rank)), _age(kind.version), kind.plural)):
+            groups.setdefault(kind.group, {}).setdefault(kind.version, []).append(kind)
+        return groups
+
+    @cached_property
+    def _openapi(self) -> openapi.Documents:
+        return openapi.Documents(self._groups, self._release)
 
     def answer(self, request: Request) -> Response | None:
         """The response to a request, or None if it is about objects. Raises ApiError."""
