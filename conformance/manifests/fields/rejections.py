@@ -36,7 +36,7 @@ PLACEHOLDER = re.compile(r"\$\{|<[\w:/#-]+>|ENC\[|ref\+")
 
 def find_rejections(old: AppVersion | None, new: AppVersion, deployer: Deployer, decoder: Decoder) -> Iterator[Risk]:
     """Yield a fact for each object that the API server or the deployer refuses. The `decoder` has the user's options."""
-    server = admission.start_server(decoder.release)
+    server: Alone | None = None
     late_kinds = [*_list_late_kinds(old, new)] if deployer.tool == "helm" else []
     if old:
         for found, text in find_strategy_conflicts(old, new):
@@ -56,6 +56,7 @@ def find_rejections(old: AppVersion | None, new: AppVersion, deployer: Deployer,
             fix = "move the definition of its kind to the folder crds/ of the chart, or install it in an earlier release"
             yield make_fact(OBJECTS_ACCEPTED, ref, locate(manifest.origin), text, "late kind", fix=fix)
         elif ref in new.unread:
+            server = server or admission.start_server(decoder.release)  # It takes time to start, and many inputs need none.
             yield from _report_defects(server, decoder, ref, manifest)
 
 

@@ -43,9 +43,12 @@ def start_server(release: Release) -> Alone:
 
 def validate(objects: Iterable[Found], release: Release) -> None:
     """Raise InvalidInput for the first manifest that the API server rejects. What a cluster has saved is valid."""
-    server = start_server(release)
     # Admission reads LimitRanges, classes and accounts. Pods and claims come after them.
-    for found in sorted(objects, key=lambda found: found.kind.name in ("Pod", "PersistentVolumeClaim")):
+    ordered = sorted(objects, key=lambda found: found.kind.name in ("Pod", "PersistentVolumeClaim"))
+    if not ordered:
+        return
+    server = start_server(release)
+    for found in ordered:
         if found.is_saved and found.kind.name in ("LimitRange", "PriorityClass", "RuntimeClass"):
             store(server, found)
         elif not found.is_saved:
