@@ -17,6 +17,9 @@ STARTING = 500_000, 20, 20
 MANY = 500_000
 """A collection of so many objects takes a noticeable time."""
 
+_exempted_counts: list[int] = []
+"""How many objects each work has left behind. gc.get_freeze_count would walk them all, and add those of modules and parents."""
+
 
 def postpone_collector() -> None:
     """Collect nothing while this process starts or exits, and throttle the collector in between."""
@@ -65,7 +68,7 @@ def exempt_from_collector() -> Iterator[None]:
     """
     with pause_collector():
         yield
-        gc.freeze()
+        _exempt()
 
 
 @contextmanager
@@ -77,18 +80,29 @@ def exempt_if_large() -> Iterator[None]:
     if not gc.isenabled():
         yield
         return
-    if gc.get_freeze_count() > MANY:
-        collect_exempted()
+    collect_if_many()
     with pause_collector():
         try:
             yield
         finally:
             if gc.get_count()[0] > MANY:
-                gc.freeze()
+                _exempt()
+
+
+def _exempt() -> None:
+    _exempted_counts.append(gc.get_count()[0])
+    gc.freeze()
+
+
+def collect_if_many() -> None:
+    """Free the cycles among the exempt objects, if these are worth a pass over all objects of the process."""
+    if sum(_exempted_counts) > MANY:
+        collect_exempted()
 
 
 def collect_exempted() -> None:
     """Free the cycles among the objects that are exempt from the collector."""
+    _exempted_counts.clear()
     if gc.get_freeze_count():
         gc.unfreeze()
         gc.collect()

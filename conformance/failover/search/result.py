@@ -20,7 +20,7 @@ from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.failover.search.planning import Search, SearchPlan, plan_searches
 from kubeproof.conformance.failover.search.reading import ClusterFiles, read_cluster
 from kubeproof.conformance.manifests.accepted import Acceptance
-from kubeproof.conformance.run.collector import collect_exempted, exempt_from_collector
+from kubeproof.conformance.run.collector import collect_if_many, exempt_from_collector
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SearchBound, WorkloadSearch
 from kubeproof.conformance.run.findings import Finding
@@ -157,8 +157,8 @@ def explore_files(
 
 @contextmanager
 def _share_memos() -> Iterator[None]:
-    """Let the sizes and the searches, which meet mostly the same objects, share their memos. The next call frees these."""
-    collect_exempted()
+    """Let the sizes and the searches, which meet mostly the same objects, share their memos. A later call frees these."""
+    collect_if_many()
     with Sharing().activate(), exempt_from_collector():
         yield
 

@@ -8,7 +8,7 @@ import weakref
 import pytest
 
 from kubeproof.conformance.run import collector
-from kubeproof.conformance.run.collector import exempt_if_large, pause_collector
+from kubeproof.conformance.run.collector import collect_if_many, exempt_from_collector, exempt_if_large, pause_collector
 
 
 class Cycle:
@@ -19,6 +19,7 @@ class Cycle:
 @pytest.fixture(autouse=True)
 def _with_a_small_limit(monkeypatch):
     monkeypatch.setattr(collector, "MANY", 5000)
+    monkeypatch.setattr(collector, "_exempted_counts", [])
     gc.unfreeze()
     gc.collect()
     yield
@@ -33,6 +34,15 @@ def test_large_work_is_exempt_until_the_next_one():
     with exempt_if_large():
         assert cycle() is None
     assert gc.isenabled()
+
+
+def test_small_exemptions_are_collected_once_they_add_up():
+    cycles = []
+    for is_freed in (False, True):
+        with exempt_from_collector():
+            cycles.append(weakref.ref(Cycle(3000)))
+        collect_if_many()
+        assert {cycle() is None for cycle in cycles} == {is_freed}
 
 
 def test_small_work_and_work_within_a_pause_are_not_exempt():
