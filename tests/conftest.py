@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import gc
 import os
 import signal
@@ -49,6 +50,7 @@ def pytest_configure(config: pytest.Config) -> None:
     os.environ.setdefault("GOGC", "400")
     # With all tests imported, a full garbage collection is slow.
     gc.set_threshold(50_000, 20, 20)
+    atexit.register(gc.freeze)  # pytest has collected the garbage by then. Python would take all tests and modules apart.
     if folder := os.environ.get(FOLDER_VARIABLE):
         config.pluginmanager.register(Meter(Path(folder)))
     if hasattr(config, "workerinput"):
@@ -93,7 +95,7 @@ def get_group(item: pytest.Item) -> str:
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Collect garbage whenever the worker has grown much. Python rarely does that here, and a large process forks slowly."""
-    # A failover search leaves all objects of the worker frozen. Each later search would count them, or collect them all.
+    # A failover search leaves all objects of the worker frozen. A later search would collect them all.
     gc.unfreeze()
     if resident_mb() > item.config.stash.setdefault(COLLECTED_AT_MB, resident_mb()) + GROWTH_MB:
         with warnings.catch_warnings(action="ignore", category=ResourceWarning):  # It would be blamed on the wrong test.

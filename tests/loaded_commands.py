@@ -8,14 +8,16 @@ from importlib import import_module
 
 from kubeproof import conformance, impl, models
 from kubeproof.conformance.explore.compiled.compiling import interpreter
+from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.explore import explore
 
-for package in (models, impl, conformance):
-    for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
-        if not module.name.endswith(".__main__"):  # these are programs: some install a release
-            import_module(module.name)
-interpreter.patience = 0  # The commands share the machine code that is loaded here.
-for scenario in ("two-phase-commit", "raft-read-alone"):  # the second needs more of the compiled search
-    explore(scenario, (), Limits())
+with throttle_collector():
+    for package in (models, impl, conformance):
+        for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
+            if not module.name.endswith(".__main__"):  # these are programs: some install a release
+                import_module(module.name)
+    interpreter.patience = 0  # The commands share the machine code that is loaded here.
+    for scenario in ("two-phase-commit", "raft-read-alone"):  # the second needs more of the compiled search
+        explore(scenario, (), Limits())
 gc.freeze()  # A collection in a fork would copy all inherited memory.
