@@ -12,6 +12,7 @@ from kubeproof.conformance.catalogue import load_known_bugs
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -48,6 +49,7 @@ from kubeproof.impl.scheduler.framework import Change, PodInfo, Snapshot, schedu
 from kubeproof.impl.scheduler.plugins.pod_topology_spread import PodTopologySpread
 from kubeproof.impl.sim.world import World
 from tests.conformance.manifests.test_stoppages import has_surplus_pod
+from tests.conformance.systems.kubernetes.model import lagging_managers
 from tests.impl.apiserver.test_releases import CONTAINERS, PORTS, WEB, WORKLOAD
 from tests.impl.apiserver.test_releases import EXPERIMENTS as OF_SERVER
 from tests.impl.cloud.test_as_released import remove_a_service_without_its_finalizer, report_as_network_plugin
@@ -87,6 +89,11 @@ def reaches(release, hazard, settings):
 @experiment(Behaviour.SCHEDULER_STARTS_CONSISTENTLY, having=False, lacking=True)
 def crash_a_scheduler(release):
     return reaches(release, "overcommitted_node", "replicas=2")
+
+
+@experiment(Behaviour.CREATIONS_COUNTED, having=3, lacking=2)
+def resume_a_former_leader_after_a_deletion(release):
+    return lagging_managers.resume_former_leader(lagging_managers.Server(WORKLOADS["replicaset"], 1, release), deletions=1)
 
 
 @experiment(Behaviour.OWN_WRITES_AWAITED, having=False, lacking=True)

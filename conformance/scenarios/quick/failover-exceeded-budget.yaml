@@ -7,7 +7,7 @@ expected: violated
 property: exceeded_budget
 bug: {control: {fault: crash}}
 distinct:
-  - {size: {}, states: 402, release: 1.34}
+  - {size: {}, states: 403, release: 1.34}
   - {size: {}, states: 402, release: 1.36}
   - {size: {}, states: 402, release: 1.37}
   - {size: {}, states: 402, release: mixed}

@@ -69,6 +69,31 @@ def test_earlier_releases_have_no_consistency_store():
     assert declare(expects=(NODES,), consistent_in=(PODS,)).find_awaited(Release.V1_34) == (NODES,)
 
 
+OWNED = {"ownerReferences": [{"controller": True, "uid": "owner"}]}
+
+
+@pytest.mark.parametrize(
+    ("release", "metadata", "observed", "waits"),
+    [
+        (Release.V1_34, OWNED, (4, 5), False),
+        (Release.V1_34, OWNED, (5, 6), False),
+        (Release.V1_34, OWNED, (5, 5), True),
+        (Release.V1_34, OWNED, (6,), True),
+        (Release.V1_34, {}, (4, 5), True),
+        (Release.V1_34, OWNED | {"deletionTimestamp": "2024-01-01T00:00:00Z"}, (4, 5), True),
+        (Release.V1_36, OWNED, (4, 5), True),
+    ],
+)
+def test_any_two_new_pods_stand_in_for_two_creations(release, metadata, observed, waits):
+    watches = (Watched(PODS, lambda *_: (KEY,)),)
+    workers = Workers([declare(CREATION, CREATION, watches=watches, expects=(PODS,), consistent_in=(NODES,))], release=release)
+    responses = [Response(201, make_pod(version, resourceVersion=version)) for version in "76"]
+    assert len([*answered(workers.work_on(0, KEY, 0, "manager"), lambda _: responses.pop())]) == 2
+    for version in observed:
+        workers.observe(PODS, News([Event("ADDED", make_pod(str(version), **metadata))], version=version), 0)
+    assert (step(workers) == 0) == waits
+
+
 def test_the_wait_ends_with_the_version_of_the_last_write():
     workers = Workers([declare(CREATION, CREATION)])
     responses = [CREATED, Response(201, make_pod(resourceVersion="6"))]

@@ -80,6 +80,20 @@ def test_a_search_changes_over_at_any_level():
     assert found["hazards"].keys() == {"two_leaders", "more_pods"}
 
 
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"workload": "replicaset", "nodes": 1},
+        pytest.param({"workload": "replicaset", "replicas": 2, "delays": 2}, marks=pytest.mark.slow),
+        pytest.param({"workload": "deployment", "nodes": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "job", "nodes": 1, "delays": 2}, marks=pytest.mark.slow),
+    ],
+)
+def test_caches_have_the_same_backlogs(settings):
+    found = compare(settings | {"fault": "pause", "deletions": 1, "release": Release.V1_34})
+    assert any(pods is not None for state in found["states"] for delay in state.delays for pods in delay.backlog)
+
+
 def test_states_with_the_same_hash_stay_apart(monkeypatch):
     def list_transitions(found):
         states = found["states"]

@@ -6,6 +6,7 @@ import json
 from pathlib import Path
 
 import msgspec
+import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
@@ -57,4 +58,27 @@ def test_a_run_without_the_data_still_replays():
     header, *events = map(json.loads, path.read_text().splitlines())
     old = [event | {"args": {"sends": [], "sentence": event["args"]["sentence"]}} for event in events]
     path.write_text("".join(json.dumps(each) + "\n" for each in (header, *old)))
+    assert replay(str(path), Limits()).verdict is Verdict.HOLDS
+
+
+def find_surplus(tmp_path, *settings):
+    scenario = tmp_path / "few.yaml"
+    few = "objects('pods').filter(p, !has(p.metadata.deletionTimestamp)).size() <= 2"
+    scenario.write_text(f"system: failover\ninvariants:\n  few: {few}\n")
+    return Path(explore(str(scenario), ["nodes=1", *settings], Limits()).details["counterexample"])
+
+
+@pytest.mark.parametrize("fault", ["pause", "partition"])
+def test_each_former_leader_keeps_its_own_request(fault, tmp_path):
+    steps = read_steps(find_surplus(tmp_path, f"fault={fault}", "faults=2", "delays=2"))
+    senders = [each.sender for step in steps for each in step.requests if each.code == 201]
+    assert sorted(senders) == [f"controller-manager-{number}" for number in range(3)]
+    assert [each.sender for each in steps[-3].in_flight] == senders[1:]
+
+
+def test_a_cache_that_advances_stays_with_its_process(tmp_path):
+    path = find_surplus(tmp_path, "fault=pause", "deletions=1", "release=1.34")
+    (step,) = [step for step in read_steps(path) if step.observed]
+    assert (step.observed, step.requests[0].sender) == (1, "controller-manager-0")
+    assert [(cache.holder, cache.objects) for cache in step.stale] == [("controller-manager-0", [])]
     assert replay(str(path), Limits()).verdict is Verdict.HOLDS
