@@ -8,7 +8,7 @@ A renewal takes effect when the API server applies it, at a time that the leader
 continues, by the leader's clock, for at most `response_delay` until the response arrives, `retry_period` until the next
 attempt, `renew_deadline` until the leader gives up, and `release_time` until the context of the work ends. Another candidate
 waits for `lease_duration`, by its own clock, after it has observed the renewal. So the lease must be longer than that sum,
-multiplied by the ratio of the clock rates.
+multiplied by the ratio of the clock rates. If it is longer still, by the time that a request can take, the Lease fences.
 
 Clocks are read in whole ticks: when a timer is due by its reading, the leader's clock may be ahead of the reading by
 `rounding`.
@@ -24,7 +24,7 @@ from dataclasses import replace
 from fractions import Fraction
 from typing import Any
 
-from kubeproof.models.hypotheses import FENCING_TOKENS, ORDERLY_RELEASE, UNIQUE_IDENTITIES
+from kubeproof.models.hypotheses import CHECKS_HOLDER, FENCING_TOKENS, ORDERLY_RELEASE, UNIQUE_IDENTITIES
 from kubeproof.models.logic import (
     ANY,
     TRUE,
@@ -74,11 +74,9 @@ election = Specification(
     ),
     release=Release(
         "client-go",
-        differs=(
-            "In the model, a candidate releases the Lease only after its work has stopped; client-go does not wait for that.",
-            "In the model, writes carry a fencing token, which client-go does not provide.",
-        ),
         unmet=(
+            "client-go releases the Lease before the work has stopped, and even if another candidate has taken it meanwhile.",
+            "client-go provides no fencing token, and no API server would check one.",
             "With the control plane's default durations, the assumption `election_timing` fails if a response takes 3 seconds.",
         ),
     ),
@@ -92,8 +90,10 @@ CLOCKS = Hypothesis(
 )
 ANSWERS = Hypothesis(
     "prompt_responses",
-    "a leader receives the response to a renewal within response_delay after the renewal is applied",
-    unmet=True,
+    "a candidate waits at most response_delay for a response; the components of Kubernetes wait half the renew deadline",
+)
+RENEWALS_DIFFER = Hypothesis(
+    "renewals_differ", "the retry period is at least a second; otherwise a candidate can overlook a renewal in the same second"
 )
 TIMING = Hypothesis(
     "election_timing",
@@ -155,7 +155,12 @@ election.axiom(
     ),
     f"assumption: {CLOCKS}",
 )
-election.axiom("timing", forall(Candidate, lambda n: clock_ratio * longest_work(n) < lease_duration(n)), f"assumption: {TIMING}")
+election.axiom(
+    "timing",
+    forall(Candidate, lambda n: clock_ratio * longest_work(n) < lease_duration(n)),
+    f"assumption: {TIMING}",
+    under=TIMING,
+)
 
 election.examples[clock_ratio.symbol] = Fraction(2)
 
@@ -208,6 +213,13 @@ emptied = election.relation(
 )
 write_of = election.relation("write_of", Candidate, Version, ghost=True, says="the candidate has sent a write with this token")
 wrote = election.relation("wrote", Candidate, Version, ghost=True, says="a write of the candidate with this token was accepted")
+early = election.relation("early", Request, ghost=True, says="the release was sent during its sender's latest work")
+deposed = election.relation("deposed", Candidate, ghost=True, says="another candidate has taken its expired Lease")
+since_takeover = election.function("since_takeover", Candidate, to=Real, ghost=True, says="the time since then, by its clock")
+sent_as_leader = election.relation(
+    "sent_as_leader", Candidate, ghost=True, says="its work has sent its last write within its context, and not after a pause"
+)
+since_sent = election.function("since_sent", Candidate, to=Real, ghost=True, says="the time since then, by its clock")
 
 
 def guarded(n: Candidate) -> Formula:
@@ -255,6 +267,8 @@ election.init(
     "history",
     forall(Version, Candidate, lambda v, n: (since_write(n) == zero) & ~emptied(v, n) & ~write_of(n, v) & ~wrote(n, v)),
 )
+election.init("takeovers", forall(Candidate, lambda n: ~deposed(n) & (since_takeover(n) == zero)))
+election.init("sending", forall(Candidate, Request, lambda n, r: ~sent_as_leader(n) & (since_sent(n) == zero) & ~early(r)))
 
 # ---- time
 
@@ -282,6 +296,8 @@ def time_passes(do: Action, p: Passage) -> None:
     do.require(in_time(renew, renew_deadline), "gives_up_in_time")
     do.require(in_time(release, release_time), "ends_in_time")
     do.set(since_write, lambda n: since_write(n) + elapsed(p, n))
+    do.set(since_takeover, lambda n: since_takeover(n) + elapsed(p, n))
+    do.set(since_sent, lambda n: since_sent(n) + elapsed(p, n))
     do.set(lag, lambda n: greatest(lag(n) + elapsed(p, n) - ticks(p, n), zero))
     do.set(timer, lambda n: timer(n) + ticks(p, n))
     do.set(observed_age, lambda n: observed_age(n) + ticks(p, n))
@@ -360,6 +376,8 @@ def lease_update(do: Action, r: Request, w: Version) -> None:
     do.add(holder, w, sender(r))
     do.add(accepted, r, w)
     do.assign(since_write, (sender(r),), zero)
+    do.set(deposed, lambda n: (n != sender(r)) & (deposed(n) | holder(lease_version(), n)))
+    do.set(since_takeover, lambda n: ite(holder(lease_version(), n), zero, since_takeover(n)))
 
 
 def answer(do: Action, n: Candidate, r: Request, w: Version, bound: Duration) -> None:
@@ -371,14 +389,19 @@ def answer(do: Action, n: Candidate, r: Request, w: Version, bound: Duration) ->
     start_timer(do, n, bound)
 
 
+def start_work(do: Action, n: Candidate, w: Version) -> None:
+    do.add(working, n)
+    do.assign(fencing_token, (n,), w)
+    do.set(early, lambda r: early(r) & (sender(r) != n))
+
+
 @election.action
 def elector_acquired(do: Action, n: Candidate, r: Request, w: Version) -> None:
     """A candidate has acquired the Lease: its work starts, and the first renewal starts immediately."""
     do.require(~guarded(n), "not_leading")
     answer(do, n, r, w, renew_deadline)
     do.add(renew, n)
-    do.add(working, n)
-    do.assign(fencing_token, (n,), w)
+    start_work(do, n, w)
 
 
 def renewed(do: Action, n: Candidate, r: Request, w: Version) -> None:
@@ -407,8 +430,7 @@ def elector_recovered(do: Action, n: Candidate, r: Request, w: Version) -> None:
     do.require(~guarded(n), "not_leading")
     answer(do, n, r, w, retry_period)
     do.add(renew_wait, n)
-    do.add(working, n)
-    do.assign(fencing_token, (n,), w)
+    start_work(do, n, w)
 
 
 @election.action
@@ -443,13 +465,14 @@ def elector_stop(do: Action, n: Candidate) -> None:
 
 @election.action
 def elector_release(do: Action, n: Candidate, r: Request) -> None:
-    """A candidate that is no longer leader releases the Lease, after its work has returned."""
+    """A candidate releases the Lease."""
     send(do, n, r)
     do.require(empties(r), "names_nobody")
-    do.require(~guarded(n), "context_has_ended")
-    do.require(~working(n), "work_has_returned")
+    do.assume(ORDERLY_RELEASE, ~guarded(n), "context_has_ended")
+    do.assume(ORDERLY_RELEASE, ~working(n), "work_has_returned")
     do.require(stored(over(r)), "read_version")
-    do.require(holder(over(r), n), "own_record")
+    do.assume(CHECKS_HOLDER, holder(over(r), n), "own_record")
+    do.set(early, lambda s: ite(s == r, working(n), early(s)))
 
 
 @election.action
@@ -462,7 +485,7 @@ def lease_release(do: Action, r: Request, w: Version) -> None:
     do.set(lease_version, lambda: w)
     do.add(empty, w)
     do.add(accepted, r, w)
-    do.add(emptied, over(r), sender(r))
+    do.add(emptied, lease_version(), sender(r))
 
 
 election.assume_guards("lease_update.resource_version", "lease_update.newer_version")
@@ -477,13 +500,15 @@ def work_write(do: Action, n: Candidate) -> None:
     do.require(working(n), "works")
     do.add(write_sent, fencing_token(n))
     do.add(write_of, n, fencing_token(n))
+    do.set(sent_as_leader, lambda k: ite(k == n, guarded(n) & ~was_paused(n), sent_as_leader(k)))
+    do.assign(since_sent, (n,), zero)
 
 
 @election.action
 def resource_write(do: Action, v: Version) -> None:
-    """The resource accepts a write, unless it has accepted one with a newer token."""
+    """The resource accepts a write, however late."""
     do.require(write_sent(v), "sent")
-    do.require(highest_token() <= v, "token_is_not_older")
+    do.assume(FENCING_TOKENS, highest_token() <= v, "token_is_not_older")
     do.set(highest_token, lambda: v)
     do.set(wrote, lambda n, x: wrote(n, x) | ((x == v) & write_of(n, v)))
 
@@ -532,9 +557,14 @@ def awaits_latest(n: Candidate, r: Request, s: Request, w: Version) -> Formula:
     return (awaited(n, r) & accepted(r, w) & earlier) >> (over(s) < w)
 
 
-@election.invariant
+@election.invariant(assumes=(CHECKS_HOLDER,))
 def release_over_own(r: Request) -> Formula:
     return (sent(r) & empties(r)) >> holder(over(r), sender(r))
+
+
+@election.invariant(assumes=(ORDERLY_RELEASE,))
+def no_release_is_early(r: Request) -> Formula:
+    return (sent(r) & empties(r)) >> ~early(r)
 
 
 @election.invariant
@@ -565,7 +595,7 @@ def asked_after_expiry(n: Candidate, r: Request) -> Formula:
     return asked >> (lease_duration(n) <= clock_ratio * since_write(n))
 
 
-@election.invariant
+@election.invariant(assumes=(CHECKS_HOLDER,))
 def awaited_is_current_or_expired(n: Candidate, r: Request, w: Version) -> Formula:
     """A candidate whose request was applied holds the Lease at least until it has expired."""
     applied = awaited(n, r) & accepted(r, w)
@@ -585,31 +615,64 @@ def work_is_bounded(n: Candidate) -> Formula:
     return was_paused(n) | (rests & tries & ends)
 
 
+@election.invariant(layer=1, using=("asked_after_expiry",))
+def deposed_after_expiry(n: Candidate) -> Formula:
+    had_expired = lease_duration(n) <= clock_ratio * (since_write(n) - since_takeover(n))
+    return deposed(n) >> (had_expired & (zero <= since_takeover(n)))
+
+
+@election.invariant(layer=1, using=("work_is_bounded",))
+def writes_follow_renewals(n: Candidate) -> Formula:
+    return sent_as_leader(n) >> ((since_write(n) - since_sent(n) <= longest_work(n)) & (zero <= since_sent(n)))
+
+
 # ---- promised properties
 
+LEASES = "Gray and Cheriton, Leases, 1989"
+EXCLUSION = TIMING, CLOCKS, ANSWERS, ORDERLY_RELEASE, CHECKS_HOLDER
 
-@election.invariant(source=CLIENT_GO, assumes=(TIMING, CLOCKS, ANSWERS, ORDERLY_RELEASE))
+
+@election.corollary(
+    using=("deposed_after_expiry", "writes_follow_renewals"), source=LEASES, assumes=(CLOCKS, ANSWERS, RENEWALS_DIFFER)
+)
+def late_writes_are_bounded(n: Candidate) -> Formula:
+    """A former leader's write is applied at most work + flight - lease after its expired Lease was taken, unless it was paused
+    or works on after its context has ended. Work is the longest time from a renewal to that end, flight is the time that the
+    request takes, and lease is the lease duration on the fastest clock."""
+    flight = since_sent(n)  # Each of its requests has taken at least as long as the last one.
+    is_bounded = clock_ratio * since_takeover(n) <= clock_ratio * (longest_work(n) + flight) - lease_duration(n)
+    return (deposed(n) & sent_as_leader(n)) >> is_bounded
+
+
+@election.corollary(using=("late_writes_are_bounded", "deposed_after_expiry"), source=LEASES)
+def lease_fences(n: Candidate) -> Formula:
+    """A Lease that is longer than work + flight fences: it expires and is taken only after each such write has been applied."""
+    return (sent_as_leader(n) & (clock_ratio * (longest_work(n) + since_sent(n)) < lease_duration(n))) >> ~deposed(n)
+
+
+@election.invariant(source=CLIENT_GO, assumes=EXCLUSION)
 def guarded_leader_holds(n: Candidate) -> Formula:
     """A candidate that acts as leader is the holder of the Lease, unless it was paused."""
     return (guarded(n) & ~was_paused(n)) >> holder(lease_version(), n)
 
 
-@election.invariant(source="client-go#728, KEP-5366", assumes=(ORDERLY_RELEASE,))
+@election.invariant(source="client-go#728, KEP-5366")
 def who_works_has_not_released(n: Candidate, r: Request) -> Formula:
-    """While a candidate still does the work of a leader, none of its requests to release the Lease can be applied."""
-    return (working(n) & sent(r) & empties(r) & (sender(r) == n)) >> (over(r) < lease_version())
+    """While a candidate works, no release that it has sent before that work began can be applied. One that it sends during the
+    work can, and client-go sends such."""
+    return (working(n) & sent(r) & empties(r) & (sender(r) == n) & ~early(r)) >> (over(r) < lease_version())
 
 
-@election.invariant(source="the purpose of client-go leaderelection.go", assumes=(TIMING, CLOCKS, ANSWERS, ORDERLY_RELEASE))
+@election.invariant(source="the purpose of client-go leaderelection.go", assumes=EXCLUSION)
 def one_guarded_leader(n: Candidate, k: Candidate) -> Formula:
     """At most one candidate acts as leader, not counting those that were paused."""
     lead = guarded(n) & guarded(k) & ~was_paused(n) & ~was_paused(k)
     return lead >> (n == k)
 
 
-@election.invariant(source="client-go leaderelection.go, release", assumes=(ORDERLY_RELEASE,))
+@election.invariant(source="client-go leaderelection.go, release", assumes=(CHECKS_HOLDER,))
 def release_only_own(v: Version, n: Candidate) -> Formula:
-    """Only the holder of the Lease releases it."""
+    """A release never empties the record of another holder, however late it is applied."""
     return emptied(v, n) >> holder(v, n)
 
 
@@ -623,9 +686,9 @@ def writes_are_of_holders(n: Candidate, v: Version) -> Formula:
     return write_of(n, v) >> holder(v, n)
 
 
-@election.invariant(source="Kleppmann, How to do distributed locking, 2016", assumes=(FENCING_TOKENS,))
+@election.invariant(source="Kleppmann, How to do distributed locking, 2016")
 def token_of_one_leader(v: Version, n: Candidate, k: Candidate) -> Formula:
-    """Writes with the same fencing token come from the same candidate."""
+    """If each leader marks its writes with the resourceVersion at which it has acquired the Lease, no two use the same mark."""
     return (wrote(n, v) >> holder(v, n)) & ((wrote(n, v) & wrote(k, v)) >> (n == k))
 
 
@@ -636,9 +699,9 @@ def highest_is_highest(n: Candidate, v: Version) -> Formula:
 
 @election.step(source="Kleppmann, How to do distributed locking, 2016", assumes=(FENCING_TOKENS,))
 def no_write_of_a_former_leader(n: Candidate, k: Candidate, v: Version, x: Version, after: After) -> Formula:
-    """No write of a former leader is accepted after one of a later leader."""
+    """Writes are accepted in the order in which their senders have held the Lease."""
     taken = ~wrote(n, v) & after(wrote(n, v))
-    return (wrote(k, x) & taken) >> (x <= v)
+    return (wrote(k, x) & taken) >> (holder(x, k) & holder(v, n) & (x <= v))
 
 
 @election.invariant(layer=1, using=())
@@ -944,10 +1007,14 @@ election.never(
 )
 election.never(
     "release_during_work",
-    "A candidate sends its release while its work still runs.",
+    "A candidate sends its release, and then starts to work because the response to its earlier request arrives.",
     breaks="who_works_has_not_released",
-    without=["elector_release.work_has_returned"],
-    script=Script((*takes(0, 0), "elector_stop", ("elector_release", {"n": 0})), pair),
+    forgets=["elector_release.awaited"],
+    script=Script(
+        (*takes(0, 0)[:2], ("elector_release", {"n": 0}), ("elector_acquired", {"n": 0, "r": 0})),
+        pair,
+        ends=exists(Request, lambda r: sent(r) & (over(r) == now)),
+    ),
 )
 takeover = (*takes(0, 0), "elector_stop", looks(1), "time_passes", *takes(1, 1))
 both_write = Script((*takeover, ("work_write", {"n": 1}), "resource_write", ("work_write", {"n": 0}), "resource_write"), pair)
@@ -1043,6 +1110,57 @@ election.never(
     breaks="one_guarded_leader",
     without=["elector_try.free_or_own_or_expired"],
     script=both_step_down,
+)
+
+# ---- when a Lease fences
+
+stolen_at_once = Script(
+    (*takes(0, 0), "work_write", looks(1), *takes(1, 1)[:2]),
+    pair,
+    forall(Candidate, lambda n: clock_ratio * longest_work(n) < lease_duration(n)),
+)
+for name, claim in ("long_lease_is_stolen", "lease_fences"), ("write_follows_theft", "late_writes_are_bounded"):
+    election.never(
+        name,
+        "A candidate takes a long Lease at the moment at which its holder sends a write.",
+        breaks=claim,
+        without=["elector_try.free_or_own_or_expired"],
+        script=stolen_at_once,
+    )
+
+last_write = (*stays_then_taken.steps[:11], *takes(1, 2), "time_passes", "elector_lose", "time_passes", ("work_write", {"n": 0}))
+"""A leader gets a late response, gives up its next renewal, and still writes after the takeover."""
+has_default_timers = forall(
+    Candidate,
+    lambda n: (lease_duration(n) == 15) & (renew_deadline(n) == 10) & (retry_period(n) == 2) & (release_time(n) == 0),
+)
+election.sometimes(
+    "write_two_seconds_after_takeover",
+    "With the default timers and a response that takes 5 s, a former leader sends a write 2 s after the takeover.",
+    Script(
+        last_write,
+        {**stays_then_taken.sizes, "passage": 5},
+        equal_clocks & has_default_timers & (response_delay == 5) & (rounding == 0),
+    ),
+    exists(Candidate, lambda n: deposed(n) & sent_as_leader(n) & (since_takeover(n) == 2)),
+    without=[TIMING],
+)
+
+# ---- runs without a hypothesis
+
+election.needs(TIMING, "The lease expires while its holder still works.", breaks="guarded_leader_holds", script=stays_then_taken)
+election.needs(
+    ORDERLY_RELEASE,
+    "A leader releases the Lease, and works on.",
+    breaks="guarded_leader_holds",
+    script=Script((*takes(0, 0), ("elector_release", {"n": 0, "r": 1}), "lease_release"), pair, equal_clocks),
+)
+late_release = ("elector_work_returned", {"n": 0}), ("elector_release", {"n": 0, "r": 2}), ("lease_release", {"r": 2})
+election.needs(
+    CHECKS_HOLDER,
+    "A former leader releases the Lease of its successor, and acquires it while that still works.",
+    breaks=("guarded_leader_holds", "one_guarded_leader"),
+    script=Script((*takeover, *late_release, looks(0), *takes(0, 3)), pair | {"request": 4, "version": 5}, equal_clocks),
 )
 
 # ---- guards that are redundant for safety

@@ -31,7 +31,6 @@ FENCING_TOKENS = Hypothesis(
     "each write carries a fencing token, a number that grows with each new leader, and the store rejects writes with an older"
     " one",
     unmet=True,
-    guards=("election.resource_write.token_is_not_older", "control_plane.write.fencing_token"),
 )
 ONE_WRITER = Hypothesis(
     "fencing",
@@ -50,7 +49,6 @@ KNOWN_OUTCOMES = Hypothesis(
     "known_outcomes",
     "a leader treats each of its writes as possibly applied until it knows that the write has failed, even after a timeout",
     unmet=True,
-    guards=("control_plane.create.counts_unanswered", "control_plane.bind.counts_unanswered"),
 )
 LISTS = Hypothesis(
     "consistent_lists",
@@ -110,6 +108,12 @@ NAMESPACES_CACHED = Hypothesis(
 # ---- elections
 
 ORDERLY_RELEASE = Hypothesis(
-    "orderly_release", "a candidate releases only a Lease that it holds, and only after its work has stopped", unmet=True
+    "orderly_release", "a candidate waits until its work has stopped before it releases the Lease", unmet=True
+)
+CHECKS_HOLDER = Hypothesis(
+    "release_checks_holder",
+    "before a release, a candidate compares its identity with the record that it has just read; client-go uses an earlier one",
+    unmet=True,
+    fixed_in="1.38",
 )
 UNIQUE_IDENTITIES = Hypothesis("unique_identities", "no two processes have the same holderIdentity")

@@ -75,7 +75,8 @@ def describe_round(seconds):
             "observed_version": lambda n: z3.If(n == 0, version, 0),
             "fencing_token": lambda n: z3.If(n == 0, 1, 0),
             **dict.fromkeys(("renew_wait", "working"), lambda n: n == 0),
-            **dict.fromkeys(("observed_age", "timer", "since_write"), lambda n: z3.If(n == 0, 0, seconds)),
+            **dict.fromkeys(("observed_age", "timer", "since_write", "since_takeover"), lambda n: z3.If(n == 0, 0, seconds)),
+            "since_sent": lambda _: seconds,
         }
     )
 
@@ -148,5 +149,5 @@ def test_each_round_takes_a_second_and_meets_the_assumptions(is_response_late):
     first = describe_round(seconds)
     steps, _ = follow(first, calls)
     conditions = [*list_path_conditions(first, calls, describe_round(seconds + 1)), *list_assumptions(steps)]
-    expected = {"elector_renewed", "responses_arrive", "since_write"} if is_response_late else set()
+    expected = {"elector_renewed", "responses_arrive", "since_write", "since_takeover"} if is_response_late else set()
     assert find_unproven(conditions, seconds >= 0) == expected

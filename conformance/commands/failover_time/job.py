@@ -39,6 +39,7 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
         Timing,
         analyze_component,
         analyze_failures,
+        compute_fencing_margin,
         compute_survivable_outage,
     )
 
@@ -63,11 +64,12 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
         except LimitReached as limit:
             return report_gap(subject, "timing", limit.make_gap())
         analyze = analyze_coordinated if options.coordinated else analyze_component
-        components = {
-            name: _tabulate(analyze(replace(timing, release_on_cancel=releases or RELEASES_LEASE[name]), ratio)) for name in names
-        }
+        timings = {name: replace(timing, release_on_cancel=releases or RELEASES_LEASE[name]) for name in names}
+        components = {name: _tabulate(analyze(own, ratio)) for name, own in timings.items()}
         failures = components[names[0]] if options.coordinated else _tabulate(analyze_failures(timing, ratio))
         details = TimingDetails(failures, float(compute_survivable_outage(timing, ratio)), components)
+        if not options.coordinated:  # There the API server decides when a Lease expires, so the theorems do not apply.
+            details.fencing_margins = {name: float(compute_fencing_margin(own, ratio)) for name, own in timings.items()}
         findings = [*_find_overlaps(components)]
         message = _summarize_overlaps(components)
         if not findings:

@@ -73,6 +73,7 @@ class TimingPresenter(Presenter[TimingDetails]):
         if self.result.verdict is Verdict.VIOLATED:  # Otherwise the message says so.
             unavoidable = state_condition(name for name in UNAVOIDABLE if name in self.details.failures)
             lines.append(f"{unavoidable}, two leaders are possible with any timers, so that is not counted as a violation")
+        lines += [_describe_fencing(component, margin) for component, margin in self.details.fencing_margins.items()]
         if survived := self.details.outage_survived:
             lines.append(f"the leader keeps its Lease if the API server is down for less than {survived:g} s")
         else:
@@ -83,3 +84,11 @@ class TimingPresenter(Presenter[TimingDetails]):
                 "period, such as --renew 4s --retry 1s, a successor retries one lost update in time, whatever the lease duration"
             )
         return lines
+
+
+def _describe_fencing(component: str, margin: float) -> str:
+    """Say what a Lease does against the late writes of a former leader."""
+    if margin > 0:
+        return f"the Lease fences the requests of {component} that take less than {margin:g} s, except after a pause or a release"
+    late = f"a write can be sent {abs(margin):g} s after the takeover, and is applied later still"
+    return f"the Lease does not fence {component}: even without a pause, {late}"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 from kubeproof.conformance.run.verdict import Details
 
@@ -48,6 +48,8 @@ class TimingDetails(Details):
     """The leader survives an outage of the API server that is shorter than this many seconds."""
     components: dict[str, dict[str, FailoverTimes]]
     """The times for each component, by the kind of failure."""
+    fencing_margins: dict[str, float] = field(default_factory=dict)
+    """For each component, the seconds by which the Lease outlasts a leader's work. It fences the requests that take less."""
 
 
 def state_condition(names: Iterable[str]) -> str:

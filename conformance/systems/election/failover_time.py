@@ -72,15 +72,12 @@ def analyze_failures(options: Timing, clock_ratio: Fraction = Fraction(1)) -> It
     cycle = Span(ZERO, options.retry_period)
     taken = compute_takeover_time(options)
     stopped = compute_step_down_time(options)
-    slowest = options.request_timeout + stopped.first
-    if options.release_on_cancel:  # The release may get a late response to its read, and none to its write.
-        slowest += options.renew_deadline
     crash = analyze_handover("crash", cycle, taken, clock_ratio)._replace(together=None)
     yield crash
     yield Failure("release", Span(ZERO, compute_longest_sleep(options) * clock_ratio), None)
     yield analyze_handover("pause", cycle, taken, clock_ratio)._replace(together=options.renew_deadline * clock_ratio)
     yield analyze_handover("partition", stopped, taken, clock_ratio)
-    yield analyze_handover("slow API server", Span(stopped.first, slowest), taken, clock_ratio)
+    yield analyze_handover("slow API server", Span(stopped.first, compute_longest_work(options)), taken, clock_ratio)
     # The leader's machine takes the candidates' connections with it. Only on new ones may they observe its last renewal.
     reconnected = DEAD_CONNECTION_S - min(compute_longest_sleep(options), IDLE_S)
     leaderless = Span(max(crash.alone.first, reconnected), DEAD_CONNECTION_S * clock_ratio + crash.alone.last)
@@ -121,6 +118,23 @@ def compute_step_down_time(options: Timing) -> Span:
         return Span(steps_down, steps_down)
     # The work continues during the release, which ends when its first request times out.
     return Span(steps_down, steps_down + min(options.request_timeout, options.renew_deadline))
+
+
+def compute_longest_work(options: Timing) -> Fraction:
+    """Return the longest time from a stored renewal until a leader that is not paused stops its work, by its own clock."""
+    work = options.request_timeout + options.retry_period + options.renew_deadline
+    if options.release_on_cancel:  # The release may get a late response to its read, and none to its write.
+        return work + options.renew_deadline
+    return work
+
+
+def compute_fencing_margin(options: Timing, clock_ratio: Fraction) -> Fraction:
+    """Return by how much the Lease outlasts a leader's work, on the fastest clock.
+
+    The Lease fences each request that takes less. Any other is applied at most by the difference after the takeover. These are
+    the theorems `lease_fences` and `late_writes_are_bounded` of models/election.py.
+    """
+    return compute_takeover_time(options).first - clock_ratio * compute_longest_work(options)
 
 
 def compute_survivable_outage(options: Timing, clock_ratio: Fraction = Fraction(1)) -> Fraction:

@@ -114,6 +114,8 @@ def read_text(*words):
         ("--lease 27s", "for an instant"),
         ("--lease 28s", "these timers allow only one active leader at a time, except if the leader is paused"),
         ("--lease 28s", "the leader keeps its Lease if the API server is down for less than 8 s"),
+        ("--lease 60s", "the Lease fences the requests of kube-controller-manager that take less than 43 s"),
+        ("--lease 20s", "the Lease does not fence kube-scheduler: even without a pause, a write can be sent 7 s after"),
         ("--lease 5s", "INVALID   lease duration 5 s, renew deadline 10 s, retry period 2 s\n"),
         ("--lease 5s", "--lease 5s --renew 10s --retry 2s: Kubernetes rejects these timers"),
         ("--lease 3s --renew 2.5s", "even the shortest outage of the API server can cost the leader its Lease"),

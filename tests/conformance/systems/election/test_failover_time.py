@@ -19,11 +19,15 @@ from kubeproof.conformance.systems.election.failover_time import (
     Timing,
     analyze_component,
     analyze_failures,
+    compute_fencing_margin,
     compute_step_down_time,
     compute_survivable_outage,
     compute_takeover_time,
 )
 from kubeproof.impl.election.options import Options
+from kubeproof.models import election
+from kubeproof.models.logic import Script, exists, forall
+from kubeproof.models.logic.satisfiable import run as find_run
 from tests.conformance.systems.election import elector_times
 
 TICK = Fraction(1, 5)
@@ -160,3 +164,24 @@ def test_durations(text: str, seconds: str) -> None:
 def test_what_is_no_duration(text: str) -> None:
     with pytest.raises(click.BadParameter, match="expected a positive duration"):
         Duration().convert(text, None, None)
+
+
+@pytest.mark.parametrize(("lease", "renew", "retry", "releases"), [(15, 10, 2, False), (15, 10, 2, True), (6, 4, 1, True)])
+def test_the_specification_reaches_the_fencing_margin_and_does_not_exceed_it(lease, renew, retry, releases):
+    late = -compute_fencing_margin(Timing(*map(Fraction, (lease, renew, retry)), releases), Fraction(1))
+
+    def has_timers(n):
+        given = (
+            (election.lease_duration(n) == lease) & (election.renew_deadline(n) == renew) & (election.retry_period(n) == retry)
+        )
+        return given & (election.release_time(n) == (renew if releases else 0))
+
+    given = forall(election.Candidate, has_timers) & (election.response_delay == renew // 2) & (election.rounding == 0)
+    script = Script(election.last_write, election.pair | {"passage": 5}, given & election.equal_clocks)
+
+    def can_write(is_late):
+        goal = exists(election.Candidate, lambda n: election.sent_as_leader(n) & is_late(election.since_takeover(n)))
+        return find_run(election.election.under(()), script, goal, 60) is not None
+
+    assert can_write(lambda seconds: seconds == int(late))
+    assert not can_write(lambda seconds: seconds > int(late))
