@@ -1,7 +1,7 @@
 """The parts of a control plane together: ReplicaSets and a scheduler over one store, with API servers that lag.
 
 For any number of objects, servers and processes, with crashes, lists of any server, and replicas that change. The other
-specifications describe one part each, and most of them assume ONE_WRITER: a role, such as scheduler, has one leader, and no write
+specifications describe one part each, and say what ONE_WRITER would add: a role, such as scheduler, has one leader, and no write
 of a former leader is applied after the next one has started. Leader election alone gives its first half (election.py),
 as long as clocks and responses keep their bounds; nothing in Kubernetes gives the second. Here it is not assumed, but proven from
 fencing tokens: a leader may be paused for any time, and the store rejects the writes of tokens below the greatest that it has
@@ -83,7 +83,6 @@ FRESH_CACHES = Hypothesis(
     "a leader makes decisions only when its cache has its own writes, and everything that was written before it took over",
     unmet=True,
     like=("api.view_never_goes_back",),
-    guards=("control_plane.create.cache_is_fresh", "control_plane.bind.cache_is_fresh"),
 )
 
 control_plane = Specification(
@@ -97,26 +96,18 @@ control_plane = Specification(
     ),
     release=Release(
         "Kubernetes",
-        differs=(
-            (
-                "In the model, the store checks fencing tokens, which Kubernetes does not have. So the claims cover only the"
-                " runs of Kubernetes in which no write of a former leader is applied."
-            ),
-            (
-                "In the model, a controller decides only when its cache has its own writes. The ReplicaSet controller of 1.34"
-                " relies on expectations instead."
-            ),
-            "In the model, a write without a response counts as possibly applied. The real scheduler treats such a binding as"
-            " failed.",
-        ),
         unmet=(
+            "Kubernetes has no fencing tokens. The claims that assume them cover only its runs in which no write of a former"
+            " leader is applied.",
+            "The ReplicaSet controller of 1.34 does not wait until its cache has its own writes, but relies on expectations.",
+            "The scheduler treats a binding without a response as failed.",
             (
                 "The proofs assume that a new leader starts with a consistent list. Before 1.35 its list can come from an API"
                 " server that lags (kubernetes#59848)."
             ),
         ),
     ),
-    hypotheses=(ATOMIC_WRITES, FENCING_TOKENS, FRESH_CACHES, KNOWN_OUTCOMES),
+    hypotheses=(ATOMIC_WRITES,),
 )
 
 After = Callable[[Any], Any]
@@ -281,7 +272,7 @@ def take_over(do: Action, w: Process) -> None:
     It waits until its informer has everything that is written now.
     """
     do.require(~started(w), "new_process")
-    do.require(~fenced(w), "fencing_token")
+    do.assume(FENCING_TOKENS, ~fenced(w), "fencing_token")
     do.set(fenced, lambda x: fenced(x) | (is_rival(x, w) & (x < w)))
     do.add(started, w)
     do.add(leads, w)
@@ -348,8 +339,8 @@ def create(do: Action, w: Process, o: ReplicaSet, p: Pod, m: Assignment) -> None
         return at_most_replicas(o, lambda q: (known(w, birth(q)) & ~sees(w, removal(q))) | (q == p), m)
 
     do.require(has_too_few(sees), "too_few_pods")
-    do.require(has_too_few(counts), "counts_unanswered")
-    do.require(forall(Pod, lambda q: (owned(q, o) & awaits(w, birth(q))) >> sees(w, birth(q))), "cache_is_fresh")
+    do.assume(KNOWN_OUTCOMES, has_too_few(counts), "counts_unanswered")
+    do.assume(FRESH_CACHES, forall(Pod, lambda q: (owned(q, o) & awaits(w, birth(q))) >> sees(w, birth(q))), "cache_is_fresh")
     request(do, w, birth(p))
     do.set(lowered, lambda q: lowered(q) & ((q != o) | fenced(w)))
 
@@ -365,8 +356,8 @@ def bind(do: Action, w: Process, p: Pod, v: Version, m: Assignment) -> None:
         return fit(lambda u, q: binds(u, q) & ((u == v) | (known(w, u) & ~sees(w, removal(q)))), m)
 
     do.require(fits(sees), "fits")
-    do.require(fits(counts), "counts_unanswered")
-    do.require(forall(Version, Pod, lambda u, q: (binds(u, q) & awaits(w, u)) >> sees(w, u)), "cache_is_fresh")
+    do.assume(KNOWN_OUTCOMES, fits(counts), "counts_unanswered")
+    do.assume(FRESH_CACHES, forall(Version, Pod, lambda u, q: (binds(u, q) & awaits(w, u)) >> sees(w, u)), "cache_is_fresh")
     request(do, w, v)
 
 
@@ -377,7 +368,7 @@ def bind(do: Action, w: Process, p: Pod, v: Version, m: Assignment) -> None:
 def write(do: Action, v: Version) -> None:
     """The store applies a write. The response may be lost."""
     do.require(in_flight(v), "requested")
-    do.require(~fenced(sender(v)), "fencing_token")
+    do.assume(FENCING_TOKENS, ~fenced(sender(v)), "fencing_token")
     do.require(forall(Pod, Version, lambda p, u: (binds(v, p) & binds(u, p)) >> ~written(u)), "not_bound")
     do.require(forall(Pod, lambda p: binds(v, p) >> (written(birth(p)) & ~written(removal(p)))), "exists")
     do.remove(in_flight, v)
@@ -418,7 +409,7 @@ def who_leads_has_started(w: Process) -> Formula:
     return (leads(w) | wrote(w)) >> started(w)
 
 
-@control_plane.invariant
+@control_plane.invariant(assumes=(FENCING_TOKENS,))
 def older_tokens_are_fenced(w: Process, x: Process) -> Formula:
     return ((started(w) & is_rival(x, w) & (x < w)) | replaced(x) | followed(x)) >> fenced(x)
 
@@ -427,13 +418,13 @@ def reckons(w: Any, v: Any) -> Formula:
     return (written(v) >> (awaits(w, v) | unanswered(w, v))) & (may_come(v) >> unanswered(w, v))
 
 
-@control_plane.invariant
+@control_plane.invariant(assumes=(FENCING_TOKENS,))
 def controller_reckons(w: Process, p: Pod) -> Formula:
     """The controller must observe every pod that exists, and has requested all that may yet be created."""
     return (acts(w) & (role(w) == controllers)) >> reckons(w, birth(p))
 
 
-@control_plane.invariant
+@control_plane.invariant(assumes=(FENCING_TOKENS,))
 def scheduler_reckons(w: Process, p: Pod, v: Version) -> Formula:
     """The scheduler must observe every binding, and has requested all that may yet be applied."""
     return (acts(w) & (role(w) == schedulers) & binds(v, p)) >> reckons(w, v)
@@ -447,26 +438,28 @@ def senders_have_roles(p: Pod, v: Version) -> Formula:
 
 # ---- promised properties
 
+COUNTS_ALL = FENCING_TOKENS, FRESH_CACHES, KNOWN_OUTCOMES
+
 
 def is_applied(v: Version, after: After) -> Formula:
     """The step applies a write that a process has requested."""
     return in_flight(v) & after(written(v))
 
 
-@control_plane.step(source="client-go leaderelection.go")
+@control_plane.step(source="client-go leaderelection.go", assumes=(FENCING_TOKENS,))
 def one_leader_per_role(v: Version, after: After) -> Formula:
     """The writes of two leaders of one component never alternate: once another leader has written after a leader, the earlier one
     writes no more."""
     return is_applied(v, after) >> ~followed(sender(v))
 
 
-@control_plane.step(source="client-go leaderelection.go, fencing")
+@control_plane.step(source="client-go leaderelection.go, fencing", assumes=(FENCING_TOKENS,))
 def no_write_of_a_former_leader(v: Version, after: After) -> Formula:
     """No write of a leader is applied after the next leader of the same component has started."""
     return is_applied(v, after) >> ~replaced(sender(v))
 
 
-@control_plane.invariant(source="ReplicaSet; KEP-5647; kubernetes#129795", assumes=(OWN_PODS, FINAL_PHASES))
+@control_plane.invariant(source="ReplicaSet; KEP-5647; kubernetes#129795", assumes=(*COUNTS_ALL, OWN_PODS, FINAL_PHASES))
 def no_surplus_pods(o: ReplicaSet) -> Formula:
     """A ReplicaSet has at most as many pods as replicas, unless these were reduced since it has last created one.
     Pods that have ended or are terminating do not count."""
@@ -474,7 +467,8 @@ def no_surplus_pods(o: ReplicaSet) -> Formula:
 
 
 @control_plane.invariant(
-    source="NodeResourcesFit; kubernetes#60469", assumes=(SCHEDULED_PODS, DEFAULT_FILTERS, FIXED_RESOURCES, FINAL_PHASES)
+    source="NodeResourcesFit; kubernetes#60469",
+    assumes=(*COUNTS_ALL, SCHEDULED_PODS, DEFAULT_FILTERS, FIXED_RESOURCES, FINAL_PHASES),
 )
 def capacity_is_kept() -> Formula:
     """The requests of all pods that are bound to a node, or may be, fit on it. Pods that have ended do not count."""
@@ -693,14 +687,47 @@ control_plane.never(
     without=["bind.fits", "bind.counts_unanswered"],
     script=Script((*first, *observed, "bind", "write"), two_nodes, without_capacity),
 )
+
+# ---- runs without a hypothesis
+
+
+def create_pod(pod: int) -> Steps:
+    """Process 0 creates a pod by the version of the same number, and the API server observes it."""
+    return ("create", {"w": 0, "p": pod}), ("write", {"v": pod}), ("server_observe", {"v": pod})
+
+
+def bind_pod(process: int, pod: int) -> Steps:
+    """A scheduler observes one of two pods, and requests its binding."""
+    return ("watch_event", {"w": process, "v": pod}), ("bind", {"w": process, "p": pod, "v": 2 + pod})
+
+
+one_requested: Steps = (("take_over", {"w": 0}), *create_pod(0), *create_pod(1), ("take_over", {"w": 1}), *bind_pod(1, 0))
+two_pods = {**one, "replica": 2, "server": 1}
+
 control_plane.never(
     "two_bindings_for_one_unit",
     "The scheduler requests two bindings for the only unit of a node, and neither is applied yet.",
     breaks="capacity_is_kept",
     without=["bind.counts_unanswered"],
+    script=Script((*one_requested, *bind_pod(1, 1)), two_pods, both),
+)
+control_plane.needs(
+    FRESH_CACHES,
+    "The scheduler gets the response to a binding, and gives the same unit to another pod before its cache has that binding.",
+    breaks="capacity_is_kept",
+    script=Script((*one_requested, ("write", {"v": 2}), ("respond", {"w": 1, "v": 2}), *bind_pod(1, 1)), two_pods, both),
+)
+control_plane.needs(
+    FENCING_TOKENS,
+    "The binding of a former scheduler is applied after its successor has given the same unit to another pod.",
+    breaks="capacity_is_kept",
     script=Script(
-        (*first, "scale_up", *second, *observed, "server_observe", "watch_event", ("bind", {"p": 0}), ("bind", {"p": 1})),
-        {**one, "replica": 2, "server": 1},
-        both,
+        (*one_requested, ("take_over", {"w": 2}), *bind_pod(2, 1), ("write", {"v": 2})), two_pods | {"process": 3}, both
     ),
+)
+control_plane.needs(
+    FRESH_CACHES,
+    "The controller gets the response to a creation, and creates another pod before its cache has the first.",
+    breaks="no_surplus_pods",
+    script=Script((*first, "respond", *second), one, controls),
 )

@@ -12,9 +12,7 @@ expired Lease only for another holder. Both can then wait forever. With `regrant
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
-from kubeproof.models.hypotheses import ATOMIC_WRITES, CURRENT_CACHES, ORDERLY_RELEASE, UNIQUE_IDENTITIES
+from kubeproof.models.hypotheses import ATOMIC_WRITES, CHECKS_HOLDER, CURRENT_CACHES, ORDERLY_RELEASE, UNIQUE_IDENTITIES
 from kubeproof.models.logic import (
     ANY,
     TRUE,
@@ -56,8 +54,8 @@ coordinated_election = Specification(
     hypotheses=(ATOMIC_WRITES, UNIQUE_IDENTITIES, GRANTS_ONLY),
     release=Release(
         "Kubernetes",
-        differs=("In the model, a leader releases only its own Lease, and stops its work first; client-go does neither.",),
         unmet=(
+            "client-go releases the Lease before the work has stopped, and even if another candidate holds it by then.",
             "With the default durations, the proofs need clock skew and the latency of a renewal together to stay below 3"
             " seconds. Nothing ensures that.",
             "The controller does not grant an expired Lease to its holder again, so the component can stay without a leader"
@@ -100,7 +98,7 @@ regrants = spec.relation(
 
 zero = number(0)
 spec.axiom("durations", (zero <= work_time) & (zero <= offset_max) & (zero < grant_duration), "durations are not negative")
-spec.axiom("timing", work_time + offset_max < lease_duration, f"assumption: {TIMING}")
+spec.axiom("timing", work_time + offset_max < lease_duration, f"assumption: {TIMING}", under=TIMING)
 
 # ---- the stored objects
 
@@ -141,9 +139,9 @@ def replace_record(do: Action) -> None:
 
 @spec.action
 def time_passes(do: Action, d: Real) -> None:
-    """Time passes, but not beyond the deadline of a leader, as it would have exited."""
+    """Time passes. A leader that is not paused exits at its deadline."""
     do.require(zero <= d, "forwards")
-    do.require(forall(Candidate, lambda n: leads(n) >> (d <= work_left(n))), "leader_exits_in_time")
+    do.assume(TIMING, forall(Candidate, lambda n: leads(n) >> (d <= work_left(n))), "leader_exits_in_time")
     do.set(remaining, lambda: ite(d <= remaining(), remaining() - d, zero))
     do.set(work_left, lambda n: ite(leads(n), work_left(n) - d, work_left(n)))
 
@@ -166,15 +164,26 @@ def stop(do: Action, n: Candidate) -> None:
     do.assign(work_left, (n,), zero)
 
 
-@spec.action
-def release(do: Action, n: Candidate) -> None:
-    """A process that has stopped its work clears its Lease."""
-    do.require(holder(n), "own_record")
-    do.require(~leads(n), "work_has_stopped")
+def clear_record(do: Action) -> None:
     do.remove(holder, ANY)
     do.remove(preferred, ANY)
     do.set(remaining, lambda: zero)
     replace_record(do)
+
+
+@spec.action
+def release(do: Action, n: Candidate) -> None:
+    """A process clears its Lease."""
+    do.require(holder(n), "own_record")
+    do.assume(ORDERLY_RELEASE, ~leads(n), "work_has_stopped")
+    clear_record(do)
+
+
+@spec.action
+def release_stale(do: Action) -> None:
+    """A former leader still takes the Lease for its own, and clears the record that it has just read."""
+    do.violate(CHECKS_HOLDER)
+    clear_record(do)
 
 
 @spec.action
@@ -186,8 +195,8 @@ def acknowledge(do: Action, n: Candidate) -> None:
 
 def write_renewal(do: Action, n: Candidate, offset: Real) -> None:
     do.require(holder(n), "is_holder")
-    do.require(offset <= offset_max, "clock_is_close")
-    do.set(remaining, lambda: lease_duration - offset)
+    do.assume(CLOCKS, offset <= offset_max, "clock_is_close")
+    do.set(remaining, lambda: ite(offset <= lease_duration, lease_duration - offset, zero))
     replace_record(do)
 
 
@@ -230,20 +239,16 @@ def miss_ping(do: Action, n: Candidate) -> None:
     do.add(silent, n)
 
 
-def write_grant(do: Action, n: Candidate, is_needed: Formula) -> None:
+@spec.action
+def grant(do: Action, n: Candidate) -> None:
+    """The controller names the best candidate that responds as the holder of a released or expired Lease."""
     do.require(is_best(n), "is_best")
     do.require(remaining() <= zero, "is_free")
-    do.require(is_needed, "other_holder")
+    do.require(regrants() | ~holder(n), "other_holder")
     do.set(holder, lambda k: k == n)
     do.remove(preferred, ANY)
     do.set(remaining, lambda: grant_duration)
     replace_record(do)
-
-
-@spec.action
-def grant(do: Action, n: Candidate) -> None:
-    """The controller names the best candidate that responds as the holder of a released or expired Lease."""
-    write_grant(do, n, regrants() | ~holder(n))
 
 
 @spec.action
@@ -265,7 +270,10 @@ def state_is_consistent(n: Candidate, k: Candidate) -> Formula:
     )
 
 
-@spec.invariant
+EXCLUSION = CLOCKS, TIMING, ORDERLY_RELEASE, CHECKS_HOLDER
+
+
+@spec.invariant(assumes=EXCLUSION)
 def lease_outlasts_work(n: Candidate) -> Formula:
     is_timed = (zero <= work_left(n)) & (work_left(n) <= work_time) & (work_left(n) < remaining())
     return leads(n) >> (holder(n) & is_timed)
@@ -274,7 +282,7 @@ def lease_outlasts_work(n: Candidate) -> Formula:
 # ---- promised properties
 
 
-@spec.corollary(using=["state_is_consistent", "lease_outlasts_work"], source=KEP, assumes=(CLOCKS, TIMING, ORDERLY_RELEASE))
+@spec.corollary(using=["state_is_consistent", "lease_outlasts_work"], source=KEP, assumes=EXCLUSION)
 def one_leader(n: Candidate, k: Candidate) -> Formula:
     """At most one candidate acts as leader, whether or not the controller grants an expired Lease to its holder again."""
     return (leads(n) & leads(k)) >> (n == k)
@@ -283,7 +291,7 @@ def one_leader(n: Candidate, k: Candidate) -> Formula:
 # ---- liveness
 
 live = Liveness(spec)
-live.stop("start", "stop", "release", "renew_unanswered")
+live.stop("start", "stop", "release", "release_stale", "renew_unanswered")
 live.calms("miss_ping", lambda n: ~running(n), "a process that runs responds to pings in time")
 live.calms("read", lambda n: observed(n) | exists(Candidate, preferred), "updates are no longer lost")
 live.fair("miss_ping", each="n")
@@ -295,7 +303,7 @@ live.settles(
     rank=[those(Candidate, lambda n: ~iff(responds(n), running(n)))],
     helpful={"miss_ping": lambda n: responds(n) & ~running(n), "acknowledge": lambda n: running(n) & silent(n)},
 )
-live.assume("has_the_fix", regrants(), f"assumption: {REGRANTS}")
+live.assume("has_the_fix", regrants(), f"assumption: {REGRANTS}", under=REGRANTS)
 best = live.every("best", Candidate)
 live.assume(
     "best_runs",
@@ -393,30 +401,23 @@ spec.mutant(
     ],
     script=overtaken,
 )
-
-
-def declare_released_grant() -> Callable[..., None]:
-    """Return `grant` as kube-apiserver has it, whatever `regrants` says."""
-
-    def grant(do: Action, n: Candidate) -> None:
-        """The controller rewrites an expired Lease only for another holder."""
-        write_grant(do, n, ~holder(n))
-
-    return grant
-
-
+for hypothesis, sentence, step in (
+    (ORDERLY_RELEASE, "A leader releases the Lease and works on, and another candidate is elected.", "release"),
+    (CHECKS_HOLDER, "A former leader releases the Lease of its successor, and a third candidate is elected.", "release_stale"),
+):
+    spec.needs(hypothesis, sentence, breaks="one_leader", script=Script((*challenged, step, *act(0, "grant", "renew")), pair))
 spec.never(
     "leaderless_after_lost_write",
     "As released: the first update of a holder is lost, and it and the controller wait for each other.",
     breaks="a_candidate_leads",
-    actions=[declare_released_grant()],
+    without=[REGRANTS],
     script=Script(lost_write, {"candidate": 1}, cycle=["time_passes", "acknowledge"]),
 )
 spec.never(
     "leaderless_with_preferred_holder",
     "As released: the preferred holder crashes, and the holder yields to it forever.",
     breaks="a_candidate_leads",
-    actions=[declare_released_grant()],
+    without=[REGRANTS],
     script=Script(
         (*act(1, "start", "grant"), *act(0, "start", "prefer", "stop", "miss_ping"), "time_passes"),
         pair,

@@ -1,7 +1,8 @@
 """A coverage check of `kubeproof verify`: the shipped scenarios together must take every action of every specification.
 
 The refinement check matches each step of the reference with actions of a specification, and counts them. An action that no
-scenario takes is proven correct, but was never compared with any code.
+scenario takes is proven correct, but was never compared with any code. A fault that a hypothesis excludes is exempt: it only
+makes the proofs cover more runs.
 """
 
 from __future__ import annotations
@@ -30,10 +31,10 @@ def check_action_coverage(explorations: Sequence[Result]) -> Result:
         if isinstance(result.details, ExplorationDetails) and result.details.refines:
             for name, counts in result.details.refines.items():
                 taken.update({f"{name}.{action}": steps for action, steps in counts.actions.items()})
-    declared = [f"{name}.{action}" for name in NAMES for action in load(name).actions]
+    declared = [f"{name}.{action.name}" for name in NAMES for action in load(name).actions.values() if not action.violates]
     actions = [action for action in declared if action not in OF_MEMBERS]
     account = Account([ALL_TAKEN])
     account.findings += [Finding(ALL_TAKEN, f"no scenario takes {action}") for action in actions if not taken[action]]
     missing = "; ".join(finding.message for finding in account.findings)
-    message = missing or f"scenarios take all {len(actions)} actions of the specifications"
+    message = missing or f"scenarios take all {len(actions)} actions of the specifications that break no hypothesis"
     return decide(account).make_result("actions", "exploration", message=message)

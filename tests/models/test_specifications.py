@@ -20,7 +20,7 @@ from kubeproof.models.logic.unbounded import Status
 
 SPECS = {name: catalogue.load(name) for name in catalogue.NAMES}
 every = pytest.mark.parametrize("spec", SPECS.values(), ids=SPECS)
-DEEP = {("control_plane", "two_bindings_for_one_unit"), ("raft", "etcd_2089"), ("raft", "etcd_8243")}
+DEEP = {("raft", "etcd_2089"), ("raft", "etcd_8243")}
 """Z3 takes long to find the runs of these mutants, so only the slow tier asks for them."""
 
 

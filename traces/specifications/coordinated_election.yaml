@@ -47,3 +47,5 @@ unseen:
     because: A renewal in spite of it is one whose response was lost, as far as a log shows.
   - names: ["*.clock_is_close"]
     because: The guard stands for a hypothesis that the release does not meet. A run that breaks it is outside the claim.
+  - names: [release_stale]
+    because: It breaks a hypothesis. A run that has it is outside the claim.

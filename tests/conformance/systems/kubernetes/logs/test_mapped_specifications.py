@@ -114,7 +114,7 @@ def test_a_former_leader_that_releases_the_lease_of_another_is_outside_the_claim
     release = {"replace": {"T16:41:08": "T16:41:12", '"269"': '"277"', '"257"': '"276"'}, "end": True}
     result = check("coordinated_election", "candidates", {"line": 73, "copy_after": 82, **release})
     assert (result.verdict, count(result, "coordinated_election").outside) == (Verdict.UNKNOWN, 1)
-    assert "orderly_release" in result.message
+    assert "release_checks_holder" in result.message
 
 
 def test_steps_without_a_visible_guard_earn_no_verdict(check):

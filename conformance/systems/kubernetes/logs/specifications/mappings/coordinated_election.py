@@ -26,7 +26,7 @@ from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import 
 from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Score
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
 from kubeproof.models import coordinated_election as spec
-from kubeproof.models.hypotheses import ORDERLY_RELEASE
+from kubeproof.models.hypotheses import CHECKS_HOLDER
 from kubeproof.models.logic import Hypothesis
 
 STRATEGY = "OldestEmulationVersion"
@@ -201,7 +201,7 @@ class _Grants(Rule):
         own = role.identities if role else frozenset()
         situation = _describe_lease(old, None)._replace(candidate=OTHER if has_renewed and holder not in own else HOLDER)
         if own:
-            suspicion = suspicion._replace(hypothesis=_name_hypothesis(ORDERLY_RELEASE))
+            suspicion = suspicion._replace(hypothesis=_name_hypothesis(CHECKS_HOLDER))
         self._check([_explain(situation, "release")], suspicion)
 
     def _check_choice(self, old: LeaseSpec, new: LeaseSpec, write: Request, suspicion: Suspicion) -> None:
