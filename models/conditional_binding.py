@@ -3,7 +3,7 @@
 Today the API server only checks that a pod is not bound yet, so two schedulers can exceed the capacity of a node. Here every
 node has a version of its load, which changes with every binding, and a binding names the version that its scheduler has read.
 No election is needed, and no assumption about time. A node is a set of units, and a pod takes a share of them, as in
-scheduling.py.
+scheduling/.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ conditional_binding = Specification(
             " can overcommit a node.",
         ),
     ),
-    hypotheses=(ATOMIC_WRITES, VERSIONED, FIXED_RESOURCES, FINAL_PHASES),
+    hypotheses=(ATOMIC_WRITES, FIXED_RESOURCES, FINAL_PHASES),
 )
 
 node = conditional_binding.function("node", Share, to=Node, rigid=True, says="the node of the share's units")
@@ -67,6 +67,7 @@ has = conditional_binding.relation("has", Share, Unit, rigid=True, says="the uni
 bound = conditional_binding.relation("bound", Pod, Node, says="the pod was bound to the node")
 deleted = conditional_binding.relation("deleted", Pod, says="the pod was deleted")
 share = conditional_binding.function("share", Pod, to=Share, says="the units that a bound pod takes")
+sent = conditional_binding.relation("sent", Pod, Share, says="a binding was sent, and may be applied at any later time")
 requested = conditional_binding.relation(
     "requested",
     Pod,
@@ -79,6 +80,7 @@ unchanged = conditional_binding.relation(
 )
 
 conditional_binding.init("store", forall(Pod, Node, Share, lambda p, n, h: ~bound(p, n) & ~deleted(p) & ~requested(p, h)))
+conditional_binding.init("network", forall(Pod, Share, lambda p, h: ~sent(p, h)))
 conditional_binding.init("schedulers", forall(Scheduler, Node, lambda s, n: ~unchanged(s, n)))
 
 
@@ -99,15 +101,17 @@ def read(do: Action, s: Scheduler, n: Node) -> None:
 @conditional_binding.action
 def request(do: Action, s: Scheduler, p: Pod, h: Share) -> None:
     """A scheduler finds enough free resources, and requests a binding. With an old version it would fail."""
-    do.require(unchanged(s, node(h)), "names_version")
+    do.assume(VERSIONED, unchanged(s, node(h)), "names_version")
     do.require(forall(Pod, lambda q: (reads(s, q) & bound(q, node(h))) >> disjoint(h, share(q))), "fits")
+    do.add(sent, p, h)
     do.add(requested, p, h)
 
 
 @conditional_binding.action
 def bind(do: Action, p: Pod, h: Share) -> None:
     """A binding is applied. The load gets a new version, so that all bindings that name the old one fail."""
-    do.require(requested(p, h), "resource_version")
+    do.assume(VERSIONED, requested(p, h), "resource_version")
+    do.require(sent(p, h), "was_sent")
     do.require(forall(Node, lambda n: ~bound(p, n)) & ~deleted(p), "not_bound")
     do.add(bound, p, node(h))
     do.assign(share, (p,), h)
@@ -136,7 +140,7 @@ def current_readers_count_all(s: Scheduler, p: Pod, n: Node) -> Formula:
     return (unchanged(s, n) & bound(p, n) & ~deleted(p)) >> reads(s, p)
 
 
-@conditional_binding.invariant
+@conditional_binding.invariant(assumes=[VERSIONED])
 def requested_fits(p: Pod, q: Pod, h: Share) -> Formula:
     return (requested(p, h) & bound(q, node(h)) & ~deleted(q)) >> disjoint(h, share(q))
 
@@ -144,12 +148,14 @@ def requested_fits(p: Pod, q: Pod, h: Share) -> Formula:
 # ---- promised properties
 
 
-@conditional_binding.invariant(source="NodeResourcesFit; kubernetes#60469")
+@conditional_binding.invariant(source="NodeResourcesFit; kubernetes#60469", assumes=[VERSIONED])
 def capacity_is_kept(p: Pod, q: Pod, n: Node) -> Formula:
     """No two pods get the same share of a node's resources, so their requests do not exceed its capacity."""
     apart = (~deleted(p) & bound(q, n) & ~deleted(q) & (p != q)) >> disjoint(share(p), share(q))
     return bound(p, n) >> ((node(share(p)) == n) & apart)
 
+
+conditional_binding.needs_not("bind.was_sent", "only a binding that was sent names a version")
 
 # ---- pictures
 
@@ -173,21 +179,12 @@ conditional_binding.sometimes(
     Script((*race, "bind"), one, full),
     exists(Pod, Node, bound) & ~exists(Pod, Share, requested),
 )
-
-
-def bind_unconditionally(do: Action, p: Pod, h: Share) -> None:
-    """A binding names no version of the node."""
-    do.require(requested(p, h), "requested")
-    do.add(bound, p, node(h))
-    do.assign(share, (p,), h)
-
-
-conditional_binding.mutant(
-    "kubernetes_60469",
+conditional_binding.needs(
+    VERSIONED,
     "Both bindings are applied, as in Kubernetes today.",
     breaks="capacity_is_kept",
-    actions=[bind_unconditionally],
-    script=Script((*race, ("bind_unconditionally", {"p": 0}), ("bind_unconditionally", {"p": 1})), one, full),
+    script=Script((*race, ("bind", {"p": 0}), ("bind", {"p": 1})), one, full),
+    name="kubernetes_60469",
 )
 conditional_binding.never(
     "last_unit_is_taken_twice",

@@ -1,11 +1,14 @@
 """The scheduler's filters: node selection, taints, host ports, and anti-affinity in any topology.
 
 For any number of pods, nodes, taints and topology keys. The filters compare a pod with the pods that the scheduler counts, which
-include those that it has assumed. scheduling.py shows that these are all that may be bound, also across failovers, and has the
-filter for resources.
+include those that it has assumed. scheduling/ has the schedulers themselves, and the filter for resources. It shows when these
+pods are all that may be bound. Without that hypothesis a decision may miss any pod here, and a binding may arrive at any time,
+which covers any number of schedulers.
 """
 
 from __future__ import annotations
+
+from collections.abc import Callable
 
 from kubeproof.models.hypotheses import DEFAULT_FILTERS, FINAL_PHASES, FIXED_LABELS, NAMESPACES_CACHED, SCHEDULED_PODS
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
@@ -53,7 +56,7 @@ filters = Specification(
 
 COUNTED = Hypothesis(
     "all_pods_counted",
-    "only one scheduler is active at a time, and it counts all pods that are bound",
+    "only one scheduler is active at a time, and it forgets no pod that is bound or whose binding may still be applied",
     unmet=True,
     like=("scheduling.all_are_counted",),
 )
@@ -67,6 +70,9 @@ same_port = filters.relation(
     "same_port", Pod, Pod, rigid=True, says="their containers or sidecars want the same host port, protocol and address"
 )
 repels = filters.relation("repels", Pod, Pod, Key, rigid=True, says="the first pod's anti-affinity has a term for the second")
+by_namespace = filters.relation(
+    "by_namespace", Pod, Pod, rigid=True, says="their anti-affinity depends on the labels of a namespace"
+)
 near = filters.relation("near", Node, Node, Key, rigid=True, says="the nodes have the same value of the key")
 same_machine = filters.relation(
     "same_machine", Node, Node, rigid=True, says="they are one node, perhaps before and after a change"
@@ -82,26 +88,35 @@ filters.axiom(
 )
 
 counts = filters.relation("counts", Pod, Node, says="the scheduler's cache has the pod on the node, assumed or bound")
+sent = filters.relation("sent", Pod, Node, says="a binding was sent, and may be applied at any later time")
 bound = filters.relation("bound", Pod, Node, says="the pod occupies the node")
 
-filters.init("nothing", forall(Pod, Node, lambda p, n: ~counts(p, n) & ~bound(p, n)))
+filters.init("nothing", forall(Pod, Node, lambda p, n: ~counts(p, n) & ~sent(p, n) & ~bound(p, n)))
 
 
 @filters.action
 def assume(do: Action, p: Pod, n: Node) -> None:
     """All filters accept a node for a pod, and the scheduler counts the pod there from now on."""
+
+    def has_no_neighbour(conflicts: Callable[[Pod, Key], Formula]) -> Formula:
+        return forall(Pod, Node, Key, lambda q, m, k: (counts(q, m) & near(n, m, k)) >> ~conflicts(q, k))
+
     do.require(selects(p, n), "node_affinity")
     do.require(forall(Taint, lambda t: tainted(n, t) >> tolerates(p, t)), "taint_toleration")
     do.require(forall(Pod, Node, lambda q, m: (counts(q, m) & same_machine(n, m)) >> ~same_port(p, q)), "node_ports")
-    do.require(forall(Pod, Node, Key, lambda q, m, k: (counts(q, m) & near(n, m, k)) >> ~repels(p, q, k)), "own_anti_affinity")
-    do.require(forall(Pod, Node, Key, lambda q, m, k: (counts(q, m) & near(n, m, k)) >> ~repels(q, p, k)), "their_anti_affinity")
+    do.require(has_no_neighbour(lambda q, k: repels(p, q, k) & ~by_namespace(p, q)), "own_anti_affinity")
+    do.require(has_no_neighbour(lambda q, k: repels(q, p, k) & ~by_namespace(p, q)), "their_anti_affinity")
+    is_apart = has_no_neighbour(lambda q, k: (repels(p, q, k) | repels(q, p, k)) & by_namespace(p, q))
+    do.assume(NAMESPACES_CACHED, is_apart, "namespaces_are_known")
+    do.add(sent, p, n)
     do.add(counts, p, n)
 
 
 @filters.action
 def bind(do: Action, p: Pod, n: Node) -> None:
     """The API server applies the binding of an assumed pod."""
-    do.require(counts(p, n), "is_assumed")
+    do.assume(COUNTED, counts(p, n), "is_assumed")
+    do.require(sent(p, n), "was_sent")
     do.add(bound, p, n)
 
 
@@ -114,35 +129,38 @@ def remove(do: Action, p: Pod) -> None:
 @filters.action
 def forget(do: Action, p: Pod) -> None:
     """The scheduler observes that a pod is removed, or that its binding has failed."""
-    do.require(forall(Node, lambda n: ~bound(p, n)), "is_not_bound")
+    do.assume(COUNTED, forall(Node, lambda n: ~bound(p, n)), "is_not_bound")
     do.remove(counts, p, ANY)
 
 
-@filters.invariant
+@filters.invariant(assumes=[COUNTED])
 def bound_are_counted(p: Pod, n: Node) -> Formula:
     return bound(p, n) >> counts(p, n)
 
 
 @filters.invariant
 def counted_are_accepted(p: Pod, n: Node, t: Taint) -> Formula:
-    return counts(p, n) >> (selects(p, n) & (tainted(n, t) >> tolerates(p, t)))
+    return (sent(p, n) | bound(p, n)) >> (selects(p, n) & (tainted(n, t) >> tolerates(p, t)))
 
 
 @filters.invariant
+def counted_ports_differ(p: Pod, q: Pod, n: Node, m: Node) -> Formula:
+    return (counts(p, n) & counts(q, m) & (p != q)) >> ~(same_port(p, q) & same_machine(n, m))
+
+
+@filters.invariant(assumes=[NAMESPACES_CACHED])
 def counted_are_apart(p: Pod, q: Pod, n: Node, m: Node, k: Key) -> Formula:
-    return (counts(p, n) & counts(q, m) & (p != q)) >> (
-        ~(same_port(p, q) & same_machine(n, m)) & ~(repels(p, q, k) & near(n, m, k))
-    )
+    return (counts(p, n) & counts(q, m) & (p != q)) >> ~(repels(p, q, k) & near(n, m, k))
 
 
-@filters.corollary(using=("bound_are_counted", "counted_are_accepted"), source="NodeAffinity, TaintToleration, NodeUnschedulable")
+@filters.corollary(using=("counted_are_accepted",), source="NodeAffinity, TaintToleration, NodeUnschedulable")
 def nodes_are_acceptable(p: Pod, n: Node, t: Taint) -> Formula:
     """A pod is bound only to a node that it selects, and whose NoSchedule and NoExecute taints it tolerates. The labels and
     taints are those that the scheduler observed before the binding."""
     return bound(p, n) >> (selects(p, n) & (tainted(n, t) >> tolerates(p, t)))
 
 
-@filters.corollary(using=("bound_are_counted", "counted_are_apart"), source="NodePorts", assumes=(COUNTED, FINAL_PHASES))
+@filters.corollary(using=("bound_are_counted", "counted_ports_differ"), source="NodePorts", assumes=(COUNTED, FINAL_PHASES))
 def ports_are_exclusive(p: Pod, q: Pod, n: Node, m: Node) -> Formula:
     """No two pods of a node have the same host port for the same protocol and address. Pods that have ended and plain init
     containers do not count."""
@@ -178,6 +196,18 @@ filters.sometimes(
     "A pod gets the host port of one that was removed.",
     Script((*placing(0), ("remove", {"p": 0}), ("forget", {"p": 0}), *placing(1)), one, forall(Pod, Pod, same_port)),
     exists(Pod, Node, bound),
+)
+filters.needs(
+    COUNTED,
+    "A former leader binds a pod that the present one does not count.",
+    breaks="domains_are_exclusive",
+    script=Script((("assume", {"p": 0}), ("forget", {"p": 0}), *placing(1), ("bind", {"p": 0})), one),
+)
+filters.needs(
+    NAMESPACES_CACHED,
+    "The scheduler lacks the labels of a namespace, so a namespaceSelector does not match its pod.",
+    breaks="domains_are_exclusive",
+    script=Script((*placing(0), *placing(1)), one),
 )
 filters.never(
     "taints_are_ignored",

@@ -6,6 +6,6 @@ from kubeproof.models.links.objects import Objects, ObjectsOnApi
 store = ObjectsOnApi(
     upper.filters,
     Objects("pod", upper.Pod, [upper.bound], removals=[upper.remove], overtaken=upper.remove),
-    unstored=[upper.counts],
+    unstored=[upper.counts, upper.sent],
 )
 link = store.close()

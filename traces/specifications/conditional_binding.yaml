@@ -14,6 +14,8 @@ guards:
     file: audit/placement.log.gz
     changes: [{line: 11, copy_after: 12, replace: {"T12:16:10": "T12:16:12"}, end: true}]
 unseen:
+  - names: [bind.was_sent]
+    because: A log has only the requests that were sent.
   - names: [observe_deletion]
     because: No log shows the cache of a scheduler.
   - names: [request.names_version, bind.resource_version]

@@ -39,5 +39,7 @@ guards:
       - {lines: [15, 17], drop: true}
       - {line: 18, end: true}
 unseen:
-  - names: [forget, bind.is_assumed]
+  - names: [forget, bind.is_assumed, assume.namespaces_are_known]
     because: No log shows the cache of a scheduler.
+  - names: [bind.was_sent]
+    because: A log has only the requests that were sent.

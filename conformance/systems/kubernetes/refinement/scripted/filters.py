@@ -95,6 +95,7 @@ class Filters(Abstraction):
             spec.repels: [
                 (p, q, key) for p, q, one, two in pairs for key in placement.find_anti_affinity_keys(one, two, self._objects)
             ],
+            spec.by_namespace: (),  # The namespaces are known, so the plain guards compare all terms.
             spec.near: [
                 (n, m, key)
                 for (n, one), (m, two), key in product(nodes, nodes, elements[spec.Key])

@@ -30,6 +30,7 @@ def _explain_change(change: Change) -> list[Run]:
         return []
     state: Tuples = {
         **_SHARES,
+        spec.sent: [("pod", "share")],
         spec.requested: [("pod", "share")],
         spec.bound: list_if(change.old.node, ("pod", "other node")),
         spec.deleted: list_if(change.was_removed, "pod"),
