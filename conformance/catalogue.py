@@ -182,7 +182,7 @@ SUBJECTS = (
             "job": "conformance.systems.kubernetes.refinement.job:OF_FAILOVER",
             "kubelets": "conformance.systems.kubernetes.refinement.failover.pods:KUBELETS",
             "replica_set": "conformance.systems.kubernetes.refinement.failover.replica_set:REPLICA_SET",
-            "scheduling": "conformance.systems.kubernetes.refinement.failover.pods:SCHEDULING",
+            "scheduling": "conformance.systems.kubernetes.refinement.failover.scheduling:SCHEDULING",
             "stateful_set": "conformance.systems.kubernetes.refinement.failover.stateful_set:STATEFUL_SET",
             "surge": "conformance.systems.kubernetes.refinement.failover.surge:SURGE",
         },

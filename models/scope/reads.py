@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from enum import Enum
 from importlib import import_module
 
-from kubeproof.models import accounts, admission, availability, catalogue, endpoints, rolling_update, surge
+from kubeproof.models import accounts, admission, availability, catalogue, endpoints, surge
 from kubeproof.models.hypotheses import CURRENT_CACHES, OWN_SIZES
 from kubeproof.models.logic import Hypothesis, Specification
 from kubeproof.models.logic.rewriting import symbols_of
@@ -43,7 +43,6 @@ READS: dict[str, dict[Reason | Hypothesis, str]] = {
     "admission": {
         Reason.NEW_UID: "admit: new_object",
         Reason.OBSERVATION: "observe: terminating",
-        admission.RECOUNT: "release: nobody_holds",
         admission.GRACE: "remove: is_empty",
     },
     "scheduling": {
@@ -73,8 +72,6 @@ READS: dict[str, dict[Reason | Hypothesis, str]] = {
     },
     "rolling_update": {
         OWN_SIZES: "grow: below_surge",
-        rolling_update.WAITS: "grow: reduction_is_observed pod_is_gone",
-        rolling_update.SIZES: "create: place_is_free",
         Reason.NEW_UID: "create: new_pod",
         Reason.CACHED: "create: too_few_pods",
         Reason.NO_CONTROLLER: "rearrange: own_place place_is_free",
@@ -104,7 +101,7 @@ READS: dict[str, dict[Reason | Hypothesis, str]] = {
     "accounts": {
         Reason.NEW_UID: "create_account: new_uid create_default: new_uid create_secret: new_uid",
         Reason.NO_CONTROLLER: "remove_account: exists",
-        Reason.FINAL: "observe_removal: is_removed fill: is_named look_up: was_created",
+        Reason.FINAL: "observe_removal: is_removed miss_removal: is_removed fill: is_named look_up: was_created",
         Reason.CACHED: "find_default: is_found keep: is_found",
         Reason.OWN_OBJECT: "fill: exists",
         accounts.READS: "look_up: not_found",

@@ -53,7 +53,7 @@ TABLES: dict[str, Table] = {
     "scheduling": {
         POD: {
             **BOUND_POD,
-            MODELLED: f"{OCCUPIES} {REQUESTS} {ANTI_AFFINITY}",
+            MODELLED: f"{OCCUPIES} {REQUESTS} {SELECTION} {ANTI_AFFINITY}",
             FIXED_RESOURCES: RESIZED,
             FIXED_LABELS: "metadata: labels",
             scheduling.UNCONSTRAINED: (
@@ -63,7 +63,7 @@ TABLES: dict[str, Table] = {
             OTHERS_DELETE: "metadata: ownerReferences",
         },
         NODE: {
-            MODELLED: "status: allocatable",
+            MODELLED: "metadata: name labels spec: unschedulable taints status: allocatable",
             FIXED_RESOURCES: "status: allocatable",
             FIXED_LABELS: "metadata: labels",
             scheduling.UNCONSTRAINED: "metadata: labels spec: unschedulable taints status: declaredFeatures",

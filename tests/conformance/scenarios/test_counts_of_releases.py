@@ -66,7 +66,7 @@ def test_a_scenario_has_its_verdict_and_count_in_another_release(name, release):
     result = explore(name, select_release(release), Limits())
     assert scenario.expects(result.verdict, result.property), result.message
     assert scenario.get_pinned_count() in (None, result.details["distinct"])
-    assert result.details["as_expected"] or (name, release) == ("failover-scaling", "1.34")
+    assert result.details["as_expected"]
 
 
 def test_a_count_can_expect_another_verdict_in_its_release():
@@ -92,9 +92,10 @@ def test_a_script_is_invalid_in_a_release_that_lacks_one_of_its_kinds(name):
         explore(name, ["release=1.35"], Limits())
 
 
-def test_a_stale_start_is_a_hazard_outside_the_specification_of_scheduling():
+def test_a_stale_start_is_a_hazard_within_the_specification_of_scheduling():
     result = explore("failover-scaling", ["release=1.34"], Limits())
     assert result.verdict is Verdict.HOLDS
     assert "overcommitted_node" in [hazard["id"] for hazard in result.details["observable"] if hazard["steps"]]
-    assert "consistent_lists" in result.details["not_judged"]["scheduling"]
-    assert "scheduling" not in result.details["properties"]
+    assert result.details["as_expected"]
+    assert result.details["refines"]["scheduling"]["without"] == ["consistent_lists"]
+    assert result.details["properties"]["scheduling.scheduling_recovers"] == "holds"

@@ -1,8 +1,9 @@
-"""The refinement mapping from schedulers and API servers to models/scheduling.py.
+"""The refinement mapping from schedulers and API servers to models/scheduling/.
 
-The specification proves that a pod is bound once, and that no node is overcommitted. To avoid arithmetic, a node is a set of
+The specification proves that a pod is bound once, and how full a node can get. To avoid arithmetic, a node is a set of
 "units", a pod takes a "share" of them, and pods fit if there is a "division" that gives each its own share. Here a unit is half
-a CPU; other resources are not compared. A node is identified by name, and has the most units that it ever has.
+a CPU; other resources are not compared. A node is identified by name, and has the most units that it ever has. While it is
+absent, it excludes all pods.
 
 From a scheduler's state the mapping (see abstraction.py) reads the cached pods and nodes, the pods that may be bound, and which
 others are queued or parked as unschedulable. From the API servers it reads which pods are bound or deleted, and which nodes
@@ -45,8 +46,8 @@ from kubeproof.models.logic.formulas import Symbol
 UNIT = 5 * 10**8
 """Half a CPU, in nanos: no pod of the explored clusters requests less."""
 UNITS_MAX = 6
-WAKING = ("observe_node", "forget", "observe_deletion")
-"""These actions queue all parked pods."""
+WAKING = ("observe_node", "observe_labels", "forget", "observe_deletion")
+"""These actions can queue all parked pods."""
 
 
 class Share(NamedTuple):
@@ -61,6 +62,8 @@ NO_SHARE = Share("", 0, 0)
 """It belongs to no node."""
 Division = tuple[tuple[str, Share], ...]
 """The share of each pod that has one."""
+Excluded = set[tuple[str, str]]
+"""Each node with each pod that it does not suit."""
 
 
 class Pod(NamedTuple):
@@ -83,6 +86,7 @@ class Schedulers(StoreAbstraction):
 
     specification = spec.scheduling
     kinds = ("pods", "nodes")
+    _sender: int | None = None
 
     def list_uncovered_components(self, programs: Sequence[Program]) -> list[str]:
         return [] if any(map(self.covers, programs)) else ["clusters without a scheduler"]
@@ -111,6 +115,8 @@ class Schedulers(StoreAbstraction):
         shares = elements[spec.Share]
         return {
             spec.repels: [(fields.uid(one), fields.uid(two)) for one, two in product(pods, pods) if _repel(one, two)],
+            spec.by_namespace: (),
+            spec.starts_behind: (),
             spec.has: [(share, (share.node, unit)) for share in shares for unit in range(share.first, share.end)],
             spec.node: [(share, share.node) for share in shares],
             spec.share: [
@@ -133,14 +139,16 @@ class Schedulers(StoreAbstraction):
                 for write in self.get_latest_writes("nodes").values()
                 if self._has_full_capacity(write.new)
             ],
+            spec.excludes: self._find_excluded(write.new for write in self.get_latest_writes("nodes").values()),
             spec.bound: [(pod, node) for pod, write in pods.items() if (node := fields.node_of(write.value))],
             PartialRelation(spec.deleted): [(pod, _is_withdrawn(write.new)) for pod, write in pods.items()],
         }
 
     def take(self, writes: Iterable[Write], step: ApiServerStep) -> MappedStep:
         self._uncreated = self._requests.keys() - self.last.keys()
+        self._sender = step.sender
         claims = frozenset(fact for body in step.sends for fact in _derive_facts(body))
-        return super().take(writes, step)._replace(given=frozenset(_derive_facts(step.sent)), claims=claims)
+        return super().take(writes, step)._replace(given=frozenset(_derive_request(step.sender, step.sent)), claims=claims)
 
     def get_prior_facts(self) -> Tuples:
         return {PartialRelation(spec.deleted): [(pod, False) for pod in self._uncreated]}
@@ -149,13 +157,14 @@ class Schedulers(StoreAbstraction):
         pod = fields.uid(write.value)
         node = fields.node_of(write.new)
         if write.kind == "nodes":
+            yield from _explain_labels("relabel", self._find_excluded([write.old]), self._find_excluded([write.new]))
             if self._has_full_capacity(write.new) != self._has_full_capacity(write.old):
                 yield "add_node" if self._has_full_capacity(write.new) else "delete_node", {"n": fields.name(write.value)}
         elif _is_withdrawn(write.new):
             if write.creates or not _is_withdrawn(write.old):
                 yield "delete", {"p": pod}
         elif write.old and fields.node_of(write.old) != node:
-            yield "bind", {"p": pod, "n": node}
+            yield "bind", {"s": self._sender, "p": pod, "n": node}
 
     def covers(self, program: Program) -> bool:
         return isinstance(program, SchedulerProgram)
@@ -168,30 +177,43 @@ class Schedulers(StoreAbstraction):
         new_state = _get_state_between_steps(after)
         old = self._read_queue(old_state)
         new = self._read_queue(new_state)
-        known = _describe_scheduler(scheduler, before, old)
-        given = {*_derive_known_deletions(before), *_derive_facts(body)}
-        claims = {*_derive_known_deletions(after), *(fact for message in sends for fact in _derive_facts(message.body))}
+        known = _describe_scheduler(scheduler, before, old, self._read_excluded(old_state))
+        given = {*_derive_known_facts(before), *_derive_facts(body)}
+        claims = {*_derive_known_facts(after), *(fact for message in sends for fact in _derive_request(scheduler, message.body))}
         if (binding := _find_awaited_binding(before)) and _is_error(body):
-            given.add((spec.in_flight, (binding.uid, binding.node)))
+            given.add((spec.in_flight, (scheduler, *binding)))
+            if binding.uid not in _find_possibly_bound(old_state):  # It is the first request.
+                known[PartialRelation(spec.bound_by)] = [(scheduler, binding.uid, False)]
         if (looked_up_pod := _find_looked_up_pod(before)) and isinstance(body, Answered):
-            known[PartialRelation(spec.in_flight, looked_up_pod)] = ()
+            known[PartialRelation(spec.in_flight)] = [(scheduler, looked_up_pod, node, False) for node in self._sizes]
             if _is_error(body):
                 given.add((spec.deleted, (looked_up_pod,)))
         division = self._divide_cache(new_state.scheduler.cache) if isinstance(new_state, Scheduling) else ()
         if not isinstance(old_state, Scheduling) and isinstance(new_state, Scheduling):
             listed = {pod.uid: pod.node_name for pod in new_state.scheduler.cache.pods}
             present = [(pod, False) for pod in (*listed, *new.waiting)]
-            known |= {spec.in_flight: (), spec.bound: listed.items(), PartialRelation(spec.deleted): present}
+            known |= {
+                spec.in_flight: (),
+                spec.excludes: self._read_excluded(new_state),
+                spec.bound: listed.items(),
+                PartialRelation(spec.deleted): present,
+            }
         proposals = [*_explain_scheduler_step(old_state, new_state, before, cause, after, division)]
+        if isinstance(old_state, Scheduling) and isinstance(new_state, Scheduling):
+            proposals += _explain_labels("observe_labels", self._read_excluded(old_state), self._read_excluded(new_state))
         proposals += _explain_queue(old, new, proposals)
         calls = [(action, {"s": scheduler} | arguments) for action, arguments in proposals]
-        explained = MappedStep.of(known, calls, _describe_scheduler(scheduler, after, new))
+        explained = MappedStep.of(known, calls, _describe_scheduler(scheduler, after, new, self._read_excluded(new_state)))
         return explained._replace(given=frozenset(given), claims=frozenset(claims))
+
+    @cached_property
+    def _pods(self) -> dict[str, Object]:
+        return {fields.uid(pod): pod for pod in self.list_versions("pods")}
 
     @cached_property
     def _requests(self) -> dict[str, int]:
         """The units that each pod requests."""
-        containers = {fields.uid(pod): pod["spec"]["containers"] for pod in self.list_versions("pods")}
+        containers = {uid: pod["spec"]["containers"] for uid, pod in self._pods.items()}
         return {
             pod: sum(_count_units(fields.at(container, "resources", "requests") or {}) for container in pod_containers)
             for pod, pod_containers in containers.items()
@@ -205,6 +227,15 @@ class Schedulers(StoreAbstraction):
     def _has_full_capacity(self, node: Mapping[str, Any] | None) -> bool:
         """Whether a node exists, with all the units that it ever has."""
         return node is not None and _measure(node) == self._sizes[node["metadata"]["name"]]
+
+    def _find_excluded(self, nodes: Iterable[Object | None]) -> Excluded:
+        pairs = product(filter(None, nodes), self._pods.items())
+        suited = {(fields.name(node), uid) for node, (uid, pod) in pairs if placement.suits_pod(node, pod)}
+        return {*product(self._sizes, self._pods)} - suited
+
+    def _read_excluded(self, state: Scheduling | str) -> Excluded:
+        nodes = state.scheduler.cache.nodes if isinstance(state, Scheduling) else ()
+        return self._find_excluded({**node.object} for node in nodes)
 
     def _read_queue(self, state: Scheduling | str) -> _Queue:
         """Return a scheduler's queue. A pod may be parked for the units that a node lacks for now; then it counts as queued."""
@@ -236,6 +267,10 @@ class Schedulers(StoreAbstraction):
         return tuple(division)
 
 
+def _explain_labels(action: str, old: Excluded, new: Excluded) -> list[Proposal]:
+    return [(action, {"n": node, "p": pod, "is_excluded": (node, pod) in new}) for node, pod in sorted(old ^ new)]
+
+
 def _explain_queue(old: _Queue, new: _Queue, earlier: Sequence[Proposal]) -> list[Proposal]:
     """Return what happens to the queue after the other actions of a step. A pod that an event leaves parked must fit nowhere."""
     actions = {action for action, _ in earlier}
@@ -247,7 +282,9 @@ def _explain_queue(old: _Queue, new: _Queue, earlier: Sequence[Proposal]) -> lis
     ]
 
 
-def _describe_scheduler(scheduler: int, state: Any, queue: _Queue) -> dict[Symbol | PartialRelation, Iterable[Any]]:
+def _describe_scheduler(
+    scheduler: int, state: Any, queue: _Queue, excluded: Excluded
+) -> dict[Symbol | PartialRelation, Iterable[Any]]:
     """Return the relations that the local state of a scheduler determines."""
     scheduling = _get_state_between_steps(state)
     if not isinstance(scheduling, Scheduling):
@@ -256,6 +293,8 @@ def _describe_scheduler(scheduler: int, state: Any, queue: _Queue) -> dict[Symbo
     return {
         PartialRelation(spec.active): [(scheduler, True)],
         PartialRelation(spec.counts, scheduler): [(scheduler, pod.uid, pod.node_name, True) for pod in cache.pods],
+        PartialRelation(spec.sees_pod, scheduler): [(scheduler, *pod, True) for pod in _find_observed(scheduling)],
+        PartialRelation(spec.sees_excluded, scheduler): [(scheduler, node, pod, True) for node, pod in excluded],
         PartialRelation(spec.sees_node, scheduler): [(scheduler, node.name, True) for node in cache.nodes],
         PartialRelation(spec.maybe_bound, scheduler): [(scheduler, pod, True) for pod in _find_possibly_bound(state)],
         PartialRelation(spec.queued): [(scheduler, pod, pod in queue.queued) for pod in queue.waiting],
@@ -296,13 +335,15 @@ def _explain_scheduler_step(
             yield "observe_unbound", {"p": looked_up_pod}
         for uid in sorted(dropped):
             yield "forget" if uid in known else "observe_deletion", {"p": uid}
-        deleted = {uid for _, (uid,) in _derive_known_deletions(old_state)}
-        for uid, node in sorted(new_pods - old_pods):
+        for uid, node in sorted(_find_observed(new_state) - _find_observed(old_state)):
+            yield "observe_pod", {"p": uid, "n": node, "is_there": True}
+        for uid, node in sorted(new_pods - old_pods - _find_observed(new_state)):
             yield "assume", {"p": uid, "n": node, "d": division}
-            if uid in deleted and uid in _find_possibly_bound(new_state):
-                # The scheduler has read that the pod is deleted, and only now observes its binding.
-                yield "send_binding", {"p": uid, "n": node}
-                yield "lose_binding", {"p": uid, "n": node}
+
+
+def _find_observed(state: Scheduling) -> set[Pod]:
+    """Return the bound pods of the scheduler's informer, with which its cache has to agree."""
+    return {Pod(pod.uid, pod.node_name) for pod in state.scheduler.pods if pod.node_name}
 
 
 def _repel(one: Object, two: Object) -> bool:
@@ -350,37 +391,43 @@ def _is_error(body: object) -> bool:
 
 
 def _find_possibly_bound(state: Any) -> set[str]:
-    """Return the pods for which a binding was sent that has not definitely failed."""
+    """Return the pods that are observed on a node, or for which a binding was sent that has not definitely failed."""
     scheduler = _get_state_between_steps(state).scheduler
     sent = _find_awaited_binding(state)
     bindings = {task.pod.uid: task for _, task in scheduler.tasks if isinstance(task, Binding)}
     counted = {pod.uid for pod in scheduler.cache.pods if pod.uid not in bindings or bindings[pod.uid].is_doubtful}
-    return counted | ({sent.uid} if sent else set())
+    return counted | {pod.uid for pod in _find_observed(_get_state_between_steps(state))} | ({sent.uid} if sent else set())
+
+
+def _derive_request(sender: int | None, body: Any) -> Iterator[Fact]:
+    """Yield that a binding is in flight, if a message or a request is one."""
+    request = body.request if isinstance(body, Asked) else body
+    if isinstance(request, Sent) and (binding := _parse_binding(request)):
+        yield spec.in_flight, (sender, *binding)
 
 
 def _derive_facts(body: Any) -> Iterator[Fact]:
-    """Yield the facts that a message or a request implies."""
-    request = body.request if isinstance(body, Asked) else body
-    if isinstance(request, Sent) and (binding := _parse_binding(request)):
-        yield spec.in_flight, (binding.uid, binding.node)
+    """Yield the facts that a message implies."""
     if isinstance(body, Notification) and isinstance(body.change, Seen):
-        yield from _derive_deletions([body.change])
+        yield from _derive_from_events([body.change])
 
 
-def _derive_known_deletions(state: Any) -> Iterator[Fact]:
-    """Yield the deletions that a scheduler's state implies: pending watch events, and pods that it binds but no longer caches."""
+def _derive_known_facts(state: Any) -> Iterator[Fact]:
+    """Yield the facts that a scheduler's state implies: pending watch events, and pods that it binds but no longer caches."""
     if isinstance(scheduling := _get_state_between_steps(state), Scheduling):
-        yield from _derive_deletions(event for events in scheduling.pending for event in events)
+        yield from _derive_from_events(event for events in scheduling.pending for event in events)
         counted = {pod.uid for pod in scheduling.scheduler.cache.pods}
         bindings = [task.pod.uid for _, task in scheduling.scheduler.tasks if isinstance(task, Binding)]
         yield from ((spec.deleted, (uid,)) for uid in bindings if uid not in counted)
 
 
-def _derive_deletions(events: Iterable[Seen]) -> Iterator[Fact]:
+def _derive_from_events(events: Iterable[Seen]) -> Iterator[Fact]:
     for event in events:
         value = json.loads(event.text)
         if value.get("kind") == "Pod" and (event.type == "DELETED" or _is_withdrawn(value)):
-            yield spec.deleted, (value["metadata"]["uid"],)
+            yield spec.deleted, (fields.uid(value),)
+        if value.get("kind") == "Pod" and fields.node_of(value):
+            yield spec.bound, (fields.uid(value), fields.node_of(value))
 
 
 def _is_withdrawn(pod: Object | None) -> bool:

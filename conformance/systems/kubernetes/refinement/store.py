@@ -41,6 +41,8 @@ class ApiServerStep(NamedTuple):
     sent: Sent | None = None
     sends: Sequence[object] = ()
     is_normalized: bool = False
+    sender: int | None = None
+    """The component that has sent the request."""
 
     def shows(self, revision: int) -> str:
         """Return the resourceVersion that clients get for an object of this revision."""
@@ -112,7 +114,9 @@ def build_store_mapping(mapping_class: type[StoreAbstraction]) -> RefinementMap:
             new = decode((initial_objects, *log))[len(past) :]
             if sent:
                 new = [write._replace(actor=identify_actor(sent.agent), request=sent.to_request()) for write in new]
-            return abstraction.take(new, ApiServerStep(after, sent, [message.body for message in sends], api.is_normalized))
+            bodies = [message.body for message in sends]
+            sender = body.caller if isinstance(body, Asked) else None
+            return abstraction.take(new, ApiServerStep(after, sent, bodies, api.is_normalized, sender))
 
         world = shared_mapping.build_world({*map(explain, (setup, *steps))})
         start = First(intern_state(freeze(shared_mapping.compute_state())), frozenset())

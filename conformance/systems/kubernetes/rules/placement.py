@@ -226,6 +226,11 @@ def _format_requirement(requirement: Object) -> str:
     return f"{requirement.get('key')} {requirement.get('operator')} {values}".rstrip()
 
 
+def suits_pod(node: Object, pod: Object) -> bool:
+    """Whether a pod selects a node, and tolerates its taints."""
+    return selects_node(pod, node) and all(find_tolerations(pod, taint) for taint in list_blocking_taints(node))
+
+
 def list_blocking_taints(node: Object) -> list[Object]:
     """Return the taints that keep new pods away. A cordon counts as one."""
     cordon = [{"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}] if at(node, "spec", "unschedulable") else []
