@@ -192,6 +192,14 @@ def observe_removal(do: Action, a: Account) -> None:
     do.set(doomed, lambda s: doomed(s) | (token(s, a) & ~queued(s)))
 
 
+@accounts.action
+def miss_removal(do: Action, a: Account) -> None:
+    """The informer lists again, and reports no removal: it has never cached the account, or finds another one of that name."""
+    do.violate(EVENTS)
+    do.require(removed(a), "is_removed")
+    do.add(noticed, a)
+
+
 # ---- the service account controller
 
 
@@ -256,6 +264,14 @@ def sweep(do: Action, s: Secret, a: Account) -> None:
     do.add(collected, s)
 
 
+@accounts.action
+def give_up(do: Action, s: Secret) -> None:
+    """The controller drops its work on a Secret after the last retry."""
+    do.violate(RETRIES)
+    do.remove(queued, s)
+    do.remove(doomed, s)
+
+
 # The store checks the names. The update of a Secret has the resourceVersion at which the controller has found no token.
 accounts.assume_guards("create_account.name_is_free", "create_default.name_is_free", "fill.has_no_token")
 
@@ -281,12 +297,12 @@ def deletions_have_a_reason(s: Secret, a: Account) -> Formula:
     return ((orphaned(s) & had_account(s, a)) | (collected(s) & ~orphaned(s))) >> has_lost_account(s)
 
 
-@accounts.invariant
+@accounts.invariant(assumes=[EVENTS])
 def missing_default_is_queued() -> Formula:
     return namespace_queued() | exists(Account, lambda a: (name(a) == DEFAULT) & may_be_found(a))
 
 
-@accounts.invariant
+@accounts.invariant(assumes=[EVENTS, RETRIES])
 def wrong_secrets_are_queued(s: Secret) -> Formula:
     return (is_stored(s) & ~queued(s)) >> exists(Account, lambda a: token(s, a) & (noticed(a) >> doomed(s)))
 
@@ -413,6 +429,24 @@ accounts.admits(
 
 # ---- mutants
 
+accounts.needs(
+    EVENTS,
+    "The default account is created and deleted while the watch is broken, and stays missing.",
+    breaks=("default_account_exists",),
+    script=Script(("create_default", "remove_account", "miss_removal"), few),
+)
+accounts.needs(
+    EVENTS,
+    "An account is replaced while the watch is broken, and its Secret stays.",
+    breaks=("tokens_converge",),
+    script=Script((*issued, "remove_account", "create_account", "miss_removal"), few),
+)
+accounts.needs(
+    RETRIES,
+    "The controller fails to write a token until it gives up, and the Secret stays empty.",
+    breaks=("tokens_converge",),
+    script=Script(("create_default", "create_secret", "give_up"), few),
+)
 accounts.never(
     "kubernetes_21706",
     "The controller observes a Secret before its account, and deletes it.",

@@ -117,6 +117,7 @@ removed = admission.relation("removed", Namespace, says="the namespace is remove
 # ---- servers and the namespace controller
 
 pending = admission.relation("pending", Object, says="a server has admitted the object, and may yet write it")
+unlimited = admission.relation("unlimited", Object, says="its request was not checked against the present hard limit")
 holds = admission.relation("holds", Object, Slot, says="the slot was reserved for the object")
 read = admission.relation("read", Server, Slot, says="the slot was reserved when the server read the record")
 unchanged = admission.relation("unchanged", Server, Record, says="the record has the version that the server has read")
@@ -127,7 +128,7 @@ drained = admission.relation("drained", Namespace, says="the controller has wait
 
 # ---- initially
 
-admission.init("store", forall(Object, lambda o: ~stored(o) & ~pending(o)) & forall(Slot, lambda x: ~reserved(x)))
+admission.init("store", forall(Object, lambda o: ~stored(o) & ~pending(o) & ~unlimited(o)) & forall(Slot, lambda x: ~reserved(x)))
 admission.init("slots", forall(Object, Slot, lambda o, x: ~holds(o, x)))
 admission.init("namespaces", forall(Namespace, lambda n: ~terminating(n) & ~removed(n) & ~drained(n)))
 admission.init("servers", forall(Server, Record, lambda s, r: ~unchanged(s, r)))
@@ -147,6 +148,13 @@ def admit(do: Action, s: Server, o: Object) -> None:
     do.require(~counts(o) & forall(Slot, lambda x: ~holds(o, x)), "new_object")
     do.require(~sees_terminating(s, namespace(o)), "namespace_is_active")
     do.add(pending, o)
+
+
+@admission.action
+def miss_quota(do: Action, o: Object) -> None:
+    """A server checks a request before it has observed the quota, its status, or its lower hard limit."""
+    do.violate(QUOTA_FIRST)
+    do.add(unlimited, o)
 
 
 @admission.action
@@ -176,11 +184,15 @@ def unit(x: Any) -> Formula:
     return ~address(x)
 
 
+def needs_unit(o: Any) -> Formula:
+    return limited(o) & ~unlimited(o)
+
+
 @admission.action
 def write(do: Action, o: Object) -> None:
     """The object is written."""
     do.require(pending(o), "pending")
-    do.require(limited(o) >> has_own(o, unit), "quota_is_charged")
+    do.require(needs_unit(o) >> has_own(o, unit), "quota_is_charged")
     do.require(has_address(o) >> has_own(o, address), "address_is_reserved")
     do.remove(pending, o)
     do.add(stored, o)
@@ -201,7 +213,7 @@ def delete(do: Action, o: Object) -> None:
 @admission.action
 def release(do: Action, x: Slot) -> None:
     """A controller finds that no object holds a slot, and updates the record."""
-    do.require(forall(Object, lambda o: holds(o, x) >> ~counts(o)), "nobody_holds")
+    do.assume(RECOUNT, forall(Object, lambda o: holds(o, x) >> ~counts(o)), "nobody_holds")
     do.remove(reserved, x)
     do.remove(unchanged, ANY, record(x))
 
@@ -225,8 +237,8 @@ def observe(do: Action, s: Server, n: Namespace) -> None:
 @admission.action
 def drain(do: Action, n: Namespace) -> None:
     """The controller has waited, so that no server admits or writes objects in the namespace any more."""
-    do.require(forall(Server, lambda s: sees_terminating(s, n)), "seen_by_all_servers")
-    do.require(forall(Object, lambda o: pending(o) >> (namespace(o) != n)), "nothing_pending")
+    do.assume(GRACE, forall(Server, lambda s: sees_terminating(s, n)), "seen_by_all_servers")
+    do.assume(GRACE, forall(Object, lambda o: pending(o) >> (namespace(o) != n)), "nothing_pending")
     do.add(drained, n)
 
 
@@ -250,12 +262,12 @@ def read_is_current(s: Server, x: Slot) -> Formula:
     return unchanged(s, record(x)) >> iff(read(s, x), reserved(x))
 
 
-@admission.invariant
+@admission.invariant(assumes=[RECOUNT])
 def held_is_reserved(o: Object, x: Slot) -> Formula:
     return (counts(o) & holds(o, x)) >> reserved(x)
 
 
-@admission.invariant
+@admission.invariant(assumes=[RECOUNT])
 def one_holder(o: Object, p: Object, x: Slot) -> Formula:
     """No two objects that exist or may yet be written hold the same slot."""
     return (counts(o) & counts(p) & holds(o, x) & holds(p, x)) >> (o == p)
@@ -263,10 +275,15 @@ def one_holder(o: Object, p: Object, x: Slot) -> Formula:
 
 @admission.invariant
 def needs_are_met(o: Object) -> Formula:
-    return stored(o) >> ((limited(o) >> has_own(o, unit)) & (has_address(o) >> has_own(o, address)))
+    return stored(o) >> ((needs_unit(o) >> has_own(o, unit)) & (has_address(o) >> has_own(o, address)))
 
 
-@admission.invariant
+@admission.invariant(assumes=[QUOTA_FIRST])
+def no_quota_is_missed(o: Object) -> Formula:
+    return ~unlimited(o)
+
+
+@admission.invariant(assumes=[GRACE])
 def drained_admits_nothing(s: Server, o: Object, n: Namespace) -> Formula:
     return (drained(n) >> (sees_terminating(s, n) & (pending(o) >> (namespace(o) != n)))) & (removed(n) >> drained(n))
 
@@ -275,7 +292,7 @@ def drained_admits_nothing(s: Server, o: Object, n: Namespace) -> Formula:
 
 
 @admission.corollary(
-    using=["one_holder", "needs_are_met"],
+    using=["one_holder", "needs_are_met", "no_quota_is_missed"],
     source="Kubernetes, resource quotas; kubernetes#24494",
     assumes=(RECOUNT, QUOTA_FIRST, CHARGED, OWN_RECORDS),
 )
@@ -373,6 +390,12 @@ both_admitted = (("admit", {"o": 0}), ("admit", {"o": 1}))
 both_read = (("read_record", {"s": 0}), ("read_record", {"s": 1}))
 both_reserve = (("reserve", {"s": 0, "o": 0}), ("reserve", {"s": 1, "o": 1}))
 
+admission.needs(
+    QUOTA_FIRST,
+    "A server that has not observed a quota admits a pod, although another pod has the only unit.",
+    breaks=("quota_is_kept",),
+    script=Script((*both_admitted, *reserves(0, 0), ("write", {"o": 0}), "miss_quota", "write"), one, pods),
+)
 admission.never(
     "quota_without_version",
     "Two servers charge the same unit of a quota, because neither compares the version that it has read.",

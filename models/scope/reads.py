@@ -88,7 +88,11 @@ READS: dict[str, dict[Reason | Hypothesis, str]] = {
         Reason.OWN_OBJECT: "allow: needed_are_healthy",
         Reason.FINAL: "delete: was_counted",
     },
-    "volume_binding": {Reason.FINAL: "complete: is_reserved unreserve: has_another_volume release: claim_is_gone"},
+    "volume_binding": {
+        Reason.FINAL: (
+            "complete: is_reserved unreserve: has_another_volume release: claim_is_gone release_provisioned: has_another_volume"
+        )
+    },
     "ownership": {
         Reason.FINAL: "add_owner: uid_exists adopt: uid_exists look_up: not_found",
         CURRENT_CACHES: "dequeue: nothing_dangles",

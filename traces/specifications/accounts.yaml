@@ -58,6 +58,8 @@ guards:
     changes:
       - {line: 10, move_after: 11, replace: {'"457"': '"462"', "T12:21:08": "T12:21:12"}, end: true}
 unseen:
+  - names: [miss_removal, give_up]
+    because: No log shows that a controller misses an event, or drops a key.
   - names: [restart, find_default, keep, observe_removal.only_once]
     because: They change only the queues and the caches of the controllers.
   - names: [look_up.was_created]

@@ -29,5 +29,7 @@ guards:
       - {line: 16, drop: true}
       - {line: 19, copy_after: 20, replace: {"T12:20:36.": "T12:20:46."}}
 unseen:
+  - names: [miss_quota]
+    because: No log shows which quotas an API server has cached.
   - names: [fail, admit.new_object, "*.pending", observe.terminating, "drain.*", remove.drained]
     because: No log shows which requests a server has admitted and not yet written, or what it has observed.
