@@ -11,6 +11,7 @@ it has confirmed.
 
 from __future__ import annotations
 
+from kubeproof.models.hypotheses import UNDISTURBED_REMOVALS
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -43,6 +44,7 @@ kubelets = Specification(
                 "A kubelet that restarts can get its list from an API server that lags, and start a removed pod again "
                 "(kubernetes#59848)."
             ),
+            "An API server that has decided to remove an unbound pod does so even if the pod is bound meanwhile.",
             "After etcd is restored from a backup, a pod can run twice.",
         ),
     ),
@@ -63,7 +65,6 @@ CURRENT_LISTS = Hypothesis(
     "kubelet_lists_are_current",
     "when a kubelet lists its pods, it gets none that is already removed",
     unmet=True,
-    guards=("kubelets.observe.exists",),
 )
 NO_MIRRORS = Hypothesis("no_static_pods", "no pod is the mirror of a static pod, whose containers outlive its deletion")
 NODE_NAMES = Hypothesis("unique_node_names", "no two machines run a kubelet under the same node name")
@@ -132,14 +133,35 @@ def confirm(do: Action, k: Kubelet, p: Pod) -> None:
     do.add(removed, p)
 
 
+@kubelets.action
+def force_delete(do: Action, p: Pod) -> None:
+    """A pod is deleted with a grace period of 0, without its kubelet."""
+    do.violate(FORCE)
+    do.add(removed, p)
+
+
+@kubelets.action
+def remove_misreported(do: Action, p: Pod) -> None:
+    """Another client than its kubelet has given a pod the phase Failed or Succeeded, so a deletion removes it at once."""
+    do.violate(PHASES)
+    do.add(removed, p)
+
+
+@kubelets.action
+def remove_late(do: Action, p: Pod) -> None:
+    """An API server removes a pod that was written after its decision to do so, for instance by a binding."""
+    do.violate(UNDISTURBED_REMOVALS)
+    do.add(removed, p)
+
+
 # ---- kubelets
 
 
 @kubelets.action
 def observe(do: Action, k: Kubelet, p: Pod) -> None:
-    """The kubelet observes a pod that is bound to its node, in a list or watch that is no older than its confirmations."""
+    """The kubelet observes a pod that is bound to its node, in a list or a watch."""
     do.require(bound(p, k), "bound")
-    do.require(~removed(p), "exists")
+    do.assume(CURRENT_LISTS, ~removed(p), "exists")
     do.add(sees, k, p)
 
 
@@ -182,8 +204,8 @@ kubelets.assume_guards("remove_unbound.not_bound", "confirm.deleting")
 
 @kubelets.invariant
 def store_is_consistent(p: Pod, k: Kubelet, j: Kubelet) -> Formula:
-    """A pod is created before it is removed, and bound once."""
-    return (removed(p) >> created(p)) & (bound(p, k) >> created(p)) & ((bound(p, k) & bound(p, j)) >> (k == j))
+    """A pod is created before it is bound, and is bound once."""
+    return (bound(p, k) >> created(p)) & ((bound(p, k) & bound(p, j)) >> (k == j))
 
 
 @kubelets.invariant
@@ -196,7 +218,7 @@ def stopped_do_not_run(k: Kubelet, p: Pod) -> Formula:
     return (stopped(k, p) >> ~runs(k, p)) & ((sees(k, p) | runs(k, p)) >> bound(p, k))
 
 
-@kubelets.invariant(assumes=[CURRENT_LISTS])
+@kubelets.invariant(assumes=(FORCE, PHASES, UNDISTURBED_REMOVALS, CURRENT_LISTS))
 def removed_never_run(k: Kubelet, p: Pod) -> Formula:
     """The containers of a removed pod have stopped, and no kubelet starts them again."""
     return (removed(p) & bound(p, k)) >> (~runs(k, p) & (sees(k, p) >> stopped(k, p)))
@@ -208,7 +230,7 @@ def removed_never_run(k: Kubelet, p: Pod) -> Formula:
 @kubelets.corollary(
     using=["store_is_consistent", "names_are_unique", "stopped_do_not_run", "removed_never_run"],
     source="StatefulSet, at most one pod with a given identity; kubernetes#59848",
-    assumes=(FORCE, PHASES, CURRENT_LISTS, NODE_NAMES, NO_MIRRORS),
+    assumes=(FORCE, PHASES, UNDISTURBED_REMOVALS, CURRENT_LISTS, NODE_NAMES, NO_MIRRORS),
 )
 def one_running_pod_per_identity(k: Kubelet, j: Kubelet, p: Pod, q: Pod) -> Formula:
     """At most one pod with a given name (its identity) runs at a time, and only on one node."""
@@ -246,19 +268,24 @@ kubelets.sometimes(
     Script((*begin(0, 0), "delete", "stop", "confirm", *begin(1, 1)), one),
     exists(Kubelet, Pod, lambda k, p: runs(k, p)) & exists(Pod, removed),
 )
-
-
-def force_delete(do: Action, p: Pod) -> None:
-    """A pod is deleted with a grace period of 0, without its kubelet."""
-    do.add(removed, p)
-
-
-kubelets.mutant(
-    "forced_deletion",
+kubelets.needs(
+    FORCE,
     "A user forces the deletion of a pod whose node cannot be reached. The replacement runs at the same time.",
-    breaks="one_running_pod_per_identity",
-    actions=[force_delete],
+    breaks=("one_running_pod_per_identity",),
     script=Script((*begin(0, 0), "force_delete", *begin(1, 1)), one),
+    name="forced_deletion",
+)
+kubelets.needs(
+    PHASES,
+    "A client marks a running pod as failed. It is deleted, and its replacement runs at the same time.",
+    breaks=("one_running_pod_per_identity",),
+    script=Script((*begin(0, 0), "remove_misreported", *begin(1, 1)), one),
+)
+kubelets.needs(
+    UNDISTURBED_REMOVALS,
+    "A pod is bound and starts while an API server removes it as unbound. Its replacement runs at the same time.",
+    breaks=("one_running_pod_per_identity",),
+    script=Script((*begin(0, 0), "remove_late", *begin(1, 1)), one),
 )
 kubelets.never(
     "kubernetes_59848",

@@ -130,8 +130,20 @@ def release(do: Action, v: Volume, c: Claim) -> None:
     do.remove(is_current, ANY, v)
 
 
+@volume_binding.action
+def release_provisioned(do: Action, v: Volume, c: Claim, w: Volume) -> None:
+    """The controller releases a provisioned volume whose claim is bound to another, instead of freeing it (syncVolume)."""
+    do.violate(PROVISIONED_WINS)
+    do.require(reserved(v, c), "is_reserved")
+    do.require(bound(c, w) & (w != v), "has_another_volume")
+    do.add(released, v)
+    do.remove(is_current, ANY, v)
+
+
 # An API server checks these on the version that it has read.
 volume_binding.assume_guards("reserve.compare_and_swap", "complete.is_unbound", "unreserve.is_reserved", "release.is_reserved")
+volume_binding.assume_guards("release_provisioned.is_reserved")
+volume_binding.needs_not("release_provisioned.has_another_volume", "the only property about releases excludes this action")
 
 
 @volume_binding.invariant
@@ -193,6 +205,12 @@ volume_binding.sometimes(
     "Two volumes are reserved for one claim, and one of them becomes free again.",
     Script(("observe", "reserve", "observe", "reserve", "complete", "unreserve"), {**one, "volume": 2}),
     exists(Claim, Volume, bound),
+)
+volume_binding.needs(
+    PROVISIONED_WINS,
+    "A claim gets an existing volume while another is provisioned for it. That one is released, although the claim exists.",
+    breaks=("data_is_retained",),
+    script=Script(("observe", "reserve", "observe", "reserve", "complete", "release_provisioned"), {**one, "volume": 2}),
 )
 volume_binding.never(
     "stale_cache_wins",

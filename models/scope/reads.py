@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from enum import Enum
 from importlib import import_module
 
-from kubeproof.models import accounts, admission, availability, catalogue, endpoints, surge
+from kubeproof.models import accounts, admission, availability, catalogue, endpoints
 from kubeproof.models.hypotheses import CURRENT_CACHES, OWN_SIZES
 from kubeproof.models.logic import Hypothesis, Specification
 from kubeproof.models.logic.rewriting import symbols_of
@@ -64,11 +64,8 @@ READS: dict[str, dict[Reason | Hypothesis, str]] = {
         Reason.OBSERVATION: "observe_spec: differs relist: was_stored",
     },
     "surge": {
-        Reason.NO_CONTROLLER: "lower_limit: sizes_are_reduced",
-        Reason.CACHED: "grow: within_limit is_latest_and_too_small shrink: is_old_or_too_large",
-        Reason.OWN_OBJECT: "shrink: syncs",
-        CURRENT_CACHES: "finish: nothing_to_do",
-        surge.COUNTED: "create_pod: too_few_pods",
+        Reason.CACHED: "grow: is_latest_and_too_small shrink: is_old_or_too_large finish: nothing_to_do",
+        Reason.OBSERVATION: "deliver: was_stored deliver_deployment: was_stored",
     },
     "rolling_update": {
         OWN_SIZES: "grow: below_surge",
@@ -95,6 +92,7 @@ READS: dict[str, dict[Reason | Hypothesis, str]] = {
     },
     "ownership": {
         Reason.FINAL: "add_owner: uid_exists adopt: uid_exists look_up: not_found",
+        Reason.OBSERVATION: "observe_reference: was_stored",
         CURRENT_CACHES: "dequeue: nothing_dangles",
     },
     "endpoints": {

@@ -64,3 +64,5 @@ unseen:
     because: No log shows what a kubelet remembers, or a container that runs without its pod.
   - names: [remove_unbound.not_bound]
     because: To remove a bound pod at once is a forced deletion, which a hypothesis excludes.
+  - names: [force_delete, remove_misreported, remove_late]
+    because: Hypotheses exclude these removals, and no log shows whether the containers of a removed pod still run.

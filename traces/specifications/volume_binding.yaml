@@ -46,3 +46,5 @@ unseen:
     because: A log says which claim a release is about only by the reservation itself.
   - names: [complete.is_unbound]
     because: A claim has one field for its volume. To replace that is no step, even without the guard.
+  - names: [release_provisioned, "release_provisioned.*"]
+    because: It is not recorded. A test of the hypothesis `provisioned_volumes_win` reproduces it on the real controller.
