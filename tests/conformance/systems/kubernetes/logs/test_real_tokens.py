@@ -28,11 +28,10 @@ def create_account(send, name, tokens):
         assert send(create(SECRETS.path("default"), {"type": TYPE, "metadata": metadata})).code == 201
 
 
-def test_the_lost_token_of_a_recreated_account_is_a_hazard(tmp_path, monkeypatch):
-    monkeypatch.setattr(real, "AUDIT_POLICY", real.AUDIT_POLICY.replace("[secrets, ", "["))
+def test_the_lost_token_of_a_recreated_account_is_a_hazard(tmp_path):
     log = tmp_path / "audit.log"
     with ExitStack() as stack:
-        cluster = real.RealCluster(stack, log)
+        cluster = real.RealCluster(stack, log, real.AUDIT_POLICY.replace("[secrets, ", "["))
         send = cluster.admin.handle
         create_account(send, "bot", 0)
         # Five accounts occupy the workers for removals, for longer than a cache may lag. Another delays the new token further.
