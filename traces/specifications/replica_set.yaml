@@ -2,6 +2,8 @@ recordings:
   - files: audit/replicas.log.gz
     actions: [create, apply_creation, delete_surplus, apply_deletion]
     environment: [scale_up, scale_down, evict]
+  - files: audit/two-leaders-replicas.log.gz
+    actions: [create, apply_creation, delete_surplus, apply_deletion]
   - files: audit/refused.log.gz
     environment: [reject, reject_deletion]
 guards:
@@ -31,9 +33,9 @@ guards:
       - {line: 26, copy_after: 33, replace: {'"413"': '"421"', "T12:13:08": "T12:13:19"},
          set: {user.username: admin, userAgent: kubectl}, end: true}
 unseen:
-  - names: [done, enqueue, expire, "observe*", "*.queued", delete_surplus.sees_pod]
+  - names: [done, enqueue, expire, time_out, relist, "observe*", "*.queued", create.counts_own_pods, delete_surplus.sees_pod]
     because: No log shows the cache, the queue or the expectations of a controller.
-  - names: [start, stop, create.leads]
+  - names: [start, stop, create.leads, delete_surplus.leads]
     because: A write does not say since when its sender has led. It is explained as that of a leader which has just started.
   - names: ["*.requested"]
     because: An event of an audit log is a request together with its effect on one object, so the guard is true by its form.

@@ -54,6 +54,8 @@ class Oracle(NamedTuple):
     """What replaces `select` for the stale states in logs, if the controller knows some objects only from statuses."""
     unobserved: Mapping[str, str] = {}
     """The kinds of which the release may miss its own writes, each with the hypothesis that excludes that."""
+    counts_creations: bool = False
+    """Whether its specification lets the new pods of another leader meet the expectations of the controller's own."""
 
     @property
     def name(self) -> str:

@@ -20,7 +20,6 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     is_active,
     is_deleted,
     is_healthy,
-    items,
     labels,
     namespace,
     uid,
@@ -30,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DEL
 from kubeproof.conformance.systems.kubernetes.oracles.counts import GAP, set_spec, shorten
 from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Excerpt, Oracle, create_all
 from kubeproof.conformance.systems.kubernetes.refinement.availability import Availability
-from kubeproof.conformance.systems.kubernetes.refinement.job import TRACKING, Job
+from kubeproof.conformance.systems.kubernetes.refinement.job import TRACKING, Job, count_successes, list_successes
 from kubeproof.conformance.systems.kubernetes.refinement.replica_set import ReplicaSetWrites
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.rolling_update import RollingUpdate
 from kubeproof.conformance.systems.kubernetes.refinement.stateful_set import REVISION_LABEL, StatefulSet, get_ordinal
@@ -208,6 +207,8 @@ def _keep_ordinal(stateful_set: Object, pod: Object) -> Object:
 
 # ---- Jobs
 
+NO_SUSPENSION = "it has no suspension, and its parallelism never falls"
+
 
 def _select_job(objects: Objects, write: Write) -> Excerpt | None:
     """Select a Job, and those of its pods that a write depends on."""
@@ -216,51 +217,57 @@ def _select_job(objects: Objects, write: Write) -> Excerpt | None:
     job = write.old if write.kind == "jobs" else _find_workload(objects, "jobs", write.value)
     if job is None or is_deleted(job) or not job["spec"].get("completions"):
         return None  # A work queue has no tasks to count.
-    excerpt = _select_start(objects, job, write) if write.creates else _select_accounting(objects, job, write)
+    is_scaling = write.creates or _drops_active_pod(write)
+    excerpt = _select_scaling(objects, job, write) if is_scaling else _select_accounting(objects, job, write)
     if excerpt and job["spec"].get("completionMode") == "Indexed":
         return excerpt._replace(caveat="it has no indexes")
     return excerpt
 
 
-def _select_start(objects: Objects, job: Object, write: Write) -> Excerpt:
-    """Select for a new pod the active ones and the successes. A pod that has lost its finalizer is only in the Job's status."""
-    listed = {*_list_successes(job)}
+def _drops_active_pod(write: Write) -> bool:
+    """Whether a pod loses its finalizer while it runs, so that it is not counted as failed (job_controller.go, deleteJobPods)."""
+    return write.kind == "pods" and is_active(write.value) and TRACKING in {*finalizers(write.old)} - {*finalizers(write.new)}
+
+
+def _select_scaling(objects: Objects, job: Object, write: Write) -> Excerpt:
+    """Select for a new or a surplus pod the active ones and the successes. Those without a finalizer are only in the status."""
+    listed = {*list_successes(job)}
     pods = [_fail_if_deleted(pod, listed) for pod in objects.list_unsettled_pods(uid(job))]
     active = [uid(pod) for pod in pods if is_active(pod) and uid(pod) not in listed]
+    active.sort(key=lambda pod: pod != uid(write.value))
     successes = sorted(_find_uncounted(job, pods))
-    parts = len(active), len(successes), _count_successes(job)
+    parts = len(active), len(successes), count_successes(job)
     (running, done, counted), (parallelism, completions) = shorten(parts, [_get_parallelism(job), job["spec"]["completions"]])
     kept = {*active[:running], *successes[:done]}
     short = _set_progress(set_spec(job, parallelism=parallelism, completions=completions), counted, kept)
-    return Excerpt(
-        [*create_all("pods", [pod for pod in pods if uid(pod) in kept]), *create_all("jobs", [short])], write, about=job
-    )
+    past = [*create_all("pods", [pod for pod in pods if uid(pod) in kept]), *create_all("jobs", [short])]
+    return Excerpt(past, write, NO_SUSPENSION if job["spec"].get("suspend") and not write.creates else "", job)
 
 
 def _select_accounting(objects: Objects, job: Object, write: Write) -> Excerpt | None:
     """Select for an update the written pod, or the pods that a status newly lists or counts."""
-    listed = {*_list_successes(job), *_list_successes(write.value)}
+    listed = {*list_successes(job), *list_successes(write.value)}
     if write.kind == "jobs":
-        kept = {*_list_successes(job)} ^ {*_list_successes(write.value)}
+        kept = {*list_successes(job)} ^ {*list_successes(write.value)}
         found = [objects.get_by_uid("pods", pod) for pod in sorted(kept)]
     else:
         kept = {uid(write.value)}
         found = [write.old]
     pods = [_fail_if_deleted(pod, listed) for pod in found if pod and controller(pod) == uid(job)]
     pods = [pod for pod in pods if is_active(pod) or TRACKING in finalizers(pod) or uid(pod) in listed]
-    counted = min(_count_successes(job), GAP)
-    missing = min(job["spec"]["completions"] - _count_successes(job), len(kept) + GAP)
+    counted = min(count_successes(job), GAP)
+    missing = min(job["spec"]["completions"] - count_successes(job), len(kept) + GAP)
     short = set_spec(job, parallelism=max(1, len(kept)), completions=max(1, counted + missing))
     past = [*create_all("pods", pods), *create_all("jobs", [_set_progress(short, counted, kept)])]
     if write.kind == "jobs":
-        counted += _count_successes(write.value) - _count_successes(job)
+        counted += count_successes(write.value) - count_successes(job)
         return Excerpt(past, write._replace(new=write.new and _set_progress(write.new, max(0, counted), kept)))
     if not pods:
         return None
-    # Such a pod loses its finalizer while it runs, so that it is not counted as failed (job_controller.go, deleteJobPods).
+    # The controller may have taken the pod for an active one, and dropped it.
     active = 0 if _is_listed_or_failed(write.value, listed) else sum(map(is_active, objects.list_unsettled_pods(uid(job))))
     is_stopped = job["spec"].get("suspend") or active > _get_parallelism(job)
-    caveat = "it deletes no pods, as a suspension or a lower parallelism does" if is_stopped else ""
+    caveat = NO_SUSPENSION if is_stopped else ""
     # More pods than missing successes are active after an extra success, as when a counted pod gets its finalizer back.
     hypothesis = "own_pods" if active and not caveat and active > _count_missing(objects, job) else ""
     write = write._replace(new=write.new and _fail_if_deleted(write.new, listed))
@@ -274,13 +281,13 @@ def _is_listed_or_failed(pod: Object, listed: set[str]) -> bool:
 def _count_missing(objects: Objects, job: Object) -> int:
     """Return how many successes a Job still needs. It keeps no more pods active (job_controller.go, manageJob)."""
     uncounted = _find_uncounted(job, objects.list_unsettled_pods(uid(job)))
-    return int(job["spec"]["completions"]) - _count_successes(job) - len(uncounted)
+    return int(job["spec"]["completions"]) - count_successes(job) - len(uncounted)
 
 
 def _find_uncounted(job: Object, pods: Sequence[Object]) -> set[str]:
     """Return the UIDs of the successes that a Job lists, or has yet to list."""
     tracked = {uid(pod) for pod in pods if at(pod, "status", "phase") == "Succeeded" and TRACKING in finalizers(pod)}
-    return tracked | {*_list_successes(job)}
+    return tracked | {*list_successes(job)}
 
 
 def _get_parallelism(job: Object) -> int:
@@ -289,16 +296,8 @@ def _get_parallelism(job: Object) -> int:
 
 def _set_progress(job: Object, counted: int, kept: set[str]) -> Object:
     """Return a Job with so many counted successes, which lists only some pods."""
-    uncounted = {"succeeded": [pod for pod in _list_successes(job) if pod in kept]}
+    uncounted = {"succeeded": [pod for pod in list_successes(job) if pod in kept]}
     return job | {"status": (job.get("status") or {}) | {"succeeded": counted, "uncountedTerminatedPods": uncounted}}
-
-
-def _count_successes(job: Object) -> int:
-    return at(job, "status", "succeeded") or 0
-
-
-def _list_successes(job: Object) -> list[str]:
-    return items(job, "status", "uncountedTerminatedPods", "succeeded")
 
 
 def _fail_if_deleted(pod: Object, listed: set[str]) -> Object:
@@ -318,6 +317,7 @@ WORKLOADS = (
         kinds=["pods"],
         changes=(CREATES, DELETES),
         needs="a ReplicaSet whose controller creates or deletes pods",
+        counts_creations=True,
     ),
     _OF_DEPLOYMENTS(Surge, select=_select_surge, unobserved=_SIZES, needs="a Deployment that scales a ReplicaSet up"),
     _OF_DEPLOYMENTS(

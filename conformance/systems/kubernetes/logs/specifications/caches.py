@@ -56,6 +56,10 @@ def _decide(oracle: Oracle, checker: StepChecker, write: Write, history: History
         decision = decider.reconsider(decision, [(history.before, write)])
     if decision.rejection:
         decision = caches.reconsider(decider, decision)
+    if decision.rejection and oracle.counts_creations and write.process:
+        mistaken = _MistakenCaches(write, history, oracle.cached).reconsider(decider, decision)
+        if not mistaken.rejection:
+            return mistaken._replace(is_unfenced=True)
     for kind, hypothesis in oracle.unobserved.items():
         if decision.rejection and not _Caches(write, history, oracle.cached, kind).reconsider(decider, decision).rejection:
             return decision._replace(hypothesis=hypothesis)
@@ -109,13 +113,19 @@ class _Caches:
         count = 0
         while len(missed := self._list_missed()) > count:
             count = len(missed)
-            for lacking in _choose_lacking(missed):
+            for lacking in self._iter_lacking(missed):
                 self._lag_s = self._write.time - min(version.write.time or self._write.time for version in lacking)
                 self._is_unfenced = any(version.write.is_of_other_leader(self._write) for version in lacking)
                 undone: defaultdict[str, dict[Key, Object | None]] = defaultdict(dict)
                 for version in lacking:
                     undone[version.write.kind][version.key] = version.write.old
                 yield from ((Objects(dict(undone), self.store, self._history.count - 1), form) for form in forms)
+
+    def _iter_lacking(self, missed: Sequence[Version]) -> Iterator[Sequence[Version]]:
+        return _choose_lacking(missed)
+
+    def _is_accounted_for(self, write: Write) -> bool:
+        return is_accounted_for(write, self._write.actor) and not write.is_of_other_leader(self._write)
 
     def _list_missed(self) -> list[Version]:
         """Return the writes of the objects that were read which a cache may lack, the latest first."""
@@ -128,7 +138,7 @@ class _Caches:
         observed = self._observed[kind]
         may_lack_own = kind == self._unobserved
         for version in iter_version_chain(latest):
-            is_own = is_accounted_for(version.write, self._write.actor) and not version.write.is_of_other_leader(self._write)
+            is_own = self._is_accounted_for(version.write)
             if is_own and may_lack_own and version.write.old and version.number > self._history.read:
                 may_lack_own = is_own = False
             if version.number <= observed or is_own:
@@ -139,6 +149,24 @@ class _Caches:
             is_known = self.store.is_creation(version) and self.store.is_known_since(kind, latest.key, version.number)
         if not is_known and not self._doubt:
             self._doubt = describe_lacking_version(kind, latest.key)
+
+
+class _MistakenCaches(_Caches):
+    """The caches that lack pods of the sender itself: one for each pod of another leader that has met its expectation."""
+
+    def _is_accounted_for(self, write: Write) -> bool:
+        return super()._is_accounted_for(write) and not write.creates
+
+    def _iter_lacking(self, missed: Sequence[Version]) -> Iterator[Sequence[Version]]:
+        creations = [each for each in missed if each.write.creates]
+        foreign = {each.number for each in creations if each.write.is_of_other_leader(self._write)}
+        own = {each.number for each in creations if is_accounted_for(each.write, self._write.actor)} - foreign
+        if not (own and foreign):
+            return
+        for lacking in _choose_lacking(missed):
+            numbers = {each.number for each in lacking}
+            if 0 < len(own & numbers) <= len(foreign - numbers):
+                yield lacking
 
 
 def _choose_lacking(missed: Sequence[Version]) -> Iterator[Sequence[Version]]:

@@ -58,6 +58,19 @@ def append_creation(events, name="surplus", delay_s=1, **fields):
     return len(events) - 1
 
 
+def test_each_pod_of_another_leader_meets_only_one_expectation(tmp_path):
+    path = AUDIT / "two-leaders-replicas.log.gz"
+    assert kubeproof.check(path, spec="replica_set").verdict == "holds"
+    events = [json.loads(line) for line in gzip.decompress(path.read_bytes()).splitlines()][:27]
+    line = append_creation(events)
+    result = kubeproof.check(write(tmp_path / "audit.log", events), spec="replica_set")
+    assert result.verdict != "holds"
+    assert f"line {line}: replicaset-controller creates pod replicas/surplus" in result.message
+    (creation,) = find(events, "create", "replicasets")
+    events[creation]["responseObject"]["spec"]["replicas"] = 0
+    assert kubeproof.check(write(tmp_path / "audit.log", events), spec="replica_set").verdict == "violated"
+
+
 def is_by_user(event):
     return event["userAgent"] == BY_USER["userAgent"]
 
@@ -260,7 +273,7 @@ def test_a_snapshot_decides_the_writes_to_older_objects(tmp_path):
         ("audit/real/job-suspended-slow-webhook.log.gz", "stateful_set", "holds", "from a cache that is 12 s old"),
         ("wild-logs/legal/webhook-raises-replicas.log.gz", "surge", "unknown", "the webhook policy.example.com has changed it"),
         ("audit/control/tainted-node.log.gz", "filters", "violated", "assume.taint_toleration"),
-        ("../kubernetes/f1_scheduler_api_default", "replica_set", "unknown", "a former leader was still active"),
+        ("../kubernetes/f1_scheduler_api_default", "replica_set", "holds", "a write of another leader"),
     ],
 )
 def test_real_logs(log, name, verdict, says):
