@@ -147,11 +147,20 @@ def load(do: Action) -> None:
 
 @backup.action
 def restore(do: Action, r: Revision, between: Revision) -> None:
-    """The store is restored. Its revision is bumped beyond the last one that was used, and marked as compacted."""
-    do.require((current_revision() < between) & (between < r), "bump_exceeds_lost")
+    """The store is restored. Its revision is bumped, and marked as compacted."""
+    do.assume(BUMP, (current_revision() < between) & (between < r), "bump_exceeds_lost")
     load(do)
     do.set(current_revision, lambda: r)
     do.set(compact_revision, lambda: r)
+
+
+@backup.action
+def restore_without_bump(do: Action) -> None:
+    """The store continues from the revision of the backup, as it does by default."""
+    do.violate(BUMP)
+    load(do)
+    do.set(current_revision, lambda: saved_revision())
+    do.set(compact_revision, lambda: saved_compact_revision())
 
 
 # ---- clients
@@ -215,7 +224,7 @@ def all_was_written(r: Revision, k: Key, v: Value) -> Formula:
     return (record(r, k, v) | saved_record(r, k, v)) >> written(r, k, v)
 
 
-@backup.invariant
+@backup.invariant(assumes=(BUMP,))
 def revisions_are_past(r: Revision, k: Key, v: Value, w: Watcher) -> Formula:
     """No revision that was ever used, by this store or a lost one, is later than the current one."""
     known = (position(w) <= current_revision()) & (listed_at(w) <= position(w)) & (written(r, k, v) >> (r <= current_revision()))
@@ -227,25 +236,25 @@ def who_watches_has_list(w: Watcher) -> Formula:
     return watching(w) >> has_list(w)
 
 
-@backup.invariant
+@backup.invariant(assumes=(BUMP,))
 def seen_was_written(w: Watcher, r: Revision, k: Key, v: Value) -> Formula:
     return saw(w, r, k, v) >> (written(r, k, v) & (r <= position(w)))
 
 
-@backup.invariant
+@backup.invariant(assumes=(BUMP,))
 def outdated_resume_before_compaction(w: Watcher) -> Formula:
     """There is a revision between the last that an outdated client knows and the compact revision."""
     return outdated(w) >> exists(Revision, lambda r: (position(w) < r) & (r < compact_revision()))
 
 
-@backup.invariant
+@backup.invariant(assumes=(BUMP,))
 def list_is_followed(w: Watcher, r: Revision, k: Key, v: Value) -> Formula:
     """A client with a list of this store has received all events since, and no others."""
     since = has_list(w) & ~outdated(w) & (listed_at(w) < r)
     return (since & record(r, k, v) & (r <= position(w))) >> saw(w, r, k, v)
 
 
-@backup.invariant
+@backup.invariant(assumes=(BUMP,))
 def what_was_sent_is_recorded(w: Watcher, r: Revision, k: Key, v: Value) -> Formula:
     return (has_list(w) & ~outdated(w) & saw(w, r, k, v) & (listed_at(w) < r)) >> record(r, k, v)
 
@@ -354,13 +363,6 @@ backup.sometimes(
 # ---- mutants
 
 
-def restore_without_bump(do: Action) -> None:
-    """The store continues from the revision of the backup."""
-    load(do)
-    do.set(current_revision, lambda: saved_revision())
-    do.set(compact_revision, lambda: saved_compact_revision())
-
-
 def restore_without_mark(do: Action, r: Revision, between: Revision) -> None:
     """The revision is bumped, and not marked as compacted."""
     do.require((current_revision() < between) & (between < r), "bump_exceeds_lost")
@@ -392,15 +394,21 @@ backup.mutant(
     "etcd_16028",
     "A restore without a bump: revisions are reused for other writes.",
     breaks="revisions_never_repeat",
-    actions=[restore_without_bump],
+    without=[BUMP],
     script=Script((*writes(1), "save", *writes(2), "restore_without_bump", *writes(2, v=1)), one),
 )
 backup.mutant(
     "kubernetes_118501",
     "A restore without a bump: a client continues from a lost revision, and skips the writes that have replaced it.",
     breaks="watchers_skip_nothing",
-    actions=[restore_without_bump],
+    without=[BUMP],
     script=Script((*has_seen_lost_writes, "restore_without_bump", *writes(2, 3, v=1), "watch_from"), one),
+)
+backup.needs(
+    BUMP,
+    "A restore without a bump: a client continues from a lost revision, and is not rejected.",
+    breaks="watchers_are_told",
+    script=Script((*has_seen_lost_writes, "restore_without_bump", "watch_from"), one),
 )
 backup.mutant(
     "bump_too_small",

@@ -60,15 +60,11 @@ lease_reads = Specification(
     ),
     release=Release(
         "etcd-io/raft",
-        differs=(
-            (
-                "In the model, a leader's lease starts when it sends a heartbeat, and is shorter than an election timeout. In"
-                " the release it starts with the response and lasts for nearly two, so lease-based reads can be stale."
-            ),
-            "In the model, a member waits for an election timeout after a restart or a newer term before it votes. The release"
-            " does not wait.",
+        unmet=(
+            "A leader's lease starts with a response and lasts for nearly two election timeouts, so its reads can be stale.",
+            "After a restart or in a newer term, a member votes without waiting for an election timeout.",
+            "The clock of a paused leader stops.",
         ),
-        unmet=("The proofs assume that clocks run at similar rates, but the clock of a paused leader stops.",),
     ),
 )
 
@@ -76,7 +72,13 @@ THESIS = "Raft thesis, section 6.4.1"
 CLOCKS = Hypothesis("member_clocks", "no clock runs more than clock_ratio times as fast as another", unmet=True)
 TIMING = Hypothesis(
     "read_lease_timing",
-    "a lease is no longer than an election timeout, even on the slowest clock (clock_ratio * lease_timeout <= election_timeout)",
+    "a lease counts from the sending of a heartbeat, and is no longer than an election timeout, even on the slowest clock"
+    " (clock_ratio * lease_timeout <= election_timeout)",
+    unmet=True,
+)
+PROTECTION = Hypothesis(
+    "lasting_leader_contact",
+    "a member remembers when it has last heard from a leader, also after a restart and in a newer term",
     unmet=True,
 )
 
@@ -98,8 +100,11 @@ lease_reads.axiom(
     (number(1) <= clock_ratio)
     & forall(Passage, Node, Node, lambda p, n, k: (zero <= ticks(p, n)) & (ticks(p, k) <= clock_ratio * ticks(p, n))),
     f"assumption: {CLOCKS}",
+    under=CLOCKS,
 )
-lease_reads.axiom("timing", (zero < lease_timeout) & (clock_ratio * lease_timeout <= election_timeout), f"assumption: {TIMING}")
+lease_reads.axiom(
+    "timing", (zero < lease_timeout) & (clock_ratio * lease_timeout <= election_timeout), f"assumption: {TIMING}", under=TIMING
+)
 
 lease_reads.examples[clock_ratio.symbol] = Fraction(2)
 
@@ -267,6 +272,36 @@ def receive_answer(do: Action, n: Node, t: Term, k: Node, m: Heartbeat) -> None:
 
 lease_reads.assume_guards("become_leader.no_other_leader")
 
+
+@lease_reads.action
+def receive_answer_counting_from_now(do: Action, n: Node, t: Term, k: Node, m: Heartbeat) -> None:
+    """The leader trusts the other member from the moment when it gets the response."""
+    do.violate(TIMING)
+    lead(do, n, t)
+    do.require(heartbeat_acked(k, m), "answered")
+    do.require(heartbeat_from(m) == n, "own_message")
+    do.require(heartbeat_term(m) == t, "own_term")
+    do.add(contacted, n, k)
+    do.assign(since_contact, (n, k), zero)
+
+
+@lease_reads.action
+def update_term_forgetting(do: Action, n: Node, t: Term) -> None:
+    """A member adopts the newer term of a message, knows no leader of that term, and may vote immediately."""
+    do.violate(PROTECTION)
+    enter(do, n, t)
+    do.assign(since_heard, (n,), election_timeout)
+
+
+@lease_reads.action
+def restart_forgetting(do: Action, n: Node) -> None:
+    """A member restarts, knows no leader, and may vote immediately."""
+    do.violate(PROTECTION)
+    do.assign(since_heard, (n,), election_timeout)
+    do.remove(leader, n, ANY)
+    do.remove(contacted, n, ANY)
+
+
 # ---- invariants: terms
 
 
@@ -294,7 +329,7 @@ def leader_has_votes(t: Term, k: Node) -> Formula:
 # ---- invariants: time
 
 
-@lease_reads.invariant
+@lease_reads.invariant(assumes=(CLOCKS, PROTECTION))
 def clocks_advance(n: Node, m: Heartbeat) -> Formula:
     return (zero <= since_heard(n)) & (heartbeat_sent(m) >> (zero <= since_sent(m)))
 
@@ -304,27 +339,27 @@ def acked_was_sent(k: Node, m: Heartbeat) -> Formula:
     return heartbeat_acked(k, m) >> (heartbeat_sent(m) & reached(k, heartbeat_term(m)))
 
 
-@lease_reads.invariant
+@lease_reads.invariant(assumes=(CLOCKS, PROTECTION))
 def heard_after_sending(k: Node, m: Heartbeat) -> Formula:
     """A member that has acknowledged a heartbeat got a message from a leader after it was sent."""
     return heartbeat_acked(k, m) >> (since_heard(k) <= clock_ratio * since_sent(m))
 
 
-@lease_reads.invariant
+@lease_reads.invariant(assumes=(CLOCKS, PROTECTION))
 def no_vote_after_answer(k: Node, m: Heartbeat, u: Term) -> Formula:
     """A member that has acknowledged a heartbeat does not vote in a newer term for an election timeout after it was sent."""
     late = election_timeout <= clock_ratio * since_sent(m)
     return (heartbeat_acked(k, m) & (heartbeat_term(m) < u) & voted(k, u)) >> late
 
 
-@lease_reads.invariant
+@lease_reads.invariant(assumes=(CLOCKS, TIMING, PROTECTION))
 def heard_after_contact(n: Node, k: Node, t: Term) -> Formula:
     """A member that has responded to the leader got a message from a leader after the heartbeat was sent, as the leader measures
     it."""
     return (contacted(n, k) & leader(n, t) & ~left(n, t)) >> (since_heard(k) <= clock_ratio * since_contact(n, k))
 
 
-@lease_reads.invariant
+@lease_reads.invariant(assumes=(CLOCKS, TIMING, PROTECTION))
 def no_vote_after_contact(n: Node, k: Node, t: Term, u: Term) -> Formula:
     late = election_timeout <= clock_ratio * since_contact(n, k)
     return (contacted(n, k) & leader(n, t) & ~left(n, t) & (t < u) & voted(k, u)) >> late
@@ -334,7 +369,9 @@ def no_vote_after_contact(n: Node, k: Node, t: Term, u: Term) -> Formula:
 
 
 @lease_reads.corollary(
-    using=("leader_has_votes", "voted_in_reached_term", "no_vote_after_contact"), source=THESIS, assumes=(CLOCKS, TIMING)
+    using=("leader_has_votes", "voted_in_reached_term", "no_vote_after_contact"),
+    source=THESIS,
+    assumes=(CLOCKS, TIMING, PROTECTION),
 )
 def no_newer_leader_during_lease(n: Node, t: Term, q: Quorum) -> Formula:
     """While the lease of a leader holds, no newer term has had a leader."""
@@ -420,29 +457,6 @@ lease_reads.sometimes(
 # ---- mutants
 
 
-def receive_answer_counting_from_now(do: Action, n: Node, t: Term, k: Node, m: Heartbeat) -> None:
-    """The leader trusts the other member from the moment when it gets the response."""
-    lead(do, n, t)
-    do.require(heartbeat_acked(k, m), "answered")
-    do.require(heartbeat_from(m) == n, "own_message")
-    do.require(heartbeat_term(m) == t, "own_term")
-    do.add(contacted, n, k)
-    do.assign(since_contact, (n, k), zero)
-
-
-def update_term_forgetting(do: Action, n: Node, t: Term) -> None:
-    """A member adopts the newer term of a message, knows no leader of that term, and may vote immediately."""
-    enter(do, n, t)
-    do.assign(since_heard, (n,), election_timeout)
-
-
-def restart_forgetting(do: Action, n: Node) -> None:
-    """A member restarts, knows no leader, and may vote immediately."""
-    do.assign(since_heard, (n,), election_timeout)
-    do.remove(leader, n, ANY)
-    do.remove(contacted, n, ANY)
-
-
 def timing(because: str, condition: Formula) -> Axiom:
     """Replace the axiom `timing` by another condition."""
     return Axiom("timing", condition, because)
@@ -482,7 +496,7 @@ lease_reads.mutant(
     "lease_from_answers",
     "A leader counts from the arrival of a response, which was delayed for a long time.",
     breaks="no_newer_leader_during_lease",
-    actions=[receive_answer_counting_from_now],
+    without=[TIMING],
     script=Script(
         (*elects(0, 0, 1), *hears(0, 1), *time, ("receive_answer_counting_from_now", {"n": 0, "k": 1}), *elects(1, 1, 2)),
         three,
@@ -500,7 +514,7 @@ lease_reads.mutant(
     "protection_ends_with_the_term",
     "A member enters a newer term, knows no leader there, and votes: as etcd when a PreVote is rejected in a newer term.",
     breaks="no_newer_leader_during_lease",
-    actions=[update_term_forgetting],
+    without=[PROTECTION],
     script=Script(
         (*elects(0, 0, 1), *hears(0, 1), *trusts(0, 1), ("update_term_forgetting", {"n": 1, "t": 1}), *elects(1, 1, 2)),
         three,
@@ -511,7 +525,7 @@ lease_reads.mutant(
     "protection_ends_with_a_restart",
     "A member responds to a leader, restarts, and votes for another.",
     breaks="no_newer_leader_during_lease",
-    actions=[restart_forgetting],
+    without=[PROTECTION],
     script=Script(
         (*elects(0, 0, 1), *hears(0, 1), *trusts(0, 1), ("restart_forgetting", {"n": 1}), *elects(2, 1, 1)),
         three,

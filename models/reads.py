@@ -695,6 +695,12 @@ reads.never(
     without=["read_by_lease.lease_holds"],
     script=Script((*deposed_unknowingly, *asks(0), ("read_by_lease", {"n": 0}), ("serve_read", {"n": 0})), three, two_of_three),
 )
+reads.needs(
+    LEASE,
+    "A deposed leader whose lease still lasts returns its own commit index for a read.",
+    breaks="answer_covers_writes",
+    script=Script((*deposed_unknowingly, *asks(0), ("read_by_lease", {"n": 0})), three, two_of_three),
+)
 reads.mutant(
     "lease_before_own_commit",
     "A new leader has a lease, but has not committed an entry of its own.",

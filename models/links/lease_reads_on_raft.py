@@ -48,6 +48,13 @@ def update_term(do: Joint, n: Node, t: Term, t2: Term) -> None:
 
 
 @link.step
+def update_term_forgetting(do: Joint, n: Node, t: Term, t2: Term) -> None:
+    """A member adopts a newer term, and forgets its leader."""
+    do.below(lower.update_term)
+    do.above(upper.update_term_forgetting, t=t2)
+
+
+@link.step
 def grant_vote(do: Joint, n: Node, t: Term, c: Node, i: Index, u: Term, j: Index, v: Term) -> None:
     """A member votes."""
     do.below(lower.grant_vote)

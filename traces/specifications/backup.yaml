@@ -70,5 +70,7 @@ guards:
     changes:
       - {line: 26, unset: [args.resp.events.0]}
 unseen:
+  - names: [restore_without_bump]
+    because: It breaks a hypothesis, so `check` reports a history that has it.
   - names: [refuse_compacted.not_watching]
     because: etcd also cancels a running watch that a compaction overtakes. That counts as a stream that ends, and is refused.
