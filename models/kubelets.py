@@ -2,7 +2,7 @@
 
 For any number of pods and nodes, with kubelets that restart or cannot be reached. A pod of a StatefulSet has an identity, which
 its replacement gets as well. The API server keeps the pod until its kubelet has confirmed that all containers have stopped;
-only then is the name free. A forced deletion does not wait: two pods of one identity can run. See stateful_set.py for the
+only then is the name free. A forced deletion does not wait: two pods of one identity can run. See stateful_set for the
 names.
 
 A kubelet that restarts loses its memory, but its containers run on. It must not start pods from a list that is older than what

@@ -1,8 +1,9 @@
-"""The pods and claims of stateful_set.py are objects of api.py."""
+"""The StatefulSet, the pods and the claims of stateful_set are objects of api.py."""
 
-from kubeproof.models import stateful_set as upper
 from kubeproof.models.links.objects import Objects, ObjectsOnApi
 from kubeproof.models.logic import Formula, exists
+from kubeproof.models.stateful_set import actions
+from kubeproof.models.stateful_set import state as upper
 
 
 def is_stored(p: upper.Pod) -> Formula:
@@ -15,24 +16,20 @@ store = ObjectsOnApi(
         "pod",
         upper.Pod,
         [upper.stored, upper.ready, upper.failed, upper.terminating],
-        creations=[upper.create],
-        removals=[upper.remove],
+        creations=[actions.create],
+        removals=[actions.remove, actions.force_delete],
+        overtaken=actions.force_delete,
         exists=is_stored,
         name=upper.name,
     ),
     Objects("claim", upper.Ordinal, [upper.stale_claim]),
-    unstored=[
-        upper.wanted,
-        upper.outdated,
-        upper.name,
-        upper.runs,
-        upper.queued,
-        upper.cached,
-        upper.cached_healthy,
-        upper.cached_failed,
-        upper.cached_claim,
-        upper.condemned,
-    ],
+    Objects("set", None, [upper.wanted, upper.outdated]),
+    unstored=[upper.name, upper.condemned, *upper.environment.list_unstored()],
 )
-store.hold_names(store.versions[0], is_stored)
+pods, claims, sets = store.versions
+store.hold_names(pods, is_stored)
+store.link_cache(pods, upper.pod_cache, using=["pods_are_named"])
+store.link_cache(claims, upper.claim_cache, using=["history_has_the_present"])
+store.link_cache(sets, upper.replicas_cache)
+store.link_cache(sets, upper.template_cache)
 link = store.close()

@@ -1,14 +1,16 @@
 recordings:
   - files: audit/ordinals.log.gz
-    actions: [observe, observe_claim, create, condemn, delete, remove]
+    actions: [observe, observe_spec, observe_claim, request_pod, create, condemn, delete, remove]
     environment: [scale_up, scale_down, update, evict, give_claim_to_pod, become_ready, become_unready, fail, collect_claim]
+  - files: audit/two-leaders-ordinals.log.gz
+    actions: [request_pod, create, condemn, delete]
 guards:
   create.named_after_ordinal:
     says: A pod has the host name db-0, and another name.
     file: audit/ordinals.log.gz
     changes:
       - {line: 6, replace: {'"name":"db-0"': '"name":"db-first"'}, end: true}
-  create.is_missing:
+  request_pod.is_missing:
     says: A StatefulSet without replicas gets a pod.
     file: audit/ordinals.log.gz
     changes:
@@ -32,15 +34,19 @@ guards:
     changes:
       - {line: 10, copy_after: 20, replace: {'"1367"': '"1411"', "T12:19:58": "T12:20:23"}, end: true}
 unseen:
-  - names: [create.new_pod]
+  - names: [request_pod.new_pod]
     because: >-
       It reads a history variable, and a log is checked without those. `api` and `kubelets` reject a pod with the UID of a removed one.
-  - names: [finish, lose_request, "*.syncs", create.claim_is_not_stale]
+  - names: [finish, enqueue, time_out, "deliver_*", "*.syncs", request_pod.claim_is_not_stale]
     because: No log shows the cache or the queue of a controller.
-  - names: [start, stop]
+  - names: [start, stop, "*.leads"]
     because: A write does not say since when its sender has led. It is explained as that of a leader which has just started.
-  - names: [delete.name, remove.is_terminating]
+  - names: ["*.requested", delete.name, remove.is_terminating]
     because: An event of an audit log is a request together with its effect on one object, so the guard is true by its form.
+  - names: [reject_creation, lose_request, delete_again]
+    because: Each write is checked by itself, so no other request is in flight, and one that fails changes nothing.
+  - names: [request_pod.has_cached_template]
+    because: A pod with another template is explained as one that an update has made outdated at once.
   - names: [delete.uid_precondition]
     because: The release deletes by name, so no request says which pod was meant. The hypothesis `deletions_by_uid` is unmet.
   - names: [give_claim_to_pod.is_surplus, collect_claim.pod_is_removed]

@@ -94,7 +94,7 @@ def model(
     if late:
         budgets[LATE] = late
     programs = {name: set_release(program, release) for name, program in definition.programs.items()}
-    system = Programs({API: server, **programs}, has_late_writes=LATE in budgets)
+    system = Programs({API: server, **programs}, has_late_writes=LATE in budgets, fixes=injected.fixes)
     return Model(
         system,
         system.names,

@@ -14,6 +14,7 @@ from collections.abc import Generator, Hashable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore.system import Event, Message, Step, list_budget_names
+from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 
 API = "api"
 CLOCK = "clock"
@@ -134,7 +135,9 @@ class Programs:
     crashes.
     """
 
-    def __init__(self, programs: Mapping[str, Program], *, has_late_writes: bool = False) -> None:
+    def __init__(self, programs: Mapping[str, Program], *, has_late_writes: bool = False, fixes: Fixes = NO_FIXES) -> None:
+        self.fixes = fixes
+        """Those that its controllers have. They decide which hypotheses of a specification it meets."""
         self.names = tuple(programs)
         self.programs = tuple(programs.values())
         self._has_late_writes = has_late_writes

@@ -1,11 +1,12 @@
-"""The refinement mapping from StatefulSets and their pods to models/stateful_set.py.
+"""The refinement mapping from StatefulSets and their pods to models/stateful_set.
 
 The specification proves that there is one pod for each ordinal, that none is deleted without a reason, and that the pods
 converge. The mapping (see abstraction.py) takes a pod's host name as its ordinal, since that is how its peers know it. If its
 name in the store differs, the specification rejects its creation.
 
-In scripts and in the failover model, a creation or deletion is checked against the controller's cache. Where only writes are
-known, as of a real controller, it is checked against the stored pods; no safety property depends on the cache's age.
+There is one process at a time, and a request is applied in the step that sends it. failover/stateful_set.py has the other cases.
+In scripts, a creation or deletion is checked against the controller's cache. Where only writes are known, as of a real
+controller, it is checked against the stored pods.
 
 When all informers of a script have caught up, the mapping declares the work queue empty. The specification allows that only if no
 work is left, which detects a lost wake-up.
@@ -16,7 +17,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.refinement.maps import Progress
+from kubeproof.conformance.systems.kubernetes.model.programs import Programs
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
@@ -24,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     has,
     has_ended,
     is_deleted,
+    is_healthy,
     labels,
     make_template_key,
     name,
@@ -38,9 +42,8 @@ from kubeproof.conformance.systems.kubernetes.rules.identities import ordinals_a
 from kubeproof.conformance.systems.kubernetes.rules.replicas import get_spec_replicas
 from kubeproof.conformance.systems.kubernetes.scripted.caches import SenderCache
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, ERROR, Step
-from kubeproof.impl.apiserver.messages import Request
-from kubeproof.models import stateful_set as spec
-from kubeproof.models.logic import exists, forall
+from kubeproof.models.logic import Hypothesis, exists, forall
+from kubeproof.models.stateful_set import state as spec
 
 AGENT = "statefulset-controller"
 REVISION_LABEL = "controller-revision-hash"
@@ -67,7 +70,7 @@ class StatefulSet(StoreAbstraction):
 
     specification = spec.stateful_set
     kinds = ("statefulsets", "controllerrevisions", "pods", "persistentvolumeclaims")
-    progress = Progress(unneeded=frozenset({"uids_remain"}), settled=IS_SETTLED)
+    progress = Progress(unneeded=frozenset({"uids_remain", "one_leader_remains"}), settled=IS_SETTLED)
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
@@ -76,19 +79,27 @@ class StatefulSet(StoreAbstraction):
         """The latest write of each pod that belonged to a StatefulSet when it was created."""
         self._stale_claims: set[str] = set()
         self._may_retry = False
-        self._cache: Tuples = {}
+        self._process = 0
+        """The number of the present process, or 0 before the first has started."""
+        self._cache: SenderCache | None = None
         """The cache with which the controller has decided on the latest step, if that is known."""
 
     def compute_rigid(self, elements: Elements) -> Tuples:
-        return {spec.name_for: [(ordinal, ordinal) for ordinal in elements[spec.Ordinal]]}
+        policies = {at(each, "spec", "podManagementPolicy") for each in self.list_versions("statefulsets")}
+        return {
+            spec.name_for: [(ordinal, ordinal) for ordinal in elements[spec.Ordinal]],
+            spec.ordered: [] if policies == {"Parallel"} else [()],
+        }
 
     def list_fixed_elements(self) -> Elements:
-        ordinals = [ordinal for stateful_set in self.list_versions("statefulsets") for ordinal in _list_ordinals(stateful_set)]
+        ordinals = [ordinal for stateful_set in self.list_versions("statefulsets") for ordinal in list_ordinals(stateful_set)]
         return {spec.Name: [*ordinals, *map(get_ordinal, self.list_versions("pods"))]}
 
     def compute_state(self) -> Tuples:
         return {
-            spec.runs: [()],
+            spec.leads: [self._process] if self._process else [],
+            spec.creating: (),
+            spec.deleting: (),
             spec.wanted: self._members.wanted,
             spec.stored: self._members.stored.items(),
             spec.name: [(pod, name(write.value)) for pod, write in self._pods.items()],
@@ -99,39 +110,49 @@ class StatefulSet(StoreAbstraction):
             spec.stale_claim: self._stale_claims,
         }
 
-    def get_prior_facts(self) -> Tuples:
-        return self._cache
-
-    def _describe_cache(self, cache: SenderCache) -> Tuples:
-        owner_names = [owner["name"] for claim in cache.claims for owner in owners(claim) if owner["kind"] == "Pod"]
-        pods = [*filter(_has_stateful_set, cache.pods)]
-        return {
-            spec.queued: [()],
-            spec.cached: [(uid(pod), get_ordinal(pod)) for pod in pods],
-            spec.cached_failed: [uid(pod) for pod in pods if has_ended(pod)],
-            spec.cached_claim: owner_names,
-        }
-
     def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
+        if not self._process:
+            yield self._start()
         if isinstance(step, Step):
             is_decision = any(write.actor == AGENT for write in writes)
-            self._cache = self._describe_cache(step.sender_cache) if is_decision and step.sender_cache else {}
+            self._cache = step.sender_cache if is_decision else None
             yield from self._explain_event(step)
         yield from super().follow(writes, step)
 
+    def _act(self, action: str, **arguments: object) -> Proposal:
+        return action, {"c": self._process, **arguments}
+
+    def _start(self) -> Proposal:
+        self._process += 1
+        return self._act("start")
+
     def _explain_event(self, step: Step) -> Iterator[Proposal]:
         if step.name == CRASH:
-            yield "stop", {}
-            yield "start", {}
+            yield self._act("stop")
+            yield self._start()
         elif step.name == ERROR:
             self._may_retry = True
-            if isinstance(step.cause, Request) and step.cause.method == "DELETE":
-                for pod in self._members.stored:
-                    if step.cause.path.endswith(f"/pods/{name(self._pods[pod].value)}"):
-                        yield "lose_request", {"p": pod}
+            yield self._act("enqueue")
         elif step.name == CAUGHT_UP and not self._may_retry and not self._may_wait():
-            yield "observe", {}
-            yield "finish", {}
+            yield from map(self._act, ("observe_spec", "observe", "finish"))
+
+    def _explain_cache(self, ordinal: str, members: Members) -> Iterator[Proposal]:
+        """Give the process the pod and the claim of an ordinal with which it decides."""
+        yield self._act("observe")
+        if self._cache is None:
+            yield self._act("observe_claim", i=ordinal)
+            return
+        for pod, its_ordinal in members.stored.items():
+            if its_ordinal == ordinal:
+                yield self._act("deliver_pod", p=pod, i=ordinal, is_present=False, is_up=False, has_failed=False)
+        if cached := find_member(self._cache.pods, ordinal):
+            yield self._deliver(cached)
+        holders = [owner["name"] for claim in self._cache.claims for owner in owners(claim) if owner["kind"] == "Pod"]
+        yield self._act("deliver_claim", i=ordinal, is_stale=ordinal in holders)
+
+    def _deliver(self, pod: Object) -> Proposal:
+        state = {"is_present": True, "is_up": is_healthy(pod), "has_failed": has_ended(pod)}
+        return self._act("deliver_pod", p=uid(pod), i=get_ordinal(pod), **state)
 
     def _may_wait(self) -> bool:
         """Whether the controller may wait for minReadySeconds or a stale claim, or no longer serves a StatefulSet."""
@@ -148,11 +169,7 @@ class StatefulSet(StoreAbstraction):
             self._pods[pod] = write
         self._members = self._find_members()
         if is_member and write.creates:
-            ordinal = get_ordinal(write.value)
-            if not self._cache:
-                yield "observe", {}
-                yield "observe_claim", {"i": ordinal}
-            yield "create", {"p": pod, "i": ordinal, "n": name(write.value)}
+            yield from self._explain_creation(write.value, old)
         elif is_member and write.deletes and write.actor == AGENT:
             yield from self._explain_deletion(write, old)
             old = old._replace(terminating=old.terminating | {pod})
@@ -172,26 +189,35 @@ class StatefulSet(StoreAbstraction):
             self._stale_claims.remove(ordinal)
             yield "collect_claim", {"i": ordinal}
 
+    def _explain_creation(self, pod: Object, old: Members) -> Iterator[Proposal]:
+        ordinal = get_ordinal(pod)
+        yield self._act("observe_spec")
+        yield from self._explain_cache(ordinal, old)
+        yield self._act("request_pod", p=uid(pod), i=ordinal)
+        yield "create", {"p": uid(pod), "i": ordinal, "n": name(pod)}
+
     def _explain_deletion(self, write: Write, old: Members) -> Iterator[Proposal]:
         """Map a deletion by the controller. Without a UID or a reason, it was meant for an earlier pod of that name, if any."""
         pod = uid(write.value)
-        arguments = {"p": pod, "i": old.stored[pod]}
+        ordinal = old.stored[pod]
         intended = at(write.body, "preconditions", "uid")
-        if intended is None:
-            has_reason = pod in old.failed | old.outdated or old.stored[pod] not in old.wanted
-            namesakes = [other for other, last in self._pods.items() if name(last.value) == name(write.value)]
-            intended = pod if has_reason else namesakes[0]
+        if intended not in self._pods:
+            doomed = [other for other in sorted(old.failed | old.outdated) if name(self._pods[other].value) == name(write.value)]
+            has_reason = pod in doomed or ordinal not in old.wanted
+            intended = pod if has_reason else next(iter(doomed), pod)
+        yield self._act("observe_spec")
         if intended == pod:
-            if not self._cache:
-                yield "observe", {}
-            yield "condemn", arguments
-        yield "delete", arguments | {"q": intended}
+            yield from self._explain_cache(ordinal, old)
+        else:
+            yield self._deliver(self._pods[intended].value)
+        yield self._act("condemn", p=intended, i=ordinal)
+        yield "delete", {"p": pod, "i": ordinal}
 
     def _find_members(self) -> Members:
         stateful_sets = [write.new for write in self.get_latest_writes("statefulsets").values() if write.new]
         pods = self._pods.items()
         return Members(
-            wanted={ordinal for stateful_set in stateful_sets for ordinal in _list_ordinals(stateful_set)},
+            wanted={ordinal for stateful_set in stateful_sets for ordinal in list_ordinals(stateful_set)},
             stored={pod: get_ordinal(write.value) for pod, write in pods if write.new},
             outdated={pod for pod, write in pods if self._is_outdated(write.value)},
             ready={pod for pod, write in pods if has(write.value, "Ready")},
@@ -200,13 +226,14 @@ class StatefulSet(StoreAbstraction):
         )
 
     def _is_outdated(self, pod: Object) -> bool:
+        owner = self.last.get(controller(pod))
+        return owner is not None and self._replaces(owner.value, pod)
+
+    def _replaces(self, stateful_set: Object, pod: Object) -> bool:
         """Whether the update strategy replaces a pod. One whose revision is unknown may have any template."""
-        if controller(pod) not in self.last:
-            return False
-        stateful_set = self.last[controller(pod)].value
         strategy = stateful_set["spec"].get("updateStrategy") or {}
         partition = at(strategy, "rollingUpdate", "partition") or 0
-        if strategy.get("type") == "OnDelete" or get_ordinal(pod) in _list_ordinals(stateful_set)[:partition]:
+        if strategy.get("type") == "OnDelete" or get_ordinal(pod) in list_ordinals(stateful_set)[:partition]:
             return False
         revisions = [write.value for write in self.get_latest_writes("controllerrevisions").values()]
         templates = [
@@ -217,21 +244,30 @@ class StatefulSet(StoreAbstraction):
 
 def _explain_others(old: Members, new: Members) -> Iterator[Proposal]:
     """Yield what users, kubelets and other clients have done."""
+    removed = old.stored.keys() - new.stored.keys()
     for action, parameter, elements in (
         ("scale_up", "i", new.wanted - old.wanted),
         ("scale_down", "i", old.wanted - new.wanted),
         ("update", "p", new.outdated ^ old.outdated),
         ("become_unready", "p", old.ready - new.ready),
         ("fail", "p", new.failed - old.failed),
-        ("evict", "p", new.terminating - old.terminating),
+        ("evict", "p", new.terminating - old.terminating - removed),
     ):
         for element in sorted(elements):
             yield action, {parameter: element}
     ordinals = old.stored | new.stored
     for pod in sorted(new.ready - old.ready):
         yield "become_ready", {"p": pod, "i": ordinals[pod]}
-    for pod in sorted(old.stored.keys() - new.stored.keys()):
-        yield "remove", {"p": pod, "i": ordinals[pod]}
+    for pod in sorted(removed):
+        if pod in old.terminating:
+            yield "remove", {"p": pod, "i": ordinals[pod]}
+        else:
+            yield "force_delete", {"p": pod}
+
+
+def find_member(pods: Sequence[Object], ordinal: str) -> Object | None:
+    """Return the pod of a StatefulSet that has this ordinal."""
+    return next((pod for pod in pods if _has_stateful_set(pod) and get_ordinal(pod) == ordinal), None)
 
 
 def _has_stateful_set(pod: Object) -> bool:
@@ -243,10 +279,18 @@ def get_ordinal(pod: Object) -> str:
     return at(pod, "spec", "hostname") or name(pod)
 
 
-def _list_ordinals(stateful_set: Object) -> list[str]:
+def list_ordinals(stateful_set: Object) -> list[str]:
+    """Return the ordinals that a StatefulSet wants."""
     start = at(stateful_set, "spec", "ordinals", "start") or 0
     return [f"{name(stateful_set)}-{number}" for number in range(start, start + get_spec_replicas(stateful_set))]
 
 
-STATEFUL_SET = build_store_mapping(StatefulSet)
-OF_SCRIPTS = build_script_mapping(StatefulSet)._replace(hazards={"pods_converge": [ordinals_are_complete.id]})
+def _list_broken(model: Model) -> list[Hypothesis]:
+    assert isinstance(model.system, Programs)
+    return [] if model.system.fixes.deletes_with_uid else [spec.BY_UID]
+
+
+STATEFUL_SET = build_store_mapping(StatefulSet)._replace(breaks=_list_broken)
+# No script lasts until a resync.
+_HAZARDS = {theorem: [ordinals_are_complete.id] for theorem in ("pods_converge", "pods_recover")}
+OF_SCRIPTS = build_script_mapping(StatefulSet)._replace(hazards=_HAZARDS)

@@ -128,6 +128,7 @@ class Syncs:
     def __init__(self, bugs: Bugs, *, has_scalings: bool) -> None:
         self._api = Api(bugs.apply_to(ServerBugs()), has_scalings=has_scalings, release=bugs.release)
         self.release = bugs.release
+        self.fixes = bugs.fixes
         self.client_bugs = bugs.apply_to(ClientBugs())
         self._bugs = bugs
         self._by_reads = cache(lambda task: MemoizedByReads(partial(self._run_to_end, task)))

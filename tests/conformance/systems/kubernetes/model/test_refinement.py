@@ -17,8 +17,8 @@ from kubeproof.impl.controllers import deployment
 from tests.conformance.refinement.inductive import hold_in_every_state
 
 FIXES = {"failed-ordinal": "deletes_with_uid"}
-"""The released controller deletes by name, which `stateful_set` forbids."""
-WITH_HISTORY = {"nodes": 515, "ownership": 22, "scheduling": 37}
+"""The released controller deletes by name, so `stateful_set` checks the UID only with this fix."""
+WITH_HISTORY = {"replica_set": 130, "nodes": 515, "ownership": 22, "scheduling": 37}
 """These specifications remember what the model forgets, such as when a renewal has reached the cache, and so have more states."""
 
 
@@ -62,7 +62,8 @@ def test_explored_steps_refine_the_specification(specification, cluster, actions
     ],
 )
 def test_steps_of_bugs_without_a_scenario_are_rejected(specification, cluster, bug, guard):
-    model, mapping = load_model_factory("control-plane")(cluster=cluster, bugs=[bug]), load_first_mapping(specification)
+    model = load_model_factory("control-plane")(cluster=cluster, bugs=[bug], fixes=FIXES.get(cluster, ""))
+    mapping = load_first_mapping(specification)
     exploration = Exploration(model, Limits())
     with suppress(Broken):
         exploration.run()

@@ -1,0 +1,118 @@
+"""Which pods of a StatefulSet can exist, and which its controller can delete.
+
+The number of needless deletions has no bound in terms of leaders and faults, since a process repeats a deletion for as long as
+its cache is stale. They are only confined to certain ordinals.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from kubeproof.models.hypotheses import FINAL_PHASES, LISTS, ONE_WRITER, WORKLOAD_STAYS
+from kubeproof.models.logic import Formula, exists
+from kubeproof.models.stateful_set.state import (
+    BY_UID,
+    Controller,
+    Ordinal,
+    Pod,
+    condemned,
+    created,
+    creating,
+    deleted,
+    deleting,
+    displaced,
+    existed,
+    failed,
+    leads,
+    missed_scaling,
+    missed_update,
+    name,
+    name_for,
+    outdated,
+    replicas_cache,
+    stale_claim,
+    stateful_set,
+    stored,
+    template_cache,
+    wanted,
+    was_outdated,
+    was_unwanted,
+    was_wanted,
+)
+
+
+@stateful_set.invariant
+def pods_are_named(p: Pod, i: Ordinal, j: Ordinal) -> Formula:
+    """A pod is requested for one ordinal, is created once, and has the name of that ordinal."""
+    is_requested = creating(p, i) >> (created(p) & ~existed(p, j) & (creating(p, j) >> (i == j)))
+    is_named = existed(p, i) >> (created(p) & (name(p) == name_for(i)))
+    return is_requested & is_named & (stored(p, i) >> existed(p, i))
+
+
+@stateful_set.invariant
+def history_has_the_present(p: Pod, i: Ordinal) -> Formula:
+    has_ordinal = (wanted(i) >> was_wanted(i)) & ((~wanted(i) | stale_claim(i)) >> was_unwanted(i))
+    return has_ordinal & (outdated(p) >> was_outdated(p))
+
+
+@stateful_set.invariant(source="StatefulSet, at most one pod with a given identity")
+def one_pod_per_ordinal(p: Pod, q: Pod, i: Ordinal) -> Formula:
+    """The API has at most one pod for each ordinal, terminating pods included. After a forced deletion two may still run."""
+    return (stored(p, i) & stored(q, i)) >> (p == q)
+
+
+WELL_FORMED = ("pods_are_named", "pod_cache_shows_the_past", "one_pod_per_ordinal", "leader_has_led")
+"""What recovery needs of its first state."""
+
+
+@stateful_set.invariant
+def ordinals_were_wanted(p: Pod, i: Ordinal) -> Formula:
+    return (creating(p, i) | stored(p, i)) >> was_wanted(i)
+
+
+@stateful_set.corollary(using=["one_pod_per_ordinal", "ordinals_were_wanted"], source="StatefulSet, ordinal index")
+def pods_are_bounded(p: Pod, q: Pod, i: Ordinal) -> Formula:
+    """Each pod has an ordinal of its own that the StatefulSet has wanted at some time. So with a fixed `ordinals.start`, it never
+    has more pods than its highest `replicas` so far, whatever the number of leaders and faults."""
+    return stored(p, i) >> (was_wanted(i) & (stored(q, i) >> (p == q)))
+
+
+def was_disturbed(i: Any) -> Formula:
+    return was_unwanted(i) | exists(Pod, lambda p: existed(p, i) & (failed(p) | was_outdated(p)))
+
+
+@stateful_set.invariant
+def only_past_pods_are_deleted(p: Pod, i: Ordinal) -> Formula:
+    return (deleted(p) | condemned(p)) >> (created(p) & ~creating(p, i))
+
+
+@stateful_set.invariant(layer=1, source="kubernetes#29522", assumes=(FINAL_PHASES, WORKLOAD_STAYS))
+def deletions_are_confined(i: Ordinal) -> Formula:
+    """No leader deletes a pod of an ordinal that the StatefulSet has always wanted, unless some pod of that ordinal has ended, or
+    is outdated by some version of the StatefulSet, past or present."""
+    return (deleting(i) | exists(Pod, lambda p: existed(p, i) & deleted(p))) >> was_disturbed(i)
+
+
+# ---- what UIDs and fencing would add
+
+
+@stateful_set.invariant(assumes=(ONE_WRITER, LISTS))
+def reasons_are_real(c: Controller, d: Controller, p: Pod, i: Ordinal) -> Formula:
+    """The only leader has no older version of the StatefulSet than any pod was made from."""
+    has_replicas = replicas_cache.is_current(c, i) | missed_scaling(c, i)
+    has_template = template_cache.is_current(c, p) | missed_update(c, p)
+    has_changed = ~wanted(i) | outdated(p) | (leads(c) & (missed_scaling(c, i) | missed_update(c, p)))
+    is_real = ((existed(p, i) | creating(p, i)) & has_changed) >> displaced(p)
+    return is_real & (leads(c) >> (has_replicas & has_template & (leads(d) >> (c == d))))
+
+
+@stateful_set.invariant(assumes=(ONE_WRITER, LISTS))
+def condemned_have_reasons(p: Pod) -> Formula:
+    return condemned(p) >> (failed(p) | displaced(p))
+
+
+@stateful_set.invariant(source="kubernetes#29522", assumes=(ONE_WRITER, LISTS, BY_UID, FINAL_PHASES))
+def only_failed_are_deleted(p: Pod) -> Formula:
+    """The controller deletes no healthy pod, unless a change of the replicas, the first ordinal or the template has made that
+    very pod surplus or outdated. A pod that has ended is not healthy."""
+    return deleted(p) >> (failed(p) | displaced(p))
