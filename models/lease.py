@@ -11,7 +11,7 @@ confirms its leadership by a quorum (ensureLeadership, a linearizable read), at 
 lessor then waits until the member has applied the entries that were committed at that moment. The log is ordered only per lease:
 it is granted, then revoked.
 
-Two rules are stricter than etcd's main branch, and each is a mutant. A revocation counts only in the term of the leader that has
+Two rules are stricter than etcd's main branch, and are hypotheses. A revocation counts only in the term of the leader that has
 found the lease expired; etcd confirms its leadership, then proposes, and a follower forwards proposals that it cannot append
 itself. And a keepalive always needs a quorum, and waits until the member has applied the committed entries; etcd skips the first
 while its own clock ticks, and the second if the member knows the lease (FastLeaseKeepAlive).
@@ -78,19 +78,10 @@ lease = Specification(
     ),
     release=Release(
         "etcd",
-        differs=(
-            (
-                "In the model, an expired lease is revoked only in the term in which it was found expired. etcd forwards the"
-                " proposal of a deposed leader, so a lease that was just renewed can end."
-            ),
-            (
-                "In the model, a keepalive always needs a quorum, and waits for the committed entries. etcd can skip both, and"
-                " then renews a lease that is revoked."
-            ),
-            (
-                "In the model, a renewal fails if a checkpoint of the lease is written during it. In etcd it succeeds, and the"
-                " lease keeps only the time that was left."
-            ),
+        unmet=(
+            "etcd forwards the proposal of a deposed leader, so a lease that was just renewed can end.",
+            "A keepalive can skip the quorum and the wait for committed entries, and then renews a lease that is revoked.",
+            "If a checkpoint of a lease is written during its renewal, the lease keeps only the time that was left.",
         ),
     ),
 )
@@ -99,10 +90,17 @@ LEASE_API = "etcd.io, API guarantees, Lease"
 CLOCKS = Hypothesis("lessor_clocks", "no member's clock runs more than clock_ratio times as fast as real time")
 CONSENSUS = Hypothesis(
     "no_stale_proposals",
-    "what an etcd leader proposes after a newer Raft term has started is never committed",
+    "what an etcd leader proposes is committed in its own term or never; no member forwards it to the next leader",
     unmet=True,
     like=("raft.leader_completeness",),
 )
+CONFIRMED = Hypothesis(
+    "confirmed_keepalives",
+    "for each keepalive the leader asks a quorum, and waits until it has applied the entries that were committed then",
+    unmet=True,
+)
+CHECKPOINTS = Hypothesis("undisturbed_renewals", "no checkpoint of a lease is written during its renewal", unmet=True)
+STRICT = CONSENSUS, CONFIRMED, CHECKPOINTS
 READ_INDEX = Hypothesis(
     "confirmed_leader",
     "if a quorum confirms an etcd leader, it was still the leader when it asked for that confirmation",
@@ -313,9 +311,10 @@ def propose_expired(do: Action, m: Member, t: Term, x: Lease) -> None:
 
 @lease.action
 def revoke_expired(do: Action, m: Member, t: Term, x: Lease) -> None:
-    """The leader that has found the lease expired revokes it."""
+    """The leader appends a revocation that it or a former leader has proposed."""
     append(do, m, t)
-    do.require(revoke_proposed(t, x), "proposed_in_own_term")
+    do.assume(CONSENSUS, revoke_proposed(t, x), "proposed_in_own_term")
+    do.require(exists(Term, lambda u: revoke_proposed(u, x)), "was_proposed")
     end(do, t, x)
     do.add(expired_in, x, t)
 
@@ -384,7 +383,7 @@ def ensure_leadership(do: Action, m: Member, t: Term, a: Keepalive) -> None:
     do.require(asked(a), "asked")
     do.require(forall(Member, Term, lambda k, u: ~ensured(k, u, a)), "once")
     do.require(primary(m, t), "is_primary")
-    do.require(no_newer_leader(t), "quorum_confirms")
+    do.assume(CONFIRMED, no_newer_leader(t), "quorum_confirms")
     do.require(remaining_ttl(lease_of(a)) <= zero, "checkpoint_is_cleared")
     do.add(ensured, m, t, a)
     do.assign(since_ensured, (a,), zero)
@@ -396,8 +395,8 @@ def answer(do: Action, m: Member, t: Term, a: Keepalive) -> None:
     """The primary answers after it has confirmed its leadership, and has applied the entries committed at that moment."""
     do.require(ensured(m, t, a), "leadership_is_ensured")
     do.require(primary(m, t), "is_primary")
-    do.require(granted_when_ensured(a) >> known(m, lease_of(a)), "applied_grants")
-    do.require(revoked_when_ensured(a) >> gone(m, lease_of(a)), "applied_revocations")
+    do.assume(CONFIRMED, granted_when_ensured(a) >> known(m, lease_of(a)), "applied_grants")
+    do.assume(CONFIRMED, revoked_when_ensured(a) >> gone(m, lease_of(a)), "applied_revocations")
 
 
 @lease.action
@@ -406,7 +405,7 @@ def renew(do: Action, m: Member, t: Term, a: Keepalive) -> None:
     answer(do, m, t, a)
     do.require(has(m, lease_of(a)), "has_lease")
     do.require(zero < remaining(m, lease_of(a)), "not_expired")
-    do.require(~checkpointed_meanwhile(a), "no_checkpoint_meanwhile")
+    do.assume(CHECKPOINTS, ~checkpointed_meanwhile(a), "no_checkpoint_meanwhile")
     do.add(renewed, m, t, a)
     do.assign(remaining, (m, lease_of(a)), ttl(lease_of(a)))
 
@@ -454,7 +453,7 @@ def leaders_were_elected(m: Member, t: Term) -> Formula:
 @lease.invariant
 def entries_are_of_started_terms(x: Lease, t: Term) -> Formula:
     entries = (granted_in(x, t) >> (granted(x) & started(t))) & (revoked_in(x, t) >> (revoked(x) & started(t)))
-    proposals = (expired_in(x, t) >> (revoke_proposed(t, x) & revoked_in(x, t))) & (revoke_proposed(t, x) >> started(t))
+    proposals = (expired_in(x, t) >> revoked_in(x, t)) & (revoke_proposed(t, x) >> started(t))
     return entries & proposals & (revoked(x) >> granted(x))
 
 
@@ -482,6 +481,16 @@ def counted_since_granted(m: Member, t: Term, x: Lease) -> Formula:
     return (primary(m, t) & known(m, x)) >> kept_for(m, x, since_granted(x))
 
 
+@lease.invariant
+def proposed_has_outlived(t: Term, x: Lease) -> Formula:
+    return revoke_proposed(t, x) >> (granted(x) & outlived(x, since_granted(x)))
+
+
+@lease.invariant(assumes=(CONSENSUS,))
+def expired_in_own_term(t: Term, x: Lease) -> Formula:
+    return expired_in(x, t) >> revoke_proposed(t, x)
+
+
 # ---- invariants: keepalives
 
 
@@ -496,7 +505,7 @@ def answered_was_ensured(m: Member, t: Term, a: Keepalive) -> Formula:
     return (renewed(m, t, a) | not_found(m, t, a)) >> ensured(m, t, a)
 
 
-@lease.invariant
+@lease.invariant(assumes=(CONFIRMED,))
 def revoked_meanwhile(a: Keepalive, m: Member, t: Term, u: Term) -> Formula:
     """A lease that was revoked before the client's request, or in an earlier term, was revoked when leadership was confirmed."""
     before = revoked_when_asked(a) | (revoked_in(lease_of(a), u) & (u < t))
@@ -504,13 +513,13 @@ def revoked_meanwhile(a: Keepalive, m: Member, t: Term, u: Term) -> Formula:
     return known_then & ((revoked_when_asked(a) | revoked_when_ensured(a)) >> revoked(lease_of(a)))
 
 
-@lease.invariant
+@lease.invariant(assumes=STRICT)
 def later_leaders_count_since_ensured(m: Member, t: Term, a: Keepalive, k: Member, u: Term) -> Formula:
     later = ensured(m, t, a) & ~checkpointed_meanwhile(a) & primary(k, u) & (t < u) & known(k, lease_of(a))
     return later >> kept_for(k, lease_of(a), since_ensured(a))
 
 
-@lease.invariant
+@lease.invariant(assumes=STRICT)
 def leader_counts_since_renewed(m: Member, t: Term, a: Keepalive) -> Formula:
     counts = (renewed(m, t, a) & primary(m, t)) >> kept_for(m, lease_of(a), since_ensured(a))
     return counts & (renewed(m, t, a) >> ~checkpointed_meanwhile(a))
@@ -521,13 +530,13 @@ def checkpoints_count_since_granted(x: Lease) -> Formula:
     return (granted(x) | (remaining_ttl(x) <= zero)) & (ttl(x) - left(x) <= clock_ratio * since_granted(x))
 
 
-@lease.invariant
+@lease.invariant(assumes=STRICT)
 def checkpoints_count_since_ensured(m: Member, t: Term, a: Keepalive) -> Formula:
     counts = ensured(m, t, a) & ~checkpointed_meanwhile(a)
     return counts >> (ttl(lease_of(a)) - left(lease_of(a)) <= clock_ratio * since_ensured(a))
 
 
-@lease.invariant
+@lease.invariant(assumes=STRICT)
 def outlived_in_later_terms(m: Member, t: Term, a: Keepalive, u: Term) -> Formula:
     later = ensured(m, t, a) & ~checkpointed_meanwhile(a) & expired_in(lease_of(a), u) & (t < u)
     return later >> outlived(lease_of(a), since_ensured(a))
@@ -543,27 +552,27 @@ def revoked_only_if_expired(x: Lease, t: Term, after: After) -> Formula:
     return revoked_now >> (no_newer_leader(t) & exists(Member, lambda m: leader(m, t) & (remaining(m, x) <= zero)))
 
 
-@lease.invariant(source=LEASE_API, assumes=(CLOCKS, CONSENSUS))
+@lease.invariant(source=LEASE_API, assumes=(CLOCKS,))
 def granted_lives_for_ttl(x: Lease, t: Term) -> Formula:
     """A lease is not revoked as expired before its time to live has passed on the fastest clock, counted from when its grant was
     proposed."""
     return expired_in(x, t) >> outlived(x, since_granted(x))
 
 
-@lease.invariant(source="etcd#15247, etcd#12528, etcd#7029", assumes=(CLOCKS, CONSENSUS, READ_INDEX))
+@lease.invariant(source="etcd#15247, etcd#12528, etcd#7029", assumes=(CLOCKS, *STRICT, READ_INDEX))
 def keepalive_is_honest(m: Member, t: Term, a: Keepalive, u: Term) -> Formula:
     """If a keepalive returns a time to live, the lease is not revoked as expired before that time has passed on the fastest
     clock, counted from when the leader confirmed its leadership for the keepalive."""
     return (renewed(m, t, a) & expired_in(lease_of(a), u)) >> outlived(lease_of(a), since_ensured(a))
 
 
-@lease.invariant(source="etcd#7029", assumes=(CONSENSUS, READ_INDEX))
+@lease.invariant(source="etcd#7029", assumes=(CONFIRMED, READ_INDEX))
 def no_renew_after_revoke(m: Member, t: Term, a: Keepalive) -> Formula:
     """A keepalive that is requested after the lease was revoked never gets a time to live."""
     return renewed(m, t, a) >> (~revoked_when_asked(a) & ~revoked_when_ensured(a))
 
 
-@lease.invariant(source="etcd server/lease, ErrLeaseNotFound", assumes=(CONSENSUS, READ_INDEX))
+@lease.invariant(source="etcd server/lease, ErrLeaseNotFound", assumes=(CONFIRMED, READ_INDEX))
 def not_found_is_honest(m: Member, t: Term, a: Keepalive) -> Formula:
     """If a keepalive does not find a lease, the lease was revoked, or was not yet granted when the leader confirmed its
     leadership."""
@@ -730,6 +739,10 @@ lease.mutant(
     "A lease is revoked because it had expired at some leader, not at the current one.",
     breaks="revoked_only_if_expired",
     without=["revoke_expired.proposed_in_own_term"],
+    script=Script(
+        (*leads(0, 0), *grants(0, 0, 1), "time_passes", "propose_expired", *leads(1, 1), ("revoke_expired", {"m": 1})),
+        {**pair, "lease": 1, "keepalive": 1},
+    ),
 )
 lease.mutant(
     "etcd_12528",
@@ -777,6 +790,18 @@ lease.mutant(
         (
             *[*leads(0, 0), *grants(0, 0, 1), "time_passes", "checkpoint", *keeps_alive(0, 0), *leads(1, 1), "time_passes"],
             *[("propose_expired", {"m": 1}), ("revoke_expired", {"m": 1})],
+        ),
+        {**pair, "lease": 1, "keepalive": 1},
+    ),
+)
+lease.needs(
+    CHECKPOINTS,
+    "A checkpoint is written while a lease is renewed, and a new leader gives it only the time that remained before.",
+    breaks="keepalive_is_honest",
+    script=Script(
+        (
+            *[*leads(0, 0), *grants(0, 0, 1), "time_passes", "ask", "ensure_leadership", "checkpoint", "renew"],
+            *[*leads(1, 1), *expires],
         ),
         {**pair, "lease": 1, "keepalive": 1},
     ),

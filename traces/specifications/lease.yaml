@@ -52,7 +52,7 @@ unseen:
     because: No client sees when the leader applies an entry. An answer from an old state is rejected by has_lease or has_no_lease.
   - names: [checkpoint, clear_checkpoint, ensure_leadership.checkpoint_is_cleared, renew.no_checkpoint_meanwhile]
     because: Checkpoints are entries of the log that no client requests or sees.
-  - names: [propose_expired.has_lease, revoke_expired.granted, revoke_expired.not_revoked]
+  - names: [propose_expired.has_lease, revoke_expired.was_proposed, revoke_expired.granted, revoke_expired.not_revoked]
     because: A client sees only that a lease is gone, and not whether the leader tries to end it again.
   - names: [renew.not_expired]
     because: A clock may be as slow as it likes, so no real time shows that a lease has expired by it.
