@@ -96,6 +96,9 @@ class _Facts:
                 yield from self._describe_total(term)
             else:
                 yield from self._compare_with_majorities(term)
+        for term in terms:
+            if term.size.is_total and (constants := _list_constants(goal, term.member.sort)):
+                yield self._bound(term, term.member.sort, constants, is_sharp=True)
 
     def _describe_total(self, term: Count) -> Iterator[Formula]:
         if term.is_next:
@@ -262,6 +265,12 @@ def _has_product(term: Element) -> bool:
 
 def _list_counts(expression: Expression) -> list[Count]:
     return [part for part in walk(expression) if isinstance(part, Count)]
+
+
+def _list_constants(expression: Expression, sort: Sort) -> list[Element]:
+    return _list_distinct(
+        part for part in walk(expression) if isinstance(part, Apply) and part.sort is sort and not part.arguments
+    )
 
 
 def _list_distinct(terms: Iterable[Any]) -> list[Any]:
