@@ -25,7 +25,8 @@ def list_without_run(spec: Specification, limit_s: float) -> Iterator[str]:
 
 
 def _has_run(spec: Specification, theorem: Theorem, limit_s: float) -> bool:
-    scripts = (witness.script for witness in spec.witnesses.values() if witness.theorem)
+    own_first = sorted(spec.witnesses.values(), key=lambda witness: witness.theorem != theorem.name)
+    scripts = (witness.script for witness in own_first if witness.theorem)
     if any(find_lasso(spec, theorem, script, limit_s, misses=False) for script in scripts):
         return True
     assumptions = theorem.assumptions
