@@ -4,15 +4,16 @@ For any number of pods. `replicas - maxUnavailable` pods are needed. The Deploym
 less; the ReplicaSet chooses which, and deletes it later. So the Deployment may say that when more pods are available than are
 needed or may still be deleted.
 
-A pod that fails by itself is excused until the next reduction, which has to do without it. The upper bound, maxSurge, is in
-surge.py.
+A pod that fails by itself is excused until the next reduction, which has to do without it. Each reduction that the
+controller overlooks can cost one more pod, down to none. The upper bound, maxSurge, is in surge/.
 """
 
 from __future__ import annotations
 
-from kubeproof.models.hypotheses import CONTROLLER_STATUS, NO_FENCING, ONE_WRITER, OWN_PODS, OWN_SETS, ROLLING
+from kubeproof.models.hypotheses import CONTROLLER_STATUS, OWN_PODS, OWN_SETS, ROLLING
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
+from kubeproof.models.missed_writes import CAUSES, NOTHING_IS_MISSED, declare_misses
 
 
 class Pod(Element):
@@ -30,17 +31,18 @@ class Reduction(Element):
 availability = Specification(
     "availability",
     "During a rolling update, a Deployment keeps at least replicas - maxUnavailable pods available, apart from pods that fail"
-    " by themselves.",
+    " by themselves and scale-downs that it overlooks.",
     (Pod, Replica, Reduction),
     universes=({"pod": 2, "replica": 1, "reduction": 2}, {"pod": 3, "replica": 2, "reduction": 2}),
     release=Release(
         "Kubernetes",
-        differs=(
+        unmet=(
             "The real controller takes the number of available pods from the status of the ReplicaSets. While an old"
             " ReplicaSet has unavailable pods, the controller overlooks the pods that another one has yet to delete (the mutant"
-            " `reductions_are_not_counted`; rolling.go, cleanupUnhealthyReplicas). Otherwise it acts like the model.",
+            " `reductions_are_not_counted`; rolling.go, cleanupUnhealthyReplicas).",
+            "A scale-down by a former leader can be applied after its successor has scaled another ReplicaSet down.",
+            "With minReadySeconds, a ReplicaSet can delete an available pod and keep one that is only ready.",
         ),
-        unmet=(NO_FENCING, "With minReadySeconds, a ReplicaSet can delete an available pod and keep one that is only ready."),
     ),
     hypotheses=(ROLLING, OWN_SETS, OWN_PODS, CONTROLLER_STATUS),
 )
@@ -70,19 +72,21 @@ needed = availability.relation(
 )
 available = availability.relation("available", Pod, says="the pod is available")
 pending = availability.relation("pending", Reduction, says="the ReplicaSet has not deleted the pod yet")
+overlooked = availability.relation("overlooked", Reduction, says="the controller may count its pod as one that stays")
 excused = availability.relation("excused", Pod, ghost=True, says="it has failed by itself since the latest reduction")
 rolling = availability.relation("rolling", ghost=True, says="the update has reduced a ReplicaSet or deleted a pod")
 
 availability.finite(Replica)
 availability.in_use(Pod, lambda p: available(p) | excused(p))
-availability.in_use(Reduction, pending)
+availability.in_use(Reduction, lambda x: pending(x) | overlooked(x))
 n_needed = availability.size("n_needed", Replica, lambda r: needed(r))
 n_available = availability.size("n_available", Pod, lambda p: available(p))
 n_excused = availability.size("n_excused", Pod, lambda p: excused(p))
+n_overlooked = availability.size("n_overlooked", Reduction, lambda x: overlooked(x))
 n_pending = availability.size("n_pending", Reduction, lambda x: pending(x))
 
 availability.init("no_pods", forall(Pod, lambda p: ~available(p) & ~excused(p)))
-availability.init("no_update", forall(Reduction, lambda x: ~pending(x)) & ~rolling())
+availability.init("no_update", forall(Reduction, lambda x: ~pending(x) & ~overlooked(x)) & ~rolling())
 
 
 @availability.action
@@ -102,7 +106,7 @@ def fail(do: Action, p: Pod) -> None:
 @availability.action
 def shrink(do: Action, x: Reduction) -> None:
     """The Deployment reduces the size of a ReplicaSet by one, below the number of its available pods."""
-    do.require(n_needed() + n_pending() < n_available(), "more_than_needed")
+    do.require(n_needed() + n_pending() < n_available() + n_overlooked(), "more_than_needed")
     do.add(pending, x)
     do.remove(excused, ANY)
     do.add(rolling)
@@ -114,7 +118,34 @@ def delete(do: Action, p: Pod, x: Reduction) -> None:
     do.require(pending(x), "was_reduced")
     do.remove(pending, x)
     do.remove(available, p)
-    do.add(rolling)
+    do.set(rolling, lambda: rolling() | ~overlooked(x))
+
+
+# ---- faults
+
+
+def miss(do: Action, x: Reduction) -> None:
+    """The Deployment controller misses a scale-down."""
+    do.set(overlooked, lambda y: overlooked(y) | ((y == x) & pending(x)))
+
+
+declare_misses(availability, miss)
+
+
+@availability.action
+def count_reported(do: Action, x: Reduction) -> None:
+    """The controller has observed a scale-down, but counts the available pods that the ReplicaSet still reports."""
+    do.violate(REDUCTIONS)
+    miss(do, x)
+
+
+@availability.action
+def keep_unavailable(do: Action, x: Reduction) -> None:
+    """A scale-down is meant for an unavailable pod, but the ReplicaSet chooses an available one."""
+    do.violate(UNAVAILABLE_FIRST)
+    do.require(~overlooked(x), "new_reduction")
+    do.add(pending, x)
+    do.add(overlooked, x)
 
 
 # ---- invariants
@@ -122,11 +153,26 @@ def delete(do: Action, p: Pod, x: Reduction) -> None:
 
 @availability.invariant
 def reductions_are_covered(p: Pod, x: Reduction) -> Formula:
-    covered = rolling() >> (n_needed() + n_pending() <= n_available() + n_excused())
-    return covered & (pending(x) >> rolling()) & ~(available(p) & excused(p))
+    covered = rolling() >> (n_needed() + n_pending() <= n_available() + n_excused() + n_overlooked())
+    return covered & (pending(x) >> (rolling() | overlooked(x))) & ~(available(p) & excused(p))
 
 
-@availability.invariant(source="Deployment, maxUnavailable", assumes=(ONE_WRITER, STATUS, ROLLS, REDUCTIONS, UNAVAILABLE_FIRST))
+ALL_ARE_COUNTED = *NOTHING_IS_MISSED, REDUCTIONS, UNAVAILABLE_FIRST
+
+
+@availability.invariant(assumes=ALL_ARE_COUNTED)
+def nothing_is_overlooked(x: Reduction) -> Formula:
+    return ~overlooked(x)
+
+
+@availability.corollary(using=["reductions_are_covered"], source="Deployment, maxUnavailable", assumes=(STATUS, ROLLS))
+def shortfall_is_bounded() -> Formula:
+    """Once an update has scaled available pods down, it exceeds maxUnavailable by at most the pods that fail by themselves, plus
+    one for each pod whose scale-down a leader has overlooked, or has meant for an unavailable pod."""
+    return rolling() >> (n_needed() <= n_available() + n_excused() + n_overlooked())
+
+
+@availability.invariant(source="Deployment, maxUnavailable", assumes=(*ALL_ARE_COUNTED, STATUS, ROLLS))
 def enough_are_available() -> Formula:
     """Once the update has started to remove available pods, at least replicas - maxUnavailable stay available, minus those that
     have failed by themselves since the latest scale-down. If maxSurge and maxUnavailable both round to 0, maxUnavailable counts
@@ -160,7 +206,11 @@ one = {"pod": 2, "replica": 1, "reduction": 2}
 all_needed = forall(Replica, needed)
 FIRST, SECOND = {"p": 0}, {"p": 1}
 both: Steps = (("become_available", FIRST), ("become_available", SECOND))
-two_reductions: Steps = (("shrink", {"x": 0}), ("shrink", {"x": 1}))
+
+
+def lose_both(fault: str) -> Script:
+    return Script((*both, "shrink", fault, "shrink", ("delete", FIRST), ("delete", SECOND)), one, all_needed)
+
 
 availability.sometimes(
     "another_pod_is_deleted",
@@ -179,8 +229,8 @@ availability.never(
     "reductions_are_not_counted",
     "The Deployment counts a pod that a ReplicaSet will still delete, so both pods are deleted.",
     breaks="enough_are_available",
-    without=["shrink.more_than_needed"],
-    script=Script((*both, *two_reductions, ("delete", FIRST), ("delete", SECOND)), one, all_needed),
+    without=[REDUCTIONS],
+    script=lose_both("count_reported"),
 )
 availability.never(
     "earlier_failure_excuses",
@@ -202,4 +252,29 @@ availability.never(
     breaks="enough_are_available",
     without=["delete.was_reduced"],
     script=Script((("become_available", FIRST), ("delete", FIRST)), one, all_needed),
+)
+availability.never(
+    "one_miss_excuses_all",
+    "The controller overlooks the scale-down of one pod, and the update deletes both of two that are needed.",
+    breaks="shortfall_is_bounded",
+    without=["shrink.more_than_needed"],
+    script=Script(lose_both("miss_other_leader").steps, {**one, "replica": 2}, all_needed),
+)
+
+# ---- runs of the release
+
+availability.sometimes(
+    "no_pod_is_left",
+    "Each of two leaders scales another ReplicaSet down. No pod has failed, and none is available.",
+    lose_both("miss_other_leader"),
+    (n_available() == 0) & (n_excused() == 0) & (n_overlooked() == n_needed()),
+)
+for fault, (hypothesis, cause) in CAUSES.items():
+    sentence = f"The controller misses the scale-down of one ReplicaSet, and scales the other one down. {cause}"
+    availability.needs(hypothesis, sentence, breaks=("enough_are_available",), script=lose_both(fault))
+availability.needs(
+    UNAVAILABLE_FIRST,
+    "A ReplicaSet is to give up a pod that is only ready, and deletes the last available one.",
+    breaks=("enough_are_available",),
+    script=Script((*both, "shrink", ("delete", FIRST), "keep_unavailable", ("delete", SECOND)), one, all_needed),
 )

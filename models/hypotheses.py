@@ -75,6 +75,12 @@ OWN_SIZES = Hypothesis(
     "before the Deployment controller adds up the sizes of its ReplicaSets, its cache has its own changes to them",
     unmet=True,
 )
+COUNTED_PODS = Hypothesis(
+    "sets_count_all_pods",
+    "the ReplicaSet controller counts all pods of each ReplicaSet",
+    unmet=True,
+    like=("replica_set.no_surplus_pods",),
+)
 ROLLING = Hypothesis("rolling_strategy", "the Deployment's strategy is RollingUpdate; Recreate removes all old pods first")
 CONTROLLER_STATUS = Hypothesis("status_of_controller", "no user writes the status that a controller maintains")
 FINAL_PHASES = Hypothesis(

@@ -5,15 +5,16 @@ gives each place to one ReplicaSet at most. That bounds the sum of the sizes in 
 does not bound the pods: a ReplicaSet that has been reduced still has its pod for a while, or even replaces it, as it lags. For
 that the Deployment must wait until the ReplicaSet has observed its new size and the pod is gone.
 
-That each ReplicaSet by itself keeps to its size is proven in replica_set.py and control_plane.py. How far a Deployment may
+That each ReplicaSet by itself keeps to its size is proven in replica_set/ and control_plane.py. How far a Deployment may
 reduce its ReplicaSets is in availability.py.
 """
 
 from __future__ import annotations
 
-from kubeproof.models.hypotheses import FINAL_PHASES, NO_FENCING, ONE_WRITER, OWN_PODS, OWN_SETS, OWN_SIZES
-from kubeproof.models.logic import Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
+from kubeproof.models.hypotheses import COUNTED_PODS, FINAL_PHASES, OWN_PODS, OWN_SETS
+from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
+from kubeproof.models.missed_writes import CAUSES, NOTHING_IS_MISSED, declare_misses
 
 
 class Pod(Element):
@@ -45,23 +46,21 @@ rolling_update = Specification(
             "The model waits until the pods of a scaled-down ReplicaSet are gone, which Kubernetes does only with the strategy"
             " Recreate. With RollingUpdate, `pods_within_surge` is false (the mutant `only_sizes_are_counted`); `kubeproof spec"
             " surge` says what holds instead.",
-            "The model adds up the stored sizes of the ReplicaSets. The real controller uses its cache, which may not have its"
-            " own latest changes yet.",
         ),
-        unmet=(NO_FENCING,),
+        unmet=("The controller adds up the sizes in its cache, which may lack its own writes and those of another leader.",),
     ),
-    hypotheses=(OWN_SETS, OWN_SIZES, FIXED_LIMIT),
+    hypotheses=(OWN_SETS, FIXED_LIMIT),
 )
 
-SIZES = Hypothesis(
-    "no_surplus_in_sets", "each ReplicaSet has no more pods than its size", unmet=True, like=("replica_set.no_surplus_pods",)
-)
 WAITS = Hypothesis(
     "shrink_before_growth",
-    "a ReplicaSet grows only after the scale-down of the others was observed and their surplus pods are gone; Kubernetes does"
-    " not wait for that",
+    "a ReplicaSet grows only after the scale-down of the others was observed and their surplus pods are gone; Kubernetes waits"
+    " only with the strategy Recreate",
     unmet=True,
 )
+
+waits = rolling_update.relation("waits", rigid=True, says="the controller waits for old pods, as with the strategy Recreate")
+rolling_update.axiom("old_pods_are_awaited", waits(), "the strategy is Recreate", under=WAITS)
 
 owner = rolling_update.function("owner", Pod, to=ReplicaSet, rigid=True, says="the pod's ReplicaSet")
 given = rolling_update.relation(
@@ -72,7 +71,9 @@ observed = rolling_update.relation(
 )
 present = rolling_update.relation("present", Pod, says="the pod exists")
 place = rolling_update.function("place", Pod, to=Place, says="the slot that the pod occupies")
+overlooked = rolling_update.relation("overlooked", ReplicaSet, Place, says="the next scale-up does not count this slot")
 
+rolling_update.init("nothing_overlooked", ~exists(ReplicaSet, Place, overlooked))
 rolling_update.init("nothing", forall(Pod, ReplicaSet, Place, lambda p, o, x: ~present(p) & ~given(o, x) & ~observed(o, x)))
 
 
@@ -82,10 +83,19 @@ rolling_update.init("nothing", forall(Pod, ReplicaSet, Place, lambda p, o, x: ~p
 @rolling_update.action
 def grow(do: Action, o: ReplicaSet, x: Place) -> None:
     """The Deployment increases the size of a ReplicaSet by one."""
-    do.require(forall(ReplicaSet, lambda q: ~given(q, x)), "below_surge")
-    do.require(forall(ReplicaSet, lambda q: observed(q, x) >> (q == o)), "reduction_is_observed")
-    do.require(forall(Pod, lambda p: (present(p) & (place(p) == x)) >> (owner(p) == o)), "pod_is_gone")
+    do.require(forall(ReplicaSet, lambda q: given(q, x) >> overlooked(q, x)), "below_surge")
+    do.require(waits() >> forall(ReplicaSet, lambda q: observed(q, x) >> (q == o)), "reduction_is_observed")
+    do.require(waits() >> forall(Pod, lambda p: (present(p) & (place(p) == x)) >> (owner(p) == o)), "pod_is_gone")
     do.add(given, o, x)
+    do.remove(overlooked, ANY, ANY)
+
+
+def miss(do: Action, o: ReplicaSet, x: Place) -> None:
+    """The Deployment controller misses the scale-up that has given a slot to a ReplicaSet."""
+    do.add(overlooked, o, x)
+
+
+declare_misses(rolling_update, miss)
 
 
 @rolling_update.action
@@ -113,7 +123,7 @@ def create(do: Action, p: Pod, x: Place) -> None:
     """A ReplicaSet has fewer pods than the size that it has observed, and creates one."""
     do.require(~present(p), "new_pod")
     do.require(observed(owner(p), x), "too_few_pods")
-    do.require(is_free(p, x), "place_is_free")
+    do.assume(COUNTED_PODS, is_free(p, x), "place_is_free")
     do.add(present, p)
     do.assign(place, (p,), x)
 
@@ -136,12 +146,17 @@ def rearrange(do: Action, p: Pod, x: Place) -> None:
 # ---- invariants
 
 
-@rolling_update.invariant
+@rolling_update.invariant(using=(), assumes=NOTHING_IS_MISSED)
+def nothing_is_overlooked(o: ReplicaSet, x: Place) -> Formula:
+    return ~overlooked(o, x)
+
+
+@rolling_update.invariant(assumes=(*NOTHING_IS_MISSED, WAITS))
 def places_are_observed_by_one(o: ReplicaSet, q: ReplicaSet, x: Place) -> Formula:
     return ((given(o, x) | observed(o, x)) & (given(q, x) | observed(q, x))) >> (o == q)
 
 
-@rolling_update.invariant
+@rolling_update.invariant(assumes=(*NOTHING_IS_MISSED, WAITS))
 def no_foreign_pod(p: Pod, o: ReplicaSet) -> Formula:
     """The pod in a slot belongs to the ReplicaSet that has the slot."""
     return (present(p) & (given(o, place(p)) | observed(o, place(p)))) >> (owner(p) == o)
@@ -150,13 +165,15 @@ def no_foreign_pod(p: Pod, o: ReplicaSet) -> Formula:
 # ---- promised properties
 
 
-@rolling_update.invariant(using=(), source="Deployment, maxSurge", assumes=(ONE_WRITER,))
+@rolling_update.invariant(using=["nothing_is_overlooked"], source="Deployment, maxSurge", assumes=NOTHING_IS_MISSED)
 def sizes_within_surge(o: ReplicaSet, q: ReplicaSet, x: Place) -> Formula:
     """The sizes of all ReplicaSets together are at most replicas + maxSurge."""
     return (given(o, x) & given(q, x)) >> (o == q)
 
 
-@rolling_update.invariant(source="Deployment, maxSurge", assumes=(ONE_WRITER, SIZES, WAITS, OWN_PODS, FINAL_PHASES))
+@rolling_update.invariant(
+    source="Deployment, maxSurge", assumes=(*NOTHING_IS_MISSED, COUNTED_PODS, WAITS, OWN_PODS, FINAL_PHASES)
+)
 def pods_within_surge(p: Pod, q: Pod) -> Formula:
     """All ReplicaSets together have at most replicas + maxSurge pods."""
     return (present(p) & present(q) & (place(p) == place(q))) >> (p == q)
@@ -228,6 +245,19 @@ rolling_update.never(
     "only_sizes_are_counted",
     "The Deployment adds up sizes instead of pods, as Kubernetes does: the new pod coexists with the old one.",
     breaks="pods_within_surge",
-    without=["grow.pod_is_gone"],
+    without=[WAITS],
     script=Script((*grows(0), "shrink", ("observe", {"o": 0}), *grows(1)), one, apart),
 )
+rolling_update.needs(
+    COUNTED_PODS,
+    "A ReplicaSet misses its pod, and creates a second one.",
+    breaks=("pods_within_surge",),
+    script=Script((*grows(0), "create"), one),
+)
+for fault, (hypothesis, cause) in CAUSES.items():
+    rolling_update.needs(
+        hypothesis,
+        f"The controller misses a scale-up, and gives its slot to a second ReplicaSet. {cause}",
+        breaks=("sizes_within_surge", "pods_within_surge"),
+        script=Script((("grow", {"o": 0}), fault, *grows(1), ("observe", {"o": 0}), "create"), one, apart),
+    )

@@ -7,6 +7,6 @@ store = ObjectsOnApi(
     upper.rolling_update,
     Objects("replica_set", upper.ReplicaSet, [upper.observed, upper.given]),
     Objects("pod", upper.Pod, [upper.present], creations=[upper.create], removals=[upper.delete], overtaken=upper.delete),
-    unstored=[upper.place],
+    unstored=[upper.place, upper.overlooked],
 )
 link = store.close()

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from enum import Enum
 from importlib import import_module
 
-from kubeproof.models import accounts, admission, availability, catalogue, endpoints
+from kubeproof.models import accounts, admission, availability, catalogue, endpoints, rolling_update
 from kubeproof.models.hypotheses import CURRENT_CACHES, OWN_SIZES
 from kubeproof.models.logic import Hypothesis, Specification
 from kubeproof.models.logic.rewriting import symbols_of
@@ -69,6 +69,7 @@ READS: dict[str, dict[Reason | Hypothesis, str]] = {
     },
     "rolling_update": {
         OWN_SIZES: "grow: below_surge",
+        rolling_update.WAITS: "grow: reduction_is_observed pod_is_gone",
         Reason.NEW_UID: "create: new_pod",
         Reason.CACHED: "create: too_few_pods",
         Reason.NO_CONTROLLER: "rearrange: own_place place_is_free",

@@ -6,17 +6,17 @@ import pytest
 
 from kubeproof.conformance.proofs.prove import _list_tasks
 from kubeproof.models import replica_set as inner
-from kubeproof.models import surge as outer
 from kubeproof.models.logic import FALSE, Action, LanguageError
 from kubeproof.models.logic.composition import connect
 from kubeproof.models.logic.counterexamples import InSmallUniverses
 from kubeproof.models.logic.obligations import names_below, obligation
 from kubeproof.models.logic.specification import Mutant
 from kubeproof.models.logic.text import text
+from kubeproof.models.surge import state as outer
 
 INPUTS = [(inner.replicas(), outer.size)]
 OUTPUTS = [(inner.pods(), outer.n_active)]
-KEPT = inner.replica_set.theorems["replicas_are_kept"]
+KEPT = inner.replica_set.theorems["replicas_recover"]
 
 
 def connect_to(theorem=KEPT, inputs=INPUTS, outputs=OUTPUTS):
@@ -27,7 +27,7 @@ def connect_to(theorem=KEPT, inputs=INPUTS, outputs=OUTPUTS):
 def test_a_rollout_rests_on_all_obligations_of_the_replica_set():
     tasks = _list_tasks(outer.surge, outer.surge.theorems["rollout_ends"])
     assert [task.obligation for task in tasks if task.spec == "replica_set"] == names_below(inner.replica_set, KEPT)
-    assert ("surge", "drives grow: replica_sets_converge") in tasks
+    assert ("surge", "drives resize: replica_sets_converge") in tasks
 
 
 def test_the_assumption_is_the_inner_conclusion_and_no_stronger():
@@ -43,8 +43,8 @@ def test_the_inputs_stop_without_the_help_of_the_conclusion():
 
 
 def test_a_deployment_that_resizes_for_ever_discharges_nothing():
-    def wobble(do: Action, o: outer.ReplicaSet, x: outer.Place):
-        do.add(outer.given, o, x)
+    def wobble(do: Action, o: outer.ReplicaSet):
+        do.assign(outer.size, (o,), outer.size(o) + 1)
 
     wrong = outer.surge.mutated(Mutant("wobbles", "", "", actions=(Action.declared_by(wobble),)))
     premise = obligation(wrong, "drives wobble: replica_sets_converge")

@@ -18,3 +18,6 @@ guards:
     changes:
       - {line: 37, drop: true}
       - {line: 40, end: true}
+unseen:
+  - names: ["miss_*", count_reported, keep_unavailable, "keep_unavailable.*"]
+    because: No log shows what a controller has overlooked. A write is checked in the state that its sender may have had.

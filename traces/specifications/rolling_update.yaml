@@ -39,3 +39,5 @@ unseen:
     because: A size is only a number. Which pod stands for which slot is bookkeeping of the proof.
   - names: [grow.reduction_is_observed]
     because: No log shows the size that the controller of a ReplicaSet has in its cache.
+  - names: ["miss_*"]
+    because: No log shows what a controller has overlooked. A write is checked in the state that its sender may have had.

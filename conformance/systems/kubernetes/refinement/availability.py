@@ -51,7 +51,7 @@ class Availability(StoreAbstraction):
 
     def compute_state(self) -> Tuples:
         available, pending = self._count()
-        return {spec.available: available, spec.pending: range(pending)}
+        return {spec.available: available, spec.pending: range(pending), spec.overlooked: ()}
 
     def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
         old, pending = self._count()

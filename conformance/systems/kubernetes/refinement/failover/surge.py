@@ -1,104 +1,212 @@
-"""The refinement mapping from a Deployment in the failover model to models/surge.py, which proves maxSurge.
+"""The refinement mapping from a Deployment in the failover model to models/surge, under every fault.
 
-The general mapping in ../surge.py has to guess what the Deployment and ReplicaSet controllers have cached. This subclass reads
-it from the model's state, where a cache is up to date unless the state has a delay for it. The model has no work queue for
-Deployments: a sync may start in any state, so the key counts as always queued.
+The general mapping in ../surge.py has to guess caches and requests. This subclass reads them from the delays of the model's
+state. That state has no generations, so a process of the specification gets its cache only when it decides. Nor has it names of
+processes: LEADER is whoever holds the Lease, and FORMER the paused one that a step is about.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
 
 from kubeproof.conformance.refinement.maps import Progress
-from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
-from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, State
+from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTDATED, Item
+from kubeproof.conformance.systems.kubernetes.model.failover.names import TAKEOVERS
+from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, FORMER, State
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE, STALE
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER
+from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
 from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
-from kubeproof.conformance.systems.kubernetes.objects.fields import controller, is_active
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS, select_collection
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, controller, image, is_active
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement import surge
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
     FailoverStep,
     build_failover_mapping,
-    list_uncovered_settings,
+    list_broken_hypotheses,
 )
-from kubeproof.conformance.systems.kubernetes.rules.replicas import get_spec_replicas
-from kubeproof.models import surge as spec
+from kubeproof.conformance.systems.kubernetes.refinement.surge import LEADER, PROMPT
+from kubeproof.conformance.systems.kubernetes.rules.replicas import compute_rollout_limits, get_spec_replicas, get_status_count
+from kubeproof.models.hypotheses import COUNTED_PODS, OWN_SIZES
+from kubeproof.models.logic import Hypothesis
+from kubeproof.models.surge import state as spec
 
 KIND = "replicasets"
+EARLIER, STORED = 0, 1
+"""The generations of an object before a step."""
+
+
+class Resize(NamedTuple):
+    """A request in flight that can still change a size."""
+
+    target: str
+    wanted: int
+    growth: int
 
 
 class Surge(surge.Surge):
-    """The Deployment controller `awaits` a write while the sizes in its cache are not the stored ones."""
+    """The leader `awaits` a write while the sizes in its cache are not the stored ones."""
 
-    progress = Progress()
+    progress = Progress(unneeded=frozenset({"one_leader_remains", "create_pod", "remove_pod", "report"}))
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
-        self._awaits = False
-        self._has_resized = False
+        self._step: FailoverStep | None = None
+        self._mover = LEADER
+        self._processes = {LEADER}
+        self._requests: dict[int, Resize] = {}
+        self._cached: Counter[str] | None = None
+        """The sizes with which the sync of this step has started, once it has decided something."""
+
+    def identify(self, replica_set: Object) -> str:
+        """Return the image, which a ReplicaSet has before it has a UID."""
+        return image(replica_set["spec"]["template"])
+
+    def find_latest(self, deployment: Object) -> str:
+        return self.identify(deployment)
 
     def compute_state(self) -> Tuples:
-        state = super().compute_state()
-        cached: Tuples = {} if self._awaits else {spec.cached: state[spec.given]}
-        return {**state, **cached, spec.queued: [()], spec.awaits: [()] if self._awaits else []}
+        return {
+            **super().compute_state(),
+            spec.runs: self._processes,
+            spec.resizing: self._requests,
+            spec.target: [(number, request.target) for number, request in self._requests.items()],
+            spec.wanted: [(number, request.wanted) for number, request in self._requests.items()],
+            spec.growth: [(number, request.growth) for number, request in self._requests.items()],
+        }
+
+    def get_prior_facts(self) -> Tuples:
+        assert self._step is not None
+        if self._cached is None:
+            return {}
+        is_stale = self._cached != self._count_sizes(select_collection(self._step.before.items, KIND))
+        return {
+            spec.awaits: [self._mover] if is_stale else [],
+            spec.cached_edition: [(self._mover, EARLIER)],
+            spec.cached_generation: [(self._mover, owner, EARLIER) for owner in self.replica_sets],
+            spec.generation: [(owner, STORED) for owner in self.replica_sets],
+        }
 
     def resume(self, past: Iterable[Write], step: object) -> None:
         assert isinstance(step, FailoverStep)
         super().resume(past, None)
-        self._awaits = _has_stale_sizes(step.before)
-        self._has_resized = False
-        for replica_set in select_collection(step.before.items, KIND):
-            self._assume_observed(replica_set.uid, _find_observed_size(step.before, replica_set))
+        self._step = step
+        self._mover = FORMER if step.move.holder == FORMER else LEADER
+        self._processes.add(self._mover)
+        self._requests = dict(enumerate(self._list_requests(step.before), PROMPT + 1))
+        self.observed = self._count_observed(step.before)
+        known = [*step.before.items, *step.after.items, *(item for delay in step.before.delays for item in delay.items)]
+        self.replica_sets |= {
+            self.identify(item.value) for item in known if item.value.get("kind") in ("Deployment", "ReplicaSet")
+        }
+        self.replica_sets |= {request.target for request in self._requests.values()}
 
     def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
         yield from super().follow(writes, step)
+        yield from self.catch_up()
         if not isinstance(step, FailoverStep):
             return
-        if self._awaits and not _has_stale_sizes(step.after):
-            yield "observe", {}
-        self._awaits = _has_stale_sizes(step.after)
-        for replica_set in select_collection(step.after.items, KIND):
-            count = _find_observed_size(step.after, replica_set)
-            yield from self.observe_size(replica_set.uid, count)
-            self._assume_observed(replica_set.uid, count)
-
-    def explain_resize(self, action: str, arguments: dict[str, object]) -> Iterator[Proposal]:
-        """Map a resize. A sync starts from its cache, and knows what it has written itself since."""
-        if self._has_resized:
-            yield "observe", {}
-        self._has_resized = True
-        self._awaits = True
-        yield action, arguments
+        yield from self._follow_requests(step)
+        yield from self._explain_fault(step)
+        observed = self._count_observed(step.after)
+        for owner in sorted(self.replica_sets):
+            yield from self.observe_size(owner, observed[owner])
 
     def explain_observed_size(self, _write: Write) -> Iterator[Proposal]:
         """Yield nothing: `follow` reads the observed size from the state after the step."""
         yield from ()
 
-    def _assume_observed(self, owner: str, count: int) -> None:
-        """Make a count the observed size, without an action. It prefers places that are observed or given to made-up ones."""
-        given = [place for holder, place in self.list_given() if holder == owner]
-        places = [*dict.fromkeys((*sorted(self.find_observed(owner)), *given, *range(-count, 0)))]
-        self.observed = {pair for pair in self.observed if pair[0] != owner} | {(owner, place) for place in places[:count]}
+    def explain_resize(self, owner: str, size: int) -> Iterator[Proposal]:
+        if self._step is None:
+            return
+        number = PROMPT
+        if self._step.move.name == ARRIVE:
+            number = next((each for each, request in self._requests.items() if request[:2] == (owner, size)), PROMPT)
+            self._requests.pop(number, None)
+        else:
+            yield from self._send(self._step, number, owner, size)
+        yield "resize", {"r": number, "o": owner}
+
+    def _follow_requests(self, step: FailoverStep) -> Iterator[Proposal]:
+        """Yield the requests that the step makes futile, and those that it leaves in flight."""
+        new = [*self._list_requests(step.after)]
+        for number, request in [*self._requests.items()]:
+            if request in new:
+                new.remove(request)
+            else:
+                del self._requests[number]
+                yield "reject", {"r": number}
+        for number, request in enumerate(new, max(self._requests, default=PROMPT) + 1):
+            self._requests[number] = request
+            yield from self._send(step, number, request.target, request.wanted)
+
+    def _send(self, step: FailoverStep, number: int, owner: str, size: int) -> Iterator[Proposal]:
+        if self._cached is None:
+            self._cached = self._count_sizes(_select_cached(step, KIND))
+            yield from self._fill_cache(step)
+        yield self.decide(self._mover, number, owner, self._cached[owner], size)
+
+    def _fill_cache(self, step: FailoverStep) -> Iterator[Proposal]:
+        (deployment,) = _select_cached(step, "deployments")
+        edition = self.edition if self.identify(deployment.value) == self.latest_replica_set else EARLIER
+        yield "deliver_deployment", {"c": self._mover, "g": edition, "most": compute_rollout_limits(deployment.value)[1]}
+        cached = {self.identify(item.value): item.value for item in _select_cached(step, KIND)}
+        for owner in sorted(self.replica_sets):
+            size = get_spec_replicas(cached.get(owner))
+            generation = STORED if size == self.sizes[owner] else EARLIER
+            ready = get_status_count(cached.get(owner))
+            yield "deliver", {"c": self._mover, "o": owner, "g": generation, "n": size, "ready": ready}
+
+    def _explain_fault(self, step: FailoverStep) -> Iterator[Proposal]:
+        move = step.move
+        if move.task.kind == "deployments" and move.effect and any(each.served.code == 504 for each in move.effect.exchanges):
+            yield "time_out", {"c": self._mover}
+        if move.name not in TAKEOVERS or move.task.process != MANAGER:
+            return
+        if move.name == faults.PAUSE:
+            # The two exchange their names. Nothing tells them apart before their next decisions.
+            self._processes.add(FORMER)
+            yield "start", {"c": FORMER}
+        else:
+            yield "stop", {"c": LEADER}
+            yield "start", {"c": LEADER}
+
+    def _list_requests(self, state: State) -> Iterator[Resize]:
+        stored = self._count_sizes(select_collection(state.items, KIND))
+        for delay in state.delays:
+            if delay.is_in_flight and delay.task.kind == "deployments":
+                for body in (request.value["body"] for request in delay.items if _can_resize(request, state)):
+                    owner = self.identify(body)
+                    if growth := get_spec_replicas(body) - stored[owner]:
+                        yield Resize(owner, get_spec_replicas(body), max(0, growth))
+
+    def _count_sizes(self, replica_sets: Iterable[Item]) -> Counter[str]:
+        sizes = Counter[str]()
+        for replica_set in replica_sets:
+            sizes[self.identify(replica_set.value)] += get_spec_replicas(replica_set.value)
+        return sizes
+
+    def _count_observed(self, state: State) -> Counter[str]:
+        stored = select_collection(state.items, KIND)
+        return Counter({self.identify(replica_set.value): _find_observed_size(state, replica_set) for replica_set in stored})
 
 
-def _has_stale_sizes(state: State) -> bool:
-    stored = select_collection(state.items, KIND)
-    caches = [
-        delay.items
-        for delay in state.delays
-        if (delay.holder, delay.task.kind, delay.collection) == (CURRENT, "deployments", KIND)
-    ]
-    return any(_get_sizes(cached) != _get_sizes(stored) for cached in caches)
+def _select_cached(step: FailoverStep, collection: str) -> Sequence[Item]:
+    stale = step.move.ended if step.move.name == STALE else None
+    return stale.items if stale and stale.collection == collection else select_collection(step.before.items, collection)
 
 
-def _get_sizes(replica_sets: Iterable[Item]) -> dict[str, int]:
-    return {
-        replica_set.uid: get_spec_replicas(replica_set.value)
-        for replica_set in replica_sets
-        if get_spec_replicas(replica_set.value)
-    }
+def _can_resize(request: Item, state: State) -> bool:
+    if not request.key.startswith(KIND):
+        return False
+    if request.value["method"] == "POST":
+        return all(item.key != request.key for item in state.items)
+    return request.value["method"] == "PUT" and OUTDATED not in request.text
 
 
 def _find_observed_size(state: State, replica_set: Item) -> int:
@@ -108,7 +216,7 @@ def _find_observed_size(state: State, replica_set: Item) -> int:
         if (delay.task.kind, delay.task.name) != (KIND, replica_set.name):
             continue
         if (delay.holder, delay.collection) == (CURRENT, KIND):
-            observed = sum(_get_sizes(delay.items).values())
+            observed = sum(get_spec_replicas(cached.value) for cached in delay.items)
         elif delay.is_in_flight and (creations := sum(request.key == "pods/" for request in delay.items)):
             pods = [
                 pod
@@ -119,4 +227,16 @@ def _find_observed_size(state: State, replica_set: Item) -> int:
     return observed
 
 
-SURGE = build_failover_mapping(Surge, lambda cluster: list_uncovered_settings(cluster, "deployment", SCALINGS))
+def _list_uncovered(cluster: Cluster) -> list[str]:
+    if cluster.settings.workload is not WORKLOADS["deployment"]:
+        return ["other workloads than deployment"]
+    return [SCALINGS] if SCALINGS in cluster.settings.allowed else []
+
+
+def _list_broken(cluster: Cluster) -> list[Hypothesis]:
+    """With faults, a ReplicaSet can miss pods, and a state does not say whose write a cache lacks."""
+    broken = list_broken_hypotheses(cluster)
+    return [*broken, COUNTED_PODS, OWN_SIZES] if broken else []
+
+
+SURGE = build_failover_mapping(Surge, _list_uncovered, breaks=_list_broken)

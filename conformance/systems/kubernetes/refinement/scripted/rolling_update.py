@@ -13,11 +13,13 @@ cache.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 
+from kubeproof.conformance.refinement.judge import World
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, controller, has_ended, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, MappedStep, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
 from kubeproof.conformance.systems.kubernetes.rules.replicas import get_spec_replicas
 from kubeproof.conformance.systems.kubernetes.scripted.caches import is_current
@@ -52,6 +54,7 @@ class RollingUpdate(Abstraction):
         return {
             spec.given: self._given,
             spec.observed: self._observed,
+            spec.overlooked: (),
             spec.present: self._places,
             spec.place: self._places.items(),
         }
@@ -59,8 +62,13 @@ class RollingUpdate(Abstraction):
     def list_fixed_elements(self) -> Elements:
         return {spec.ReplicaSet: [*self._owners.values()], spec.Pod: [*self._owners]}
 
+    def build_world(self, steps: Iterable[MappedStep] | None = None) -> World:
+        """Return the world with the strategy, since an axiom needs it before the first step."""
+        world = super().build_world(steps)
+        return replace(world, rigid={**world.rigid, spec.waits: {()}})
+
     def compute_rigid(self, elements: Elements) -> Tuples:  # noqa: ARG002
-        return {spec.owner: self._owners.items()}
+        return {spec.owner: self._owners.items(), spec.waits: [()]}
 
     def explain(self, write: Write) -> Iterator[Proposal]:
         return self._explain_pod(write) if write.kind == "pods" else self._explain_replica_set(write)

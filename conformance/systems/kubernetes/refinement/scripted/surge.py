@@ -1,4 +1,4 @@
-"""The refinement mapping from a Deployment in a script to models/surge.py, which proves maxSurge and that a rollout ends.
+"""The refinement mapping from a Deployment in a script to models/surge, which proves maxSurge and that a rollout ends.
 
 The general mapping in ../surge.py has to guess what the controllers have cached. This subclass reads their real informer cache
 and work queue. An informer takes all pending events together, so the cache is either unchanged since the previous step, or
@@ -11,6 +11,7 @@ left, which detects a lost wake-up.
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, uid
@@ -18,14 +19,15 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement import surge
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
+from kubeproof.conformance.systems.kubernetes.refinement.surge import LEADER, PROMPT
 from kubeproof.conformance.systems.kubernetes.rules.replicas import get_spec_replicas, get_status_count
 from kubeproof.conformance.systems.kubernetes.scripted.caches import DEPLOYMENT_CONTROLLER, CacheSnapshot, is_current
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, ERROR, Step
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.models import surge as spec
+from kubeproof.models.surge import state as spec
 
-QUEUEING = ("pause", "roll_over", "lower_limit")
-"""The actions of the base class that queue the Deployment. Its other changes by users follow a `pause`."""
+QUEUEING = ("start", "observe", "observe_deployment", "resync", "catch_up")
+BY_LEADER = {"c": LEADER}
 
 
 class Surge(surge.Surge):
@@ -35,10 +37,13 @@ class Surge(surge.Surge):
         super().__init__(writes)
         self._versions: list[Object] = []
         """The ReplicaSets in the real cache when it last had the stored ones."""
-        self._cached: list[tuple[str, int]] = []
-        self._counted: set[str] = set()
+        self._runs = False
+        self._cached_edition = 0
+        self._cached_limit = 0
+        self._cached = Counter[str]()
+        self._counted = Counter[str]()
         self._awaits = False
-        self._is_queued = True
+        self._is_queued = False
         self._has_dropped_error = False
         self._turn = -1
         self._knows_sizes = True
@@ -47,10 +52,13 @@ class Surge(surge.Surge):
     def compute_state(self) -> Tuples:
         return {
             **super().compute_state(),
-            spec.cached: self._cached,
-            spec.counted: self._counted,
-            spec.awaits: [()] if self._awaits else [],
-            spec.queued: [()] if self._is_queued else [],
+            spec.runs: [LEADER] if self._runs else [],
+            spec.cached_edition: [(LEADER, self._cached_edition)],
+            spec.cached_limit: [(LEADER, self._cached_limit)],
+            spec.cached: self.tabulate(self._cached, LEADER),
+            spec.counted: self.tabulate(self._counted, LEADER),
+            spec.awaits: [LEADER] if self._awaits else [],
+            spec.queued: [LEADER] if self._is_queued else [],
         }
 
     def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
@@ -60,17 +68,21 @@ class Surge(surge.Surge):
             yield action, arguments
 
     def _explain_step(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
+        if not self._runs:
+            yield from self._start()
         yield from self.pass_time(step.time)
         if step.cached:
             yield from self._follow_manager(step.cached)
         if step.name == CRASH:
-            yield "stop", {}
-            yield self._refresh_cache("start")
+            yield "stop", BY_LEADER
+            yield from self._start()
         if step.name == ERROR and isinstance(step.cause, Request):
             self._has_dropped_error |= self._shrinks_old(step.cause)
         yield from super().follow(writes, step)
 
     def _follow_manager(self, cached: CacheSnapshot) -> Iterator[Proposal]:
+        if any(deployment["spec"] == at(self.deployment, "spec") for deployment in cached.deployments):
+            yield from self._observe_deployment()
         if is_current(cached.replica_sets, self.get_latest_writes("replicasets")):
             yield from self._follow_informer(cached)
             if not cached.is_queued and is_current(cached.deployments, self.get_latest_writes("deployments")):
@@ -87,7 +99,7 @@ class Surge(surge.Surge):
             for owner, write in self.get_latest_writes("replicasets").items():
                 yield from self.observe_size(owner, get_spec_replicas(write.new))
         elif cached.is_queued and not self._is_queued:
-            yield self._refresh_cache("observe")
+            yield "resync", BY_LEADER
 
     def _explain_idle(self, cached: CacheSnapshot) -> Iterator[Proposal]:
         """Map a controller with a current cache and an empty queue.
@@ -102,7 +114,7 @@ class Surge(surge.Surge):
         awaits_status = any(get_status_count(replica_set) > get_spec_replicas(replica_set) for replica_set in cached.replica_sets)
         if self._is_queued and is_rolling and not awaits_status and not self._has_dropped_error:
             self._is_queued = False
-            yield "finish", {}
+            yield "finish", {**BY_LEADER, "has_failed": False}
 
     def _shrinks_old(self, request: Request) -> bool:
         """Whether a request shrinks an old ReplicaSet.
@@ -120,19 +132,30 @@ class Surge(surge.Surge):
         )
 
     def _refresh_cache(self, action: str) -> Proposal:
-        self._cached = self.list_given()
-        self._counted = {*self.reported}
+        self._cached = self.sizes.copy()
+        self._counted = self.reported.copy()
         self._awaits = False
         self._knows_sizes = True
-        self._is_queued = True
-        return action, {}
+        return action, BY_LEADER
 
-    def explain_resize(self, action: str, arguments: dict[str, object]) -> Iterator[Proposal]:
+    def _observe_deployment(self) -> Iterator[Proposal]:
+        if self._cached_edition != self.edition:
+            self._cached_edition = self.edition
+            self._cached_limit = self.limit
+            yield "observe_deployment", BY_LEADER
+
+    def _start(self) -> Iterator[Proposal]:
+        self._runs = True
+        yield self._refresh_cache("start")
+        yield from self._observe_deployment()
+
+    def explain_resize(self, owner: str, size: int) -> Iterator[Proposal]:
         """Map a resize. A sync starts from its cache, and knows what it has written itself since."""
-        if action == "grow" and self._awaits and self._knows_sizes:
+        if size > self.sizes[owner] and self._awaits and self._knows_sizes:
             yield self._refresh_cache("observe")
         self._awaits = True
-        yield action, arguments
+        yield self.decide(LEADER, PROMPT, owner, self._cached[owner], size)
+        yield "resize", {"r": PROMPT, "o": owner}
 
     def explain_observed_size(self, _write: Write) -> Iterator[Proposal]:
         """Yield nothing: the real cache at a later step shows the observed size."""

@@ -33,7 +33,7 @@ def reasons(*specifications: str, **settings: Any) -> set[str]:
     [
         ("kubelets", "evicted_pods_forgotten", {"fault": "node", "delays": 0}, "runs"),
         ("kubelets", "bound_pods_bound_again", {"fault": "pause"}, "bind.not_bound"),
-        ("replica_set", "own_writes_not_awaited", {"nodes": 1}, "sees"),
+        ("replica_set", "own_writes_not_awaited", {"nodes": 1}, "expects"),
         (
             "job",
             "own_writes_not_awaited",
@@ -51,12 +51,6 @@ def test_a_scheduler_that_ignores_other_pods_is_rejected(monkeypatch: pytest.Mon
     assert not reasons("scheduling", replicas=2, delays=0)
     monkeypatch.setattr(components, "reduce_to_placement", lambda _: None)
     assert reasons("scheduling", replicas=2, delays=0) == {"assume.fits"}
-
-
-def test_a_rollout_beyond_its_surge_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert not reasons("surge", workload="deployment", replicas=2, delays=0)
-    monkeypatch.setattr(Rollout, "max_surge", 2)
-    assert reasons("surge", workload="deployment", replicas=2, delays=0) == {"grow.all_sizes_are_counted"}
 
 
 def test_a_controller_that_acts_before_its_cache_has_its_own_write_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -78,7 +72,6 @@ def test_a_controller_that_acts_before_its_cache_has_its_own_write_is_rejected(m
         (("replica_set",), {"nodes": 3, "replicas": 2, "scalings": 1, "deletions": 1}),
         (("replica_set",), {"fault": "crash", "scalings": 2, "delays": 2}),
         (("replica_set", "scheduling"), {"fault": "node"}),
-        (("surge",), {"workload": "deployment", "fault": "node"}),
         (("stateful_set",), {"workload": "statefulset", "fault": "crash", "deletions": 1}),
         (("job", "scheduling"), {"workload": "job", "fault": "crash", "replicas": 2, "fixes": "awaits_own_writes"}),
         (("kubelets", "scheduling"), {"workload": "statefulset-claims", "fault": "crash"}),
@@ -96,7 +89,6 @@ def test_larger_clusters_refine(specifications: tuple[str, ...], settings: dict[
 @pytest.mark.parametrize(
     ("specification", "settings", "problem"),
     [
-        ("replica_set", {"fault": "pause"}, "fault=pause: it assumes a single leader"),
         ("kubelets", {"fault": "restore"}, "the restore of a backup"),
         ("surge", {}, "other workloads than deployment"),
         ("replica_set", {"workload": "orphan-deletion"}, "other workloads than replicaset"),

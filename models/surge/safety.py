@@ -1,0 +1,131 @@
+"""How large the ReplicaSets of a Deployment can get.
+
+Sizes that a cache has too high leave less room, so only a missed scale-up does harm. The hypotheses of `surge_is_kept` are the
+four ways to miss one.
+"""
+
+from __future__ import annotations
+
+from kubeproof.models.hypotheses import COUNTED_PODS, FINAL_PHASES, OWN_PODS
+from kubeproof.models.logic import Formula
+from kubeproof.models.missed_writes import NOTHING_IS_MISSED
+from kubeproof.models.surge.state import (
+    ANNOTATED,
+    RETRIED,
+    Pod,
+    Process,
+    ReplicaSet,
+    Resize,
+    active,
+    allowed,
+    available,
+    awaits,
+    basis,
+    blind,
+    cached,
+    cached_generation,
+    generation,
+    growth,
+    has_work,
+    highest,
+    informed,
+    is_scale_up,
+    limit,
+    n_active,
+    needed,
+    observed,
+    queued,
+    reduced,
+    replicas,
+    resizing,
+    runs,
+    size,
+    surge,
+    total,
+    unannotated,
+    wanted,
+)
+
+SOURCE = "Deployment, maxSurge"
+
+# ---- in any failover
+
+
+@surge.invariant(using=())
+def numbers_are_valid(o: ReplicaSet, r: Resize, c: Process) -> Formula:
+    """No size is negative, and neither is maxSurge or maxUnavailable."""
+    limits = (replicas() >= 0) & (needed() <= replicas()) & (replicas() <= limit()) & (limit() <= highest())
+    return limits & (size(o) >= 0) & (cached(c, o) >= 0) & (resizing(r) >> (wanted(r) >= 0))
+
+
+@surge.invariant(using=())
+def available_pods_are_active(p: Pod) -> Formula:
+    return available(p) >> active(p)
+
+
+@surge.invariant(layer=1)
+def scale_ups_fit(r: Resize) -> Formula:
+    has_room = informed(r) >> (total() + growth(r) <= basis(r))
+    return is_scale_up(r) >> ((wanted(r) <= basis(r)) & (basis(r) <= highest()) & has_room)
+
+
+@surge.invariant(layer=1, source=SOURCE)
+def no_oversized_set(o: ReplicaSet) -> Formula:
+    """No ReplicaSet is ever larger than the highest replicas + maxSurge that its Deployment has had."""
+    return size(o) <= highest()
+
+
+@surge.invariant(layer=1, source=SOURCE)
+def surge_is_bounded() -> Formula:
+    """The sizes of all ReplicaSets together exceed the highest replicas + maxSurge so far by at most the replicas that blind
+    scale-ups in a row have added. A scale-up is blind if it is applied after another one that its sender had not observed."""
+    return total() <= highest() + blind()
+
+
+# ---- under hypotheses
+
+
+@surge.invariant(layer=1, assumes=NOTHING_IS_MISSED)
+def cache_has_all_sizes(c: Process, d: Process, o: ReplicaSet, r: Resize, s: Resize) -> Formula:
+    """The only leader has all sizes unless it awaits a write. So one scale-up at most is in flight, and it is not blind."""
+    is_alone = (runs(c) & runs(d)) >> (c == d)
+    knows = (runs(c) & ~awaits(c)) >> (~resizing(r) & (cached_generation(c, o) == generation(o)))
+    return is_alone & knows & (is_scale_up(r) >> (informed(r) & (is_scale_up(s) >> (r == s))))
+
+
+@surge.invariant(layer=1, source=SOURCE, assumes=NOTHING_IS_MISSED)
+def surge_is_kept() -> Formula:
+    """The sizes of all ReplicaSets together are at most replicas + maxSurge, as the controller had observed these at its latest
+    scale-up."""
+    return total() <= allowed()
+
+
+@surge.invariant(layer=2, using=(), source=SOURCE, assumes=(COUNTED_PODS, OWN_PODS, FINAL_PHASES))
+def pods_within_sizes(o: ReplicaSet) -> Formula:
+    """A ReplicaSet has no more active pods than the size that its controller has observed, unless that size was reduced since it
+    last created a pod."""
+    return reduced(o) | (n_active(o) <= observed(o))
+
+
+@surge.invariant(
+    layer=2, using=["deployment_cache_shows_the_past"], source="Deployment, progressing deployment", assumes=(RETRIED,)
+)
+def work_is_queued(c: Process) -> Formula:
+    """A controller that would resize a ReplicaSet for the stored Deployment does not wait for a resync."""
+    return (runs(c) & has_work(c)) >> queued(c)
+
+
+@surge.invariant(layer=2, using=(), assumes=(ANNOTATED,))
+def annotations_are_current() -> Formula:
+    return ~unannotated()
+
+
+surge.needs_not("grow.is_latest_and_too_small", "without it a rollout need not end")
+surge.needs_not("catch_up.is_changing", "without it a rollout need not end")
+surge.needs_not("resize.its_replica_set", "without it a rollout need not end")
+for guard in ("grow.syncs", "shrink.syncs", "finish.runs"):
+    surge.needs_not(guard, "it only decides whether the controller makes progress")
+for guard in ("grow.new_request", "shrink.new_request"):
+    surge.needs_not(guard, "without it another request is lost")
+for name in surge.properties:
+    surge.leaves_epr(name, "sizes are numbers")

@@ -1,0 +1,103 @@
+"""How far the real Deployment controller can exceed maxSurge and maxUnavailable, and when its rollout does not end."""
+
+import pytest
+
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, name
+from kubeproof.impl.client.requests import DEPLOYMENTS, REPLICA_SETS
+from tests.timing import wait_until
+
+pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("processes")]
+
+CONTROLLERS = "deployment,replicaset"
+QUIET_S = 1
+
+
+def deploy(cluster, replicas, surge, unavailable):
+    strategy = {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}}
+    cluster.create_workload(DEPLOYMENTS, replicas=replicas, strategy=strategy)
+
+
+def update(cluster, version):
+    cluster.patch(DEPLOYMENTS, "web", spec={"template": {"metadata": {"annotations": version and {"version": version}}}})
+
+
+def list_sizes(cluster):
+    return sorted(each["spec"]["replicas"] for each in cluster.list_objects(REPLICA_SETS))
+
+
+def wait_for_sizes(cluster, *sizes):
+    wait_until(lambda: list_sizes(cluster) == [*sizes])
+
+
+def start_pods(cluster, count):
+    for pod in cluster.wait_for_pods(count):
+        cluster.report(pod)
+
+
+def hold_update(cluster, leader, version):
+    path = "spec", "template", "metadata", "annotations", "version"
+    (replica_set,) = [each for each in cluster.list_objects(REPLICA_SETS) if at(each, *path) == version]
+    return leader.hold_request("PUT", f"/replicasets/{name(replica_set)}$")
+
+
+def test_each_blind_scale_up_adds_all_replicas_until_the_next_leader_removes_them(cluster):
+    former = cluster.elect(CONTROLLERS)
+    former.hold_events(REPLICA_SETS)
+    deploy(cluster, 2, surge=0, unavailable=1)
+    wait_for_sizes(cluster, 2)
+    update(cluster, "2")
+    wait_for_sizes(cluster, 2, 2)
+    update(cluster, "3")
+    wait_for_sizes(cluster, 2, 2, 2)
+    former.kill()
+    cluster.elect(CONTROLLERS).settle(QUIET_S)
+    wait_for_sizes(cluster, 0, 1, 2)
+    start_pods(cluster, 3)
+    wait_for_sizes(cluster, 0, 0, 2)
+    assert len(cluster.wait_for_pods(2)) == 2
+
+
+def test_a_late_scale_down_leaves_no_available_pod_although_none_has_failed(cluster):
+    former = cluster.elect(CONTROLLERS)
+    deploy(cluster, 1, surge=1, unavailable=0)
+    start_pods(cluster, 1)
+    former.settle(QUIET_S)  # The oldest ReplicaSet shrinks first, and a creationTimestamp has whole seconds.
+    update(cluster, "2")
+    wait_for_sizes(cluster, 1, 1)
+    former.settle(QUIET_S)
+    first, second = (hold_update(cluster, former, version) for version in (None, "2"))
+    start_pods(cluster, 2)
+    available = {*cluster.list_active_pods()}
+    first.wait()
+    update(cluster, None)
+    wait_until(lambda: former.list_events(DEPLOYMENTS)[-1]["object"]["metadata"]["generation"] >= 3)
+    first.time_out()
+    second.wait()
+    former.kill()
+    update(cluster, "3")
+    cluster.elect(CONTROLLERS)
+    wait_until(lambda: len(available.intersection(cluster.list_active_pods())) == 1)
+    second.apply()
+    assert list_sizes(cluster)[:2] == [0, 0]
+    wait_for_sizes(cluster, 0, 0, 1)
+    assert available.isdisjoint(cluster.wait_for_pods(1))
+
+
+def test_a_rollout_stalls_if_it_is_scaled_to_the_size_of_its_old_replica_set_during_a_failover(cluster):
+    former = cluster.elect(CONTROLLERS)
+    deploy(cluster, 2, surge=0, unavailable=1)
+    start_pods(cluster, 2)
+    former.settle(QUIET_S)
+    former.hold_events(REPLICA_SETS)
+    update(cluster, "2")
+    wait_for_sizes(cluster, 0, 1)
+    former.kill()
+    cluster.patch(DEPLOYMENTS, "web", spec={"replicas": 1})
+    successor = cluster.elect(CONTROLLERS)
+    wait_until(lambda: at(cluster.get(DEPLOYMENTS, "web"), "status", "observedGeneration") >= 3)
+    successor.settle(QUIET_S)
+    assert list_sizes(cluster) == [0, 1]
+    assert not at(cluster.get(DEPLOYMENTS, "web"), "status", "updatedReplicas")
+
+    cluster.patch(DEPLOYMENTS, "web", spec={"replicas": 2})
+    wait_for_sizes(cluster, 1, 1)
