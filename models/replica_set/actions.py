@@ -279,3 +279,7 @@ replica_set.needs_not("delete_surplus.queued", "it only decides whether the cont
 replica_set.needs_not("expire.expected", "an expiry without an expectation is no progress")
 replica_set.needs_not("observe_removal.is_new", "a repeated event is no progress")
 replica_set.needs_not("observe_spec.differs", "a repeated event is no progress")
+replica_set.needs_not("delete_surplus.leads", "only a leader has cached pods")
+replica_set.needs_not("observe_outdated_spec.never_goes_back", "a later spec can have any number of replicas")
+for name in ("done", "time_out", "expire", "observe_removal", "relist", "observe_spec", "observe_outdated_spec"):
+    replica_set.needs_not(f"{name}.leads", "nothing reads the memory of a process that does not act")

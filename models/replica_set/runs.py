@@ -107,6 +107,13 @@ replica_set.never(
     script=_script(*first_pod, takeover, _step("delete_surplus", 1, 0)),
 )
 replica_set.never(
+    "late_deletion_of_needed_pod",
+    "A leader has crashed. Its request removes the only pod that a ReplicaSet with one replica has ever had.",
+    breaks="no_deletion_without_surplus",
+    without=["delete_surplus.too_many_pods"],
+    script=_script(*observed_pod, _step("delete_surplus", 0, 0), crash, "apply_deletion"),
+)
+replica_set.never(
     "one_leader_makes_two_pods",
     "Without any lapse, one leader creates two pods for one replica.",
     breaks="pods_are_bounded",

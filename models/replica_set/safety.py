@@ -8,7 +8,6 @@ from typing import Any
 from kubeproof.models.expectations import LASTING, OWN_CREATIONS
 from kubeproof.models.hypotheses import KNOWN_OUTCOMES, LISTS, ONE_WRITER
 from kubeproof.models.logic import Formula, exists, ite
-from kubeproof.models.replica_set.actions import create
 from kubeproof.models.replica_set.state import (
     Controller,
     Pod,
@@ -184,11 +183,10 @@ def leader_counts_deletions(c: Controller, p: Pod) -> Formula:
     return is_known & ((deleting(p) & removed(p)) >> evicted(p))
 
 
-@replica_set.lemma(create, using=WELL_FORMED)
+@replica_set.invariant(using=WELL_FORMED, assumes=FENCED)
 def pods_are_cached_or_unseen(c: Controller) -> Formula:
     """A pod that may exist is in the cache, or is yet to be delivered."""
-    is_covered: Formula = possible_pods() <= cached_pods(c) + unseen_pods(c)
-    return is_covered
+    return leads(c) >> (possible_pods() <= cached_pods(c) + unseen_pods(c))
 
 
 @replica_set.step(source="ReplicaSet; kubernetes#41675, kubernetes#129795", assumes=FENCED)
