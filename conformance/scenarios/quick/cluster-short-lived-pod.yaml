@@ -1,4 +1,4 @@
-# A list misses a pod that was created and deleted. As in a release, that does not queue its ReplicaSet, which the proof assumes.
+# A list misses a pod that was created and deleted. As in a release, nothing queues its ReplicaSet: that breaks expiry_queues.
 system: control-plane
 options: {cluster: short-lived-pod}
 expected: violated

@@ -12,13 +12,14 @@ cache, since no guard counts them.
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterable, Iterator, Sequence, Set
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.explore.system import Message, Transition
-from kubeproof.conformance.refinement.judge import Abstract, Call
+from kubeproof.conformance.explore.system import Message, Model, Transition
+from kubeproof.conformance.refinement.judge import Abstract, Call, Known
+from kubeproof.conformance.refinement.maps import Reading
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import Got, Sent
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
@@ -34,10 +35,12 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
     Tuples,
 )
 from kubeproof.conformance.systems.kubernetes.refinement.store import ApiServerStep, StoreAbstraction, build_store_mapping
-from kubeproof.models.logic import Structure
+from kubeproof.models.logic import Relation, Structure
 from kubeproof.models.replica_set import state as spec
 
 CONTROLLER = "controller"
+RUNS = CONTROLLER, "restarted controller"
+"""The processes along a path with one crash. A single step calls its own process CONTROLLER."""
 AGENT = "replicaset-controller"
 NEW = "the new pod"
 """The pod of a creation in flight. It has no name before the API server has generated one."""
@@ -254,20 +257,22 @@ def _describe_controller(controller: _Controller, delivered: Set[str]) -> Tuples
     deleted = controller.written & controller.cached
     return {
         spec.leads: [CONTROLLER],
-        spec.sees: [(CONTROLLER, pod) for pod in delivered],
-        spec.sees_removed: [(CONTROLLER, pod) for pod in delivered - controller.cached],
+        **_describe_sets(CONTROLLER, {spec.sees: delivered, spec.sees_removed: delivered - controller.cached}),
         **describe_memory(CONTROLLER, controller.cached_replicas, created, deleted, is_queued=controller.is_queued),
     }
 
 
 def describe_memory(process: str, replicas: int, created: Collection[str], deleted: Iterable[str], *, is_queued: bool) -> Tuples:
     """Return the cached replicas of a process, its queue, and that it expects just these creations and deletions."""
-    members = {spec.sees_wanted: range(replicas), spec.expects: created, spec.expects_removal: deleted}
     return {
         PartialRelation(spec.queued): [(process, is_queued)],
         spec.expected: [(process, len(created))],
-        **{PartialRelation(relation, process): [(process, each, True) for each in some] for relation, some in members.items()},
+        **_describe_sets(process, {spec.sees_wanted: range(replicas), spec.expects: created, spec.expects_removal: deleted}),
     }
+
+
+def _describe_sets(process: str, members: Mapping[Relation, Iterable[object]]) -> Tuples:
+    return {PartialRelation(relation, process): [(process, each, True) for each in some] for relation, some in members.items()}
 
 
 def assign_to(process: str, proposals: Iterable[Proposal]) -> list[Proposal]:
@@ -297,16 +302,30 @@ def _is_own(pod: Object | None) -> bool:
     return pod is not None and is_controlled and is_active(pod)
 
 
-def _name_new_pod(step: Abstract, state: Structure) -> Abstract:
-    """Give a requested pod the name that it will get. The API servers generate names in ascending order."""
-    if all(("p", NEW) not in call.arguments or call.action != "create" for call in step.calls):
-        return step
-    unused = [pod for pod in state.universes[spec.Pod] if pod != NEW and (pod,) not in state.true[spec.created]]
-    pod = min(unused, default=NEW)
-    expected = {(CONTROLLER, pod if expected_pod == NEW else expected_pod) for _, expected_pod in step.after.true[spec.expects]}
-    after = replace(step.after, true=step.after.true | {spec.expects: expected})
-    return replace(step, calls=(Call("create", (("c", CONTROLLER), ("p", pod))),), after=after)
+def _give_lasting_names(step: Abstract, state: Structure) -> Abstract:
+    """Name the process by its run, and a requested pod as the API servers will. They generate names in ascending order."""
+    actions = {call.action for call in step.calls}
+    starts = len(state.true[spec.has_led]) + ("start" in actions)
+    names = {CONTROLLER: RUNS[starts - 1]}
+    if "create" in actions:
+        unused = [pod for pod in state.universes[spec.Pod] if pod != NEW and (pod,) not in state.true[spec.created]]
+        names[NEW] = min(unused, default=NEW)
+
+    def rename(row: tuple[Any, ...]) -> Any:
+        return tuple([names.get(element, element) for element in row])
+
+    after = Known(
+        {relation: {*map(rename, rows)} for relation, rows in step.after.true.items()},
+        {relation: {*map(rename, rows)} for relation, rows in step.after.closed.items()},
+        {function: {rename(row): value for row, value in values.items()} for function, values in step.after.values.items()},
+    )
+    return replace(step, calls=tuple([Call(call.action, (*map(rename, call.arguments),)) for call in step.calls]), after=after)
+
+
+def _read(model: Model, taken: Iterable[Transition]) -> Reading:
+    reading = _UNNAMED.read(model, taken)
+    return replace(reading, lasting=lambda step: replace(step, elements={spec.Controller: RUNS}), placed=_give_lasting_names)
 
 
 _UNNAMED = build_store_mapping(ReplicaSetController)
-REPLICA_SET = _UNNAMED._replace(read=lambda model, taken: replace(_UNNAMED.read(model, taken), placed=_name_new_pod))
+REPLICA_SET = _UNNAMED._replace(read=_read)

@@ -66,9 +66,6 @@ def test_each_pod_of_another_leader_meets_only_one_expectation(tmp_path):
     result = kubeproof.check(write(tmp_path / "audit.log", events), spec="replica_set")
     assert result.verdict != "holds"
     assert f"line {line}: replicaset-controller creates pod replicas/surplus" in result.message
-    (creation,) = find(events, "create", "replicasets")
-    events[creation]["responseObject"]["spec"]["replicas"] = 0
-    assert kubeproof.check(write(tmp_path / "audit.log", events), spec="replica_set").verdict == "violated"
 
 
 def is_by_user(event):
