@@ -18,6 +18,7 @@ from kubeproof.conformance.explore.plain import GlobalState, generate_successors
 from kubeproof.conformance.explore.system import Action, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call
 from kubeproof.conformance.refinement.maps import Reading, RefinementMap
+from kubeproof.models.logic.definitions import add_definitions
 from kubeproof.models.logic.evaluator import after, evaluate, solutions
 from kubeproof.models.logic.formulas import Formula, Function, Quantified, Relation, Sort, Symbol, Variable
 from kubeproof.models.logic.initial import initial_state
@@ -80,7 +81,8 @@ class SpecificationRunner:
                 values[symbol] = dict(world.values.get(symbol, {})) | self._contents.get(symbol, {})
                 for known in first:
                     values[symbol].update(known.values.get(symbol, {}))
-        state = initial_state(self._specification, Structure.known(self._universes, relations, values))
+        given = Structure.known(self._universes, relations, values)
+        state = initial_state(self._specification, add_definitions(self._specification.definitions.values(), given))
         self._require(self.invariants, state)
         for step in self._reading.prepared:
             state = self.follow(state, [step])

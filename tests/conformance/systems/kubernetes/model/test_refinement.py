@@ -18,7 +18,7 @@ from tests.conformance.refinement.inductive import hold_in_every_state
 
 FIXES = {"failed-ordinal": "deletes_with_uid"}
 """The released controller deletes by name, so `stateful_set` checks the UID only with this fix."""
-WITH_HISTORY = {"replica_set": 130, "nodes": 515, "ownership": 22, "scheduling": 37}
+WITH_HISTORY = {"replica_set": 130, "nodes": 515, "ownership": 22, "scheduling": 40}
 """These specifications remember what the model forgets, such as when a renewal has reached the cache, and so have more states."""
 
 
