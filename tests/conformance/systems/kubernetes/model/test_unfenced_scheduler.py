@@ -57,9 +57,16 @@ def test_each_leader_and_each_lost_response_adds_one_pod_to_a_node_for_one(fault
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", [Release.V1_34, Release.V1_36])
-@pytest.mark.parametrize(("fault", "number"), [*((kind, 1) for kind in faults.KINDS), (",".join(faults.KINDS), 2)])
-def test_the_scheduler_refines_under_each_fault(release, fault, number):
-    model, steps = explore_failover(fault=fault, faults=number, release=release)
+@pytest.mark.parametrize(
+    ("fault", "number", "size"),
+    [
+        *((kind, 1, 2) for kind in faults.KINDS),
+        pytest.param(",".join(faults.OF_CONTROL_PLANE), 2, 2, id="mixed components"),
+        pytest.param(",".join(faults.KINDS), 2, 1, id="mixed kinds"),
+    ],
+)
+def test_the_scheduler_refines_under_each_fault(release, fault, number, size):
+    model, steps = explore_failover(fault=fault, faults=number, replicas=size, nodes=size, release=release)
     found = refine(find_refinement_map("scheduling", model), model, steps)
     assert [str(each.why) for each in found.refused[:1]] == []
     assert found.actions["bind"]
