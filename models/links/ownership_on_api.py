@@ -1,19 +1,28 @@
-"""The owners and their dependents of ownership.py are objects of api.py."""
+"""The owners and dependents of ownership/ are objects of api.py, and a graph can have each of their versions."""
 
-from kubeproof.models import ownership as upper
 from kubeproof.models.links.objects import Objects, ObjectsOnApi
+from kubeproof.models.ownership import actions, state
 
 store = ObjectsOnApi(
-    upper.ownership,
+    state.ownership,
     Objects(
         "object",
-        upper.Object,
-        [upper.created, upper.removed, upper.orphaning, upper.waiting, upper.controls, upper.owner],
-        creations=[upper.create],
-        removals=[upper.delete, upper.finish_orphaning, upper.collect, upper.delete_controlled],
-        unchanged=upper.unchanged,
+        state.Object,
+        [state.created, state.removed, state.orphaning, state.waiting, state.controls, state.owner],
+        creations=[actions.create],
+        removals=[
+            actions.delete,
+            actions.delete_unchecked,
+            actions.finish_orphaning,
+            actions.collect,
+            actions.collect_unversioned,
+            actions.delete_controlled,
+        ],
+        overtaken=actions.delete_unchecked,
+        unchanged=state.unchanged,
     ),
-    unstored=[upper.read, upper.read_control, upper.absent, upper.runs, upper.event, upper.queued],
+    unstored=[state.read, state.read_control, state.absent, *state.environment.list_unstored()],
 )
+store.link_cache(store.versions[0], state.graph, using=["listed_were_created"])
 link = store.close()
 store.repeat_mutant("adopted_meanwhile", without="collect.api_is_unchanged")

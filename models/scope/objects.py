@@ -1,8 +1,10 @@
 """The fields for the specifications of owners, endpoints and service accounts (rows.py)."""
 
-from kubeproof.models import accounts, endpoints, ownership
+from kubeproof.models import accounts
 from kubeproof.models.api import NO_UNSAFE_DELETION
+from kubeproof.models.endpoints import state as endpoints
 from kubeproof.models.hypotheses import FINAL_PHASES
+from kubeproof.models.ownership import state as ownership
 from kubeproof.models.scope.defaults import TRAFFIC
 from kubeproof.models.scope.rows import DELAYS_REMOVAL, MODELLED, OTHERS_DELETE, POD, SERVICE, UNREAD, Irrelevant, Table
 

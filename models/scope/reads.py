@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from enum import Enum
 from importlib import import_module
 
-from kubeproof.models import accounts, admission, availability, catalogue, endpoints, rolling_update
+from kubeproof.models import accounts, admission, availability, catalogue, rolling_update
 from kubeproof.models.hypotheses import CURRENT_CACHES, OWN_SIZES
 from kubeproof.models.logic import Hypothesis, Specification
 from kubeproof.models.logic.rewriting import symbols_of
@@ -98,9 +98,8 @@ READS: dict[str, dict[Reason | Hypothesis, str]] = {
         CURRENT_CACHES: "dequeue: nothing_dangles",
     },
     "endpoints": {
-        Reason.NEW_UID: "change_pods: is_later change_service: is_later",
-        Reason.FINAL: "observe_pods: was_written observe_service: was_written",
-        endpoints.SLICES: "withdraw: is_surplus",
+        Reason.NEW_UID: "change_service: is_later",
+        Reason.FINAL: "observe_service: was_stored",
     },
     "accounts": {
         Reason.NEW_UID: "create_account: new_uid create_default: new_uid create_secret: new_uid",
@@ -130,7 +129,6 @@ READS: dict[str, dict[Reason | Hypothesis, str]] = {
 UNLINKED = {
     "coordinated_election": "holder preferred remaining registered",
     "conditional_binding": "bound deleted share",
-    "endpoints": "pods service listed listed_ready",
     "load_balancers": "wants eligible balancer backends",
     "routes": "nodes available route",
     "control_plane": "written",

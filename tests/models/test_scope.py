@@ -154,9 +154,11 @@ def test_a_guard_that_can_be_undone_is_not_final() -> None:
 
 def test_a_guard_without_its_hypothesis_is_noticed() -> None:
     spec = catalogue.load("ownership")
-    assert explain_read(spec, "finish_orphaning.no_references").name == "dependents_observed"
-    properties = {name: replace(claim, assumes=claim.assumes[:1]) for name, claim in spec.properties.items()}
-    assert list_unexplained_reads(replace(spec, properties=properties, theorems={})) == ["ownership.finish_orphaning.no_references"]
+    assert explain_read(spec, "end_orphaning.graph_is_current").name == "dependents_observed"
+    action = spec.actions["end_orphaning"].copy()
+    action.assumes.clear()
+    unexplained = list_unexplained_reads(replace(spec, actions=spec.actions | {action.name: action}))
+    assert unexplained == ["ownership.end_orphaning.graph_is_current"]
 
 
 def test_a_guard_that_is_no_longer_assumed_is_noticed() -> None:

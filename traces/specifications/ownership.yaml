@@ -1,14 +1,16 @@
 recordings:
   - files: audit/owners.log.gz
-    actions: [release, finish_orphaning, get, look_up, collect]
+    actions: [release, end_orphaning, finish_orphaning, get, look_up, request_collection, collect]
     environment: [create, add_owner, adopt, delete, delete_orphaning, delete_in_foreground, withdraw_orphaning]
+  - files: audit/two-leaders-owners.log.gz
+    actions: [get, look_up, request_collection, collect]
 guards:
   look_up.not_found:
     says: The garbage collector deletes the pods of a ReplicaSet that exists.
     file: audit/owners.log.gz
     changes:
       - {line: 34, drop: true}
-  collect.has_owner:
+  request_collection.has_owner:
     says: The garbage collector deletes a pod without owners.
     file: audit/owners.log.gz
     changes:
@@ -76,15 +78,19 @@ guards:
       - {line: 28, copy_after: 36, replace: {'"308"': '"322"', "T12:23:11": "T12:23:18",
          '"web"': '"db"', /web: /db, 2ab6b5ed-210f-47cf-b317-ee01c21c0d30: 74810dc6-11b1-47ab-8a7d-8232acdc7ac5}, end: true}
 unseen:
-  - names: [start, crash, observe_removal, enqueue, dequeue]
+  - names: [start, crash, observe_removal, enqueue, dequeue, observe_reference, skip_events, end_orphaning.no_references]
     because: No log shows the graph or the queue of a garbage collector.
   - names: [delete_controlled, collect.resource_version]
     because: >-
       The release names no version when a controller deletes, nor when the garbage collector repeats a deletion. The hypotheses
       `versioned_deletions` and `versioned_collections` are unmet.
-  - names: [finish_orphaning.no_references]
+  - names: [end_orphaning.graph_is_current, "*.owner_was_not_deleted"]
     because: The guard stands for a hypothesis that the release does not meet. A run that breaks it is outside the claim.
-  - names: [collect.all_owners_absent]
+  - names: [request_collection.all_owners_absent]
     because: The garbage collector remembers absent owners, so a look-up need not be logged. `not_found` rejects an owner that exists.
-  - names: ["*.has_no_finalizer", finish_orphaning.orphaning]
+  - names: [conflict, reject_collection, reject_repetition, reject_finalization, time_out]
+    because: A request that fails changes no object.
+  - names: [repeat_collection, collect_unversioned, delete_unchecked]
+    because: Each logged deletion is checked against the version that it hits, as if its sender had just read that.
+  - names: ["*.runs", "*.requested", "*.has_no_finalizer", finish_orphaning.orphaning]
     because: An event of an audit log is a request together with its effect on one object, so the guard is true by its form.

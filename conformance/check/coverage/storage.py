@@ -21,7 +21,8 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Prop
 from kubeproof.conformance.systems.kubernetes.refinement.ownership import explain_references
 from kubeproof.conformance.systems.kubernetes.refinement.replica_set import wrap_in_new_leader
 from kubeproof.conformance.systems.kubernetes.refinement.stateful_set import get_ordinal
-from kubeproof.models import accounts, cloud, job, ownership, replica_set, rolling_update, stateful_set
+from kubeproof.models import accounts, cloud, job, replica_set, rolling_update, stateful_set
+from kubeproof.models.ownership import state as ownership
 
 
 class Succession(NamedTuple):
@@ -95,20 +96,16 @@ def _explain_rolling_update(change: Succession) -> Run | None:
 
 
 def _explain_stateful_set(change: Succession) -> Run | None:
-    """The controller's cache is empty, so that it takes the ordinal for missing."""
     becomes_ready = has(change.new, "Ready") and not has(change.old, "Ready")
     if not change.is_pod_of("StatefulSet") or not (change.creates or becomes_ready):
         return None
     old = uid(change.old)
     ordinal = get_ordinal(change.new)
     state: Tuples = {
-        stateful_set.runs: [()],
-        stateful_set.queued: [()],
-        stateful_set.wanted: [ordinal],
-        stateful_set.name_for: [(ordinal, name(change.new))],
-        stateful_set.name: [(uid(pod), name(pod)) for pod in (change.old, change.new)],
-        stateful_set.created: [old],
-        stateful_set.stored: list_if(not change.was_removed, (old, ordinal)),
+        stateful_set.state.creating: list_if(change.creates, (uid(change.new), ordinal)),
+        stateful_set.state.name_for: [(ordinal, name(change.new))],
+        stateful_set.state.name: [(uid(pod), name(pod)) for pod in (change.old, change.new)],
+        stateful_set.state.stored: list_if(not change.was_removed, (old, ordinal)),
     }
     arguments = {"p": uid(change.new), "i": ordinal, "n": name(change.new)}
     return Run.of(stateful_set.stateful_set, state, [("create" if change.creates else "become_ready", arguments)])
@@ -117,7 +114,9 @@ def _explain_stateful_set(change: Succession) -> Run | None:
 def _explain_job(change: Succession) -> Run | None:
     if not (change.creates and change.is_pod_of("Job")):
         return None
-    return Run.of(job.job, {job.created: [uid(change.old)]}, [("create", {"p": uid(change.new), "t": 0, "x": 0})])
+    state: Tuples = {job.state.created: [uid(change.old)], job.state.failed: [uid(change.old)], job.state.recounts: [(0,)]}
+    run = Run.of(job.job, state, wrap_in_new_leader(("create", {"p": uid(change.new)})))
+    return Run(job.job, run.step, singletons=(job.state.Task, job.state.Lane))
 
 
 def _explain_ownership(change: Succession) -> Run | None:

@@ -218,7 +218,7 @@ PLANTED = [
     (exceed_parallelism, "job", "below_parallelism"),
     (allow_too_many_disruptions, "disruption", "is_healthy"),
     (collect_pod_with_owner, "ownership", "not_found"),
-    (finish_orphaning_too_early, "ownership", "no_references"),
+    (finish_orphaning_too_early, "ownership", "graph_is_current"),
     (reserve_volume_twice, "volume_binding", "is_free"),
     (release_volume_in_use, "volume_binding", "claim_is_gone"),
     (overcommit_node, "conditional_binding", "fits"),

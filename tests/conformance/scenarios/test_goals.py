@@ -59,7 +59,7 @@ def test_a_goal_holds(scenario, goal):
     ("scenario", "reason"), [("cluster-orphans", VACUOUS), ("cluster-scaled-down", "it needs a garbage collector")]
 )
 def test_a_goal_that_is_never_missed_or_lacks_its_controller_is_not_checked(scenario, reason):
-    assert explore(scenario, (), Limits()).details["not_judged"] == {COLLECTED: reason}
+    assert explore(scenario, (), Limits()).details["not_judged"] == {COLLECTED: reason, "ownership.collection_recovers": reason}
 
 
 def test_a_collector_that_waits_for_deletions_leaves_garbage():

@@ -79,6 +79,14 @@ class Leader:
         for resource in resources:
             self._link.feeds[resource.everywhere].release()
 
+    def expire_watch(self, resource: Resource) -> None:
+        """Drop the held events of a resource, and wait until the informer has listed it again."""
+        wait_until(self._has_all_events)
+        feed = self._link.feeds[resource.everywhere]
+        expired = feed.write
+        feed.expire()
+        wait_until(lambda: feed.write not in (None, expired))
+
     def list_events(self, resource: Resource) -> list[Object]:
         """Return the events that it has got."""
         return [*self._link.feeds[resource.everywhere].delivered]

@@ -80,6 +80,13 @@ class Feed:
             while self.pending:
                 self.deliver()
 
+    def expire(self) -> None:
+        """Drop the pending events as a compaction does, so that the informer lists again."""
+        status = {"kind": "Status", "apiVersion": "v1", "status": "Failure", "reason": "Expired", "code": 410}
+        with self._lock:
+            self.pending = deque([json.dumps({"type": "ERROR", "object": status}).encode()])
+            self.release()
+
     def disconnect(self, write: Callable[[bytes], None]) -> None:
         """End a watch. The informer resumes after the last event that it has got, so the pending ones will come again."""
         with self._lock:

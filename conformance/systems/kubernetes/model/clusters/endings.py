@@ -37,7 +37,7 @@ from kubeproof.conformance.systems.kubernetes.model.objects import (
 from kubeproof.conformance.systems.kubernetes.model.programs import CLOCK, LATE, Done, Work
 from kubeproof.conformance.systems.kubernetes.model.users import Clock, User, send
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED
-from kubeproof.impl.client.requests import CONFIG_MAPS, NAMESPACES, NODES, PODS, REPLICA_SETS, STATEFUL_SETS
+from kubeproof.impl.client.requests import CONFIG_MAPS, NAMESPACES, NODES, PODS, REPLICA_SETS, STATEFUL_SETS, Object, merge
 from kubeproof.impl.controllers.bugs import Bugs as ControllerBugs
 from kubeproof.impl.controllers.garbage_collector import garbage_collector
 from kubeproof.impl.controllers.namespace import GRACE_S, namespace
@@ -121,6 +121,34 @@ def build_changed_policy(bugs: Bugs) -> Cluster:
     return Cluster(promise, {"manager": manager, "user": user}, setup)
 
 
+def build_rescued_object(bugs: Bugs) -> Cluster:
+    """An object has lost its owner. It gets a label and a new owner, each while a DELETE may be in flight."""
+
+    def refer_to(name: str, number: int) -> Object:
+        return {"ownerReferences": [{"apiVersion": "v1", "kind": "ConfigMap", "name": name, "uid": make_uid(number)}]}
+
+    def change(metadata: Object) -> User:
+        return User((Sent.from_request(merge(CONFIG_MAPS.path(DEFAULT, "child"), {"metadata": metadata})),))
+
+    def is_kept(view: View, states: Mapping[str, Any]) -> bool:
+        writers = {user for user in ("adopter", "labeler") for response in states[user] if response.code == 200}
+        return writers != {"adopter"} or "child" in collect_names(view.all("configmaps"))
+
+    setup = (
+        create_object(CONFIG_MAPS, "old"),
+        create_object(CONFIG_MAPS, "new"),
+        create_object(CONFIG_MAPS, "child", metadata=refer_to("old", 1)),
+    )
+    programs = {
+        "manager": build_manager(bugs, restrict_watches(garbage_collector(bugs.apply_to(ControllerBugs())), CONFIG_MAPS)),
+        "user": User((send("DELETE", CONFIG_MAPS.path(DEFAULT, "old")),)),
+        "adopter": change(refer_to("new", 2)),
+        "labeler": change({"labels": {"changed": "yes"}}),
+    }
+    promise = ClusterProperty("no_live_owner", "An object whose only change is a new, live owner is not collected.", is_kept)
+    return Cluster(promise, programs, setup, {"late": 1})
+
+
 def build_emptied_namespace(bugs: Bugs) -> Cluster:
     """A namespace with an object is deleted."""
 
@@ -199,6 +227,7 @@ CLUSTERS: Clusters = {
     "short-lived-pod": build_short_lived_pod,
     "deleted-ordinal": build_deleted_ordinal,
     "orphaning": build_orphaning,
+    "rescued-object": build_rescued_object,
     "changed-policy": build_changed_policy,
     "emptied-namespace": build_emptied_namespace,
     "leaving-node": build_leaving_node,

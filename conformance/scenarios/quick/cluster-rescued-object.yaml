@@ -1,0 +1,10 @@
+# An object gets a new owner while the garbage collector's DELETE is in flight. It stays, unless that is repeated after a conflict.
+system: control-plane
+options: {cluster: rescued-object}
+expected: holds
+refines: [ownership]
+distinct:
+  - {size: {}, states: 483, release: 1.34}
+  - {size: {}, states: 483, release: 1.36}
+  - {size: {}, states: 483, release: 1.37}
+  - {size: {}, states: 483, release: mixed}

@@ -1,0 +1,11 @@
+# A ReplicaSet is deleted with the policy Orphan, while a leader is paused or a response is lost. No garbage remains.
+system: failover
+size: {replicas: 1, nodes: 1}
+options: {workload: orphan-deletion, fault: "pause,apiserver"}
+expected: holds
+refines: [ownership]
+distinct:
+  - {size: {}, states: 534, release: 1.34}
+  - {size: {}, states: 534, release: 1.36}
+  - {size: {}, states: 534, release: 1.37}
+  - {size: {}, states: 534, release: mixed}

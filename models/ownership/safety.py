@@ -1,0 +1,154 @@
+"""What the garbage collector can delete. It decides by reads from the API server, so fencing would add nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from kubeproof.models.api import NO_UNSAFE_DELETION
+from kubeproof.models.hypotheses import UNDISTURBED_REMOVALS
+from kubeproof.models.logic import (
+    Formula,
+    exists,
+    iff,
+)
+from kubeproof.models.ownership.state import (
+    BY_REFERENCE,
+    CHECK,
+    FIRST_TRY,
+    GRAPH,
+    NO_LATE_OWNER,
+    VERSION,
+    Client,
+    Object,
+    absent,
+    collected,
+    collecting,
+    confirmed,
+    conflicted,
+    controls,
+    created,
+    deleted_by,
+    finalizing,
+    had_conflict,
+    is_abandoned,
+    is_gone,
+    lists,
+    lost,
+    orphaning,
+    owner,
+    ownership,
+    read,
+    read_control,
+    removed,
+    repeating,
+    unchanged,
+    was_abandoned,
+    was_orphaning,
+)
+
+After = Callable[[Any], Any]
+
+# ---- invariants
+
+
+@ownership.invariant
+def listed_were_created(g: Client, o: Object, w: Object) -> Formula:
+    return ((owner(o, w) | read(g, o, w)) >> created(w)) & (controls(o, w) >> owner(o, w))
+
+
+@ownership.invariant
+def read_is_current(g: Client, o: Object, w: Object) -> Formula:
+    return unchanged(g, o) >> (iff(read(g, o, w), owner(o, w)) & iff(read_control(g, o, w), controls(o, w)))
+
+
+@ownership.invariant
+def absent_are_removed(g: Client, w: Object) -> Formula:
+    """An absent object never exists again, as its UID is not used again."""
+    return absent(g, w) >> is_gone(w)
+
+
+@ownership.invariant
+def collected_are_removed(o: Object, w: Object) -> Formula:
+    return (collected(o) | deleted_by(o, w)) >> removed(o)
+
+
+@ownership.invariant
+def requests_are_justified(g: Client, o: Object, v: Object, w: Object) -> Formula:
+    return (collecting(g, o, w) | conflicted(g, o, w)) >> (read(g, o, w) & (read(g, o, v) >> is_gone(v)))
+
+
+@ownership.invariant
+def repetitions_are_justified(g: Client, o: Object, v: Object, w: Object) -> Formula:
+    """The second read comes after all look-ups, so at that moment the object was abandoned."""
+    return (confirmed(g, o, w) | repeating(o, w)) >> (was_abandoned(o) | (owner(o, w) & (owner(o, v) >> is_gone(v))))
+
+
+@ownership.invariant
+def losses_follow_conflicts(g: Client, o: Object, w: Object) -> Formula:
+    return (conflicted(g, o, w) | confirmed(g, o, w) | repeating(o, w) | lost(o)) >> had_conflict(o)
+
+
+@ownership.invariant(assumes=(CHECK, GRAPH))
+def finalized_have_no_objects(o: Object, w: Object) -> Formula:
+    return ((orphaning(w) | finalizing(w)) >> was_orphaning(w)) & ~(finalizing(w) & lists(o, w))
+
+
+WELL_FORMED = ("leader_has_led", "listed_were_created", "read_is_current")
+"""What recovery assumes of its first state, besides a complete work queue."""
+
+# ---- what holds during a failover
+
+lost_objects = ownership.size("lost_objects", Object, lost)
+conflicted_objects = ownership.size("conflicted_objects", Object, had_conflict)
+
+
+@ownership.step(source="Kubernetes, garbage collection; attemptToDeleteItem")
+def only_abandoned_are_collected(o: Object, after: After) -> Formula:
+    """The garbage collector deletes an object only if at some moment it had owners, and each of them was removed or had been
+    deleted in the foreground."""
+    return (~collected(o) & after(collected(o))) >> (is_abandoned(o) | was_abandoned(o))
+
+
+@ownership.corollary(using=["losses_follow_conflicts"], source="Kubernetes, garbage collection; deleteObject")
+def losses_are_bounded() -> Formula:
+    """However many leaders there are, the garbage collector's DELETEs hit at most as many objects with a live owner, or without
+    ownerReferences, as there are objects for which one of its DELETEs has got a conflict."""
+    return lost_objects() <= conflicted_objects()
+
+
+@ownership.invariant(source="ValidateOwnerReferences")
+def one_controller(o: Object, v: Object, w: Object) -> Formula:
+    """An object has at most one controller."""
+    return (controls(o, v) & controls(o, w)) >> (v == w)
+
+
+# ---- what the unmet hypotheses would add
+
+
+@ownership.invariant(source="Kubernetes, garbage collection; kubernetes#88097", assumes=(FIRST_TRY, NO_LATE_OWNER))
+def no_live_owner(o: Object, w: Object) -> Formula:
+    """The garbage collector deletes an object only if each of its owners is removed, or has been deleted in the foreground."""
+    return (collected(o) & owner(o, w)) >> is_gone(w)
+
+
+@ownership.step(source="Kubernetes, garbage collection", assumes=(FIRST_TRY,))
+def only_owned_are_collected(o: Object, after: After) -> Formula:
+    """The garbage collector deletes no object that has no ownerReferences."""
+    return (~collected(o) & after(collected(o))) >> exists(Object, lambda w: owner(o, w))
+
+
+@ownership.invariant(source="Kubernetes, cascading deletion", assumes=(CHECK, GRAPH, UNDISTURBED_REMOVALS, NO_UNSAFE_DELETION))
+def orphans_survive(o: Object, w: Object) -> Formula:
+    """Once an owner is removed with Orphan as its last propagationPolicy, no object lists it as an owner, so none is collected
+    because of it."""
+    return (lists(o, w) & orphaning(w)) >> ~removed(w)
+
+
+@ownership.invariant(source="kubernetes#138818", assumes=(VERSION, BY_REFERENCE))
+def controllers_delete_their_own(o: Object, w: Object) -> Formula:
+    """A controller deletes only objects that it controls at that time."""
+    return deleted_by(o, w) >> owner(o, w)
+
+
+ownership.needs_not("finish_orphaning.orphaning", "an owner without references could be removed anyway")
