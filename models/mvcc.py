@@ -70,17 +70,11 @@ SIMPLE_TRANSACTIONS = Hypothesis(
     " Kubernetes are like that",
     provable=True,
 )
-# The API server sends only simple transactions. Other clients need not, so what etcd promises them needs the next two.
-ONE_CHANGE = Hypothesis("one_change_per_key", "etcd rejects each transaction that changes a key twice", unmet=True)
-SAME_RESULTS = Hypothesis(
-    "same_results",
-    "a transaction that reads a compacted revision has the same result at each member, and when it is replayed",
-    unmet=True,
-)
 DELETIONS_KEPT = Hypothesis(
     "deletions_kept",
-    "a compaction to a revision keeps a deletion made at that revision, as it does since the fix of etcd#18089",
+    "a compaction to a revision keeps a deletion made at that revision, as it does since the fixes of etcd#18089 and #19179",
     unmet=True,
+    fixed_in=("etcd 3.4.36", "etcd 3.5.18"),
 )
 
 mvcc = Specification(
@@ -94,7 +88,7 @@ mvcc = Specification(
     ),
     release=Release(
         "etcd",
-        unmet=(
+        caveats=(
             (
                 "The proofs assume that a transaction changes each key at most once. etcd 3.4 to 3.7 accept some that delete"
                 " and put one key, and since 3.5 a compaction can then lose the key (etcd#22376)."
@@ -103,6 +97,8 @@ mvcc = Specification(
                 "The proofs assume that all members apply a transaction with the same result. In 3.4 to 3.6 they can diverge"
                 " if it reads a compacted revision (etcd#18667)."
             ),
+        ),
+        unmet=(
             "The proofs assume that a compaction to a revision keeps a deletion made at that revision. Releases without the"
             " fix of etcd#18089 remove it.",
         ),
@@ -431,16 +427,27 @@ def compact_remove(do: Action, r: Revision, k: Key, p: Revision) -> None:
     do.assign(floor, (k,), p)
 
 
-@mvcc.action
-def compact_remove_tombstone(do: Action, k: Key, p: Revision) -> None:
-    """A tombstone is removed when no older record of its key is left, but not at the compact revision (etcd#18089)."""
+def remove_tombstone(do: Action, k: Key, p: Any) -> None:
     do.require(keep(k, p), "kept")
     do.require(record(p, k), "record")
     do.require(tombstone(p, k), "tombstone")
-    do.require(p < compact_revision(), "before_compact_revision")
     do.require(forall(Revision, lambda s: (s < p) >> ~record(s, k)), "after_all_older")
     do.remove(record, p, k)
     do.assign(floor, (k,), p)
+
+
+@mvcc.action
+def compact_remove_tombstone(do: Action, k: Key, p: Revision) -> None:
+    """A tombstone before the compact revision is removed when no older record of its key is left."""
+    remove_tombstone(do, k, p)
+    do.require(p < compact_revision(), "before_compact_revision")
+
+
+@mvcc.action
+def compact_remove_deletion(do: Action, k: Key) -> None:
+    """An older release also removes the tombstone at the compact revision itself (etcd#18089)."""
+    do.violate(DELETIONS_KEPT)
+    remove_tombstone(do, k, compact_revision())
 
 
 # ---- crashes
@@ -533,7 +540,7 @@ def complete(of: Relation, below: Function, up_to: Any, r: Revision, k: Key) -> 
 
 def floor_stays(of: Relation, below: Function, k: Key, r: Revision) -> Formula:
     """The floor has its record, unless it is an old tombstone without older records; or no record was removed."""
-    gone = tombstone(below(k), k) & (below(k) < compact_revision()) & ((r <= below(k)) >> ~of(r, k))
+    gone = tombstone(below(k), k) & (below(k) <= compact_revision()) & ((r <= below(k)) >> ~of(r, k))
     return (below(k) == revision_0) | (changed(below(k), k) & (of(below(k), k) | gone))
 
 
@@ -550,7 +557,7 @@ def floor_is_recorded(r: Revision, k: Key) -> Formula:
 
 @mvcc.invariant
 def kept_is_recorded(r: Revision, k: Key, p: Revision) -> Formula:
-    gone = tombstone(p, k) & (p < compact_revision()) & ((r <= p) >> ~record(r, k))
+    gone = tombstone(p, k) & ((r <= p) >> ~record(r, k))
     return keep(k, p) >> (changed(p, k) & (floor(k) <= p) & (p <= compact_revision()) & (record(p, k) | gone))
 
 
@@ -559,9 +566,9 @@ def one_is_kept(k: Key, p: Revision, q: Revision) -> Formula:
     return (keep(k, p) & keep(k, q)) >> (p == q)
 
 
-@mvcc.invariant(source="etcd#18089, etcd#19179", assumes=(ONE_CHANGE, DELETIONS_KEPT))
+@mvcc.invariant(source="etcd#18089, etcd#19179", assumes=(DELETIONS_KEPT,))
 def compaction_keeps_watch_history(r: Revision, k: Key) -> Formula:
-    """Compaction keeps all changes at the compact revision and later, including deletions."""
+    """Compaction keeps all changes of simple transactions at the compact revision and later, including deletions."""
     applied = (changed(r, k) & (compact_revision() <= r) & (r <= applied_revision())) >> record(r, k)
     return applied & ((changed(r, k) & (compact_revision() <= r) & (r <= stored_revision())) >> stored_record(r, k))
 
@@ -575,29 +582,29 @@ def revisions_are_total(r: Revision) -> Formula:
     return ((revision_0 < r) & (r <= last_revision())) >> exists(Key, lambda k: changed(r, k))
 
 
-@mvcc.step(source=GUARANTEES, assumes=(SAME_RESULTS,))
+@mvcc.step(source=GUARANTEES)
 def revisions_go_on(r: Revision, after: After) -> Formula:
-    """The last revision never decreases, and no revision is skipped."""
+    """With simple transactions, the last revision never decreases, and no revision is skipped."""
     last = last_revision()
     return (last <= after(last)) & (((last < r) & (last < after(last))) >> (after(last) <= r))
 
 
-@mvcc.step(source=GUARANTEES, assumes=(SAME_RESULTS,))
+@mvcc.step(source=GUARANTEES)
 def committed_changes_stay(r: Revision, k: Key, after: After) -> Formula:
-    """The changes of a revision are final once its transaction has finished, and none is added."""
+    """The changes of a revision are final once its simple transaction has finished, and none is added."""
     ended = r <= last_revision()
     return ended >> (iff(after(changed(r, k)), changed(r, k)) & (changed(r, k) >> same_contents(r, k, after)))
 
 
-@mvcc.step(source=DATA_MODEL, assumes=(ONE_CHANGE,))
+@mvcc.step(source=DATA_MODEL)
 def append_only(r: Revision, k: Key, after: After) -> Formula:
-    """The stored record of a change is never replaced: a revision changes a key at most once."""
+    """No later transaction, compaction or restart changes the contents of a record that a simple transaction has written."""
     return (record(r, k) & after(record(r, k))) >> same_contents(r, k, after)
 
 
-@mvcc.invariant(source="etcd#17780", assumes=(SAME_RESULTS,))
+@mvcc.invariant(source="etcd#17780")
 def told_revision_never_falls(r: Revision) -> Formula:
-    """After the log is replayed, the current revision is not below any that a response has carried."""
+    """After a log of simple transactions is replayed, the current revision is not below any that a response has carried."""
     known = told_revision(r) >> (r <= last_revision())
     return known & ((told_revision(r) & (applied_revision() == last_revision())) >> (r <= current_revision()))
 
@@ -607,9 +614,9 @@ def last_told_is_past() -> Formula:
     return last_told() <= last_revision()
 
 
-@mvcc.step(source=GUARANTEES, assumes=(SAME_RESULTS,))
+@mvcc.step(source=GUARANTEES)
 def told_revisions_go_on(after: After) -> Formula:
-    """A linearizable response carries no lower revision than an earlier one."""
+    """With simple transactions, a linearizable response carries no lower revision than an earlier one."""
     return last_told() <= after(last_told())
 
 
@@ -692,9 +699,10 @@ def read_sees_what_was_committed(r: Revision, k: Key, p: Revision, s: Revision) 
     return read_found(r, k, p) >> (past & (((p < s) & (s <= r)) >> ~changed(s, k)))
 
 
-@mvcc.invariant(source=GUARANTEES, assumes=(ONE_CHANGE,))
+@mvcc.invariant(source=GUARANTEES)
 def read_misses_nothing(r: Revision, k: Key, p: Revision, s: Revision) -> Formula:
-    """If a read at a revision does not find a key, its latest change up to that revision is a deletion, or there is none."""
+    """With simple transactions, a read at a revision misses a key only if its latest change up to that revision is a deletion,
+    or there is none."""
     deleted = changed(p, k) & tombstone(p, k) & (p <= r)
     return read_absent(r, k, p) >> (
         (r <= last_revision()) & ((p == revision_0) | deleted) & (((p < s) & (s <= r)) >> ~changed(s, k))
@@ -704,10 +712,9 @@ def read_misses_nothing(r: Revision, k: Key, p: Revision, s: Revision) -> Formul
 @mvcc.corollary(
     using=("read_sees_what_was_committed", "read_misses_nothing", "changes_are_past"),
     source=GUARANTEES,
-    assumes=(ONE_CHANGE, SAME_RESULTS),
 )
 def read_at_revision_is_stable(r: Revision, k: Key, p: Revision, q: Revision) -> Formula:
-    """Reads of a key at the same revision have the same result at any time, even if compacted in the meantime."""
+    """With simple transactions, reads of a key at the same revision have the same result, even after a compaction."""
     return read_found(r, k, p) >> ((read_found(r, k, q) >> (p == q)) & ~read_absent(r, k, q))
 
 
@@ -871,6 +878,12 @@ mvcc.never(
     breaks="compaction_keeps_watch_history",
     without=["compact_remove_tombstone.before_compact_revision"],
     script=Script((*created_and_deleted, *compacts_at_tombstone, "compact_remove_tombstone"), one_key),
+)
+mvcc.needs(
+    DELETIONS_KEPT,
+    "An older release compacts to the revision of a deletion, and removes its tombstone.",
+    breaks="compaction_keeps_watch_history",
+    script=Script((*created_and_deleted, *compacts_at_tombstone, "compact_remove_deletion"), one_key),
 )
 mvcc.mutant(
     "etcd_19179",

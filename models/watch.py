@@ -42,7 +42,7 @@ from kubeproof.models.logic import (
     those,
 )
 from kubeproof.models.logic.specification import Script
-from kubeproof.models.mvcc import DELETIONS_KEPT, GUARANTEES, ONE_CHANGE, Key, Revision, next_to
+from kubeproof.models.mvcc import DELETIONS_KEPT, GUARANTEES, SIMPLE_TRANSACTIONS, Key, Revision, next_to
 
 
 class Member(Element):
@@ -68,11 +68,13 @@ watch = Specification(
     ),
     release=Release(
         "etcd",
-        unmet=(
+        caveats=(
             (
                 "The proofs assume that a revision changes each key at most once. etcd 3.4 to 3.7 accept some transactions"
                 " that change a key twice (etcd#22445)."
             ),
+        ),
+        unmet=(
             (
                 "The proofs assume that a compaction to a revision keeps a deletion made at that revision. Releases without"
                 " the fix of etcd#18089, such as 3.4.16, remove it, and a watch misses it."
@@ -92,6 +94,7 @@ PROGRESS = Hypothesis(
     "ordered_progress",
     "a progress notification keeps its place among the events, as it does since the fix of etcd#15220",
     unmet=True,
+    fixed_in=("etcd 3.4.31", "etcd 3.5.13"),  # kube-apiserver trusts progress from these on (storage/feature).
 )
 KEPT = "compaction removes only what is older than the compact revision"
 """Users' specifications may import this for `assumes`."""
@@ -436,12 +439,37 @@ def stream_ends(do: Action, w: Watcher) -> None:
 
 watch.assume_guards("compact_remove.before_compact_revision")
 
+# ---- bugs of older releases
+
+
+@watch.action
+def compact_remove_deletion(do: Action, m: Member, k: Key) -> None:
+    """A member removes the record of a deletion at the compact revision itself (etcd#18089)."""
+    do.violate(DELETIONS_KEPT)
+    do.add(removed, m, compact_revision(m), k)
+
+
+@watch.action
+def send_progress_at_once(do: Action, w: Watcher, n: Revision) -> None:
+    """A progress notification overtakes the responses on the stream (etcd#15220)."""
+    do.violate(PROGRESS)
+    do.require(is_open(w), "is_open")
+    do.require(next_to(here(w), n), "behind_revision")
+    do.add(told_progress, w, here(w))
+    do.assign(next_revision, (w,), ite(next_revision(w) <= n, n, next_revision(w)))
+
+
 # ---- invariants: members, watchers, places
 
 
 @watch.invariant
 def removed_is_compacted(m: Member, r: Revision, k: Key) -> Formula:
-    return (removed(m, r, k) >> (r < compact_revision(m))) & (compact_revision(m) <= current_revision(m))
+    return (removed(m, r, k) >> (r <= compact_revision(m))) & (compact_revision(m) <= current_revision(m))
+
+
+@watch.invariant(assumes=(DELETIONS_KEPT,))
+def compact_revision_is_kept(m: Member, k: Key) -> Formula:
+    return ~removed(m, compact_revision(m), k)
 
 
 @watch.invariant
@@ -481,19 +509,19 @@ def synced_misses_nothing(w: Watcher, r: Revision, k: Key) -> Formula:
     return (synced(w) & wanted(w, r, k) & (min_revision(w) <= r)) >> (here(w) < r)
 
 
-@watch.invariant
+@watch.invariant(assumes=(PROGRESS,))
 def unsent_is_not_received(w: Watcher, r: Revision, k: Key) -> Formula:
     return (is_open(w) & wanted(w, r, k) & (min_revision(w) <= r)) >> (next_revision(w) <= r)
 
 
-@watch.invariant
+@watch.invariant(assumes=(PROGRESS,))
 def sent_is_between(w: Watcher, i: Place, r: Revision, k: Key) -> Formula:
     """Events in flight follow the received ones, and precede the unsent ones."""
     under_way = (on_stream(w, i) & carries(w, i, r, k)) | pending(w, r, k)
     return under_way >> ((next_revision(w) <= r) & (r < min_revision(w)))
 
 
-@watch.invariant
+@watch.invariant(assumes=(DELETIONS_KEPT, PROGRESS))
 def nothing_is_lost_under_way(w: Watcher, r: Revision, k: Key) -> Formula:
     """Every event that was sent and not received is on the stream, or pending."""
     on_its_way = pending(w, r, k) | exists(Place, lambda i: on_stream(w, i) & carries(w, i, r, k))
@@ -515,9 +543,18 @@ def progress_is_behind(w: Watcher, i: Place, p: Revision, j: Place, s: Revision,
     return (on_stream(w, i) & progress_at(w, i, p) & (later | unsent)) >> (p < s)
 
 
-@watch.invariant
+@watch.invariant(assumes=(DELETIONS_KEPT,))
 def pending_is_whole(w: Watcher, r: Revision, k: Key, x: Key) -> Formula:
-    return pending(w, r, k) >> ((r <= here(w)) & (wanted(w, r, x) >> pending(w, r, x)))
+    return (pending(w, r, k) & wanted(w, r, x)) >> pending(w, r, x)
+
+
+@watch.invariant
+def coming_events_are_new(w: Watcher, i: Place, r: Revision, k: Key, s: Revision, x: Key) -> Formula:
+    """Events that are unsent or in flight follow the received ones, wherever the client would resume."""
+    under_way = (on_stream(w, i) & carries(w, i, r, k)) | pending(w, r, k)
+    unsent = is_open(w) & wanted(w, r, k) & (min_revision(w) <= r)
+    is_new = (start_revision(w) <= r) & (got(w, s, x) >> (s < r))
+    return ((under_way | unsent) >> is_new) & (under_way >> (r < min_revision(w))) & (pending(w, r, k) >> (r <= here(w)))
 
 
 @watch.invariant
@@ -536,9 +573,9 @@ def ordered(w: Watcher, i: Place, r: Revision, k: Key, s: Revision, x: Key, afte
     return (got(w, r, k) & arrives) >> (r < s)
 
 
-@watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO, ONE_CHANGE))
+@watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO, SIMPLE_TRANSACTIONS))
 def unique(w: Watcher, i: Place, j: Place, r: Revision, k: Key) -> Formula:
-    """No event arrives twice."""
+    """No event arrives in two responses."""
     return (received(w, i) & carries(w, i, r, k) & received(w, j) & carries(w, j, r, k)) >> (i == j)
 
 
@@ -548,7 +585,7 @@ def resumable(w: Watcher, r: Revision, k: Key) -> Formula:
     return (wanted(w, r, k) & (start_revision(w) <= r) & (r < next_revision(w))) >> got(w, r, k)
 
 
-@watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO, DELETIONS_KEPT))
+@watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO, DELETIONS_KEPT, PROGRESS))
 def reliable(w: Watcher, r: Revision, k: Key, s: Revision, x: Key) -> Formula:
     """A client that receives an event has received all earlier ones, back to the start of the watch."""
     return (got(w, s, x) & wanted(w, r, k) & (start_revision(w) <= r) & (r <= s)) >> got(w, r, k)
@@ -672,10 +709,10 @@ live.leads_to(
         "receive_progress": lambda w, i: (w == it) & first_on_stream(w, i) & is_progress(i),
     },
     source=GUARANTEES,
-    assumes=(HISTORY, FIFO, DELETIONS_KEPT),
+    assumes=(HISTORY, FIFO),
     using=[
         *("removed_is_compacted", "one_group", "only_open_streams", "places_are_used_once", "progress_carries_nothing"),
-        *("synced_misses_nothing", "sent_is_between", "nothing_is_lost_under_way"),
+        *("synced_misses_nothing", "sent_is_between", "nothing_is_lost_under_way", "compact_revision_is_kept"),
     ],
 )
 
@@ -851,14 +888,6 @@ def sync_with_future_as_past(do: Action, w: Watcher, n: Revision) -> None:
     do.assign(min_revision, (w,), n)
 
 
-def send_progress_at_once(do: Action, w: Watcher, n: Revision) -> None:
-    """A progress notification overtakes the responses on the stream."""
-    do.require(synced(w), "synced")
-    do.require(next_to(here(w), n), "behind_revision")
-    do.add(told_progress, w, here(w))
-    do.assign(next_revision, (w,), ite(next_revision(w) <= n, n, next_revision(w)))
-
-
 def restore_snapshot_quietly(do: Action, m: Member, n: Member) -> None:
     """A member that lags behind gets the store of another one, and its synced watchers continue as if nothing had happened."""
     do.require(current_revision(m) < current_revision(n), "newer")
@@ -883,8 +912,31 @@ watch.mutant(
     "etcd_15220",
     "Progress notifications do not wait for the events that are on the stream.",
     breaks="bookmarkable",
-    actions=[send_progress_at_once],
+    without=[PROGRESS],
     script=Script(("watch_create", *applies(1), "send_progress_at_once"), one, starts_at(1)),
+)
+watch.needs(
+    PROGRESS,
+    "A progress notification overtakes an event. The stream breaks, and the client resumes after that event.",
+    breaks=("resumable", "reliable"),
+    script=Script(
+        ("watch_create", *applies(1), "send_progress_at_once", "stream_ends", "watch_create", *applies(2), "receive_events"),
+        one,
+        starts_at(1),
+    ),
+)
+watch.needs(
+    DELETIONS_KEPT,
+    "A revision deletes one key and puts another. After a compaction to it, a watch gets only the put, and then its progress.",
+    breaks=("resumable", "reliable", "atomic", "bookmarkable"),
+    script=Script(
+        (
+            *(*applies(1), "compact", "compact_remove_deletion", "watch_create", "sync", "receive_events"),
+            *("send_progress", "receive_progress"),
+        ),
+        {**one, "key": 2},
+        starts_at(1),
+    ),
 )
 watch.never(
     "progress_while_behind",

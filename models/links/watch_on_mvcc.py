@@ -47,6 +47,13 @@ def remove_tombstone(do: Joint, m: Member, k: Key, p: Revision) -> None:
 
 
 @link.step
+def remove_deletion(do: Joint, m: Member, k: Key) -> None:
+    """An older release removes the tombstone at the compact revision."""
+    do.below(lower.compact_remove_deletion)
+    do.above(upper.compact_remove_deletion)
+
+
+@link.step
 def restore_snapshot(do: Joint, m: Member, n: Member, r: Revision) -> None:
     """A member gets the backend of another, and restarts its store from that."""
     do.below(lower.restart, state_of=n)

@@ -128,6 +128,8 @@ guards:
     changes:
       - {line: 21, unset: [err], set: {resp: {header: {revision: 5}}}, end: true}
 unseen:
+  - names: [compact_remove_deletion]
+    because: Only older releases do that, and `check` reports a history that shows it.
   - names: [backend_commit, compact_index, compact_remove, compact_remove_tombstone]
     because: They change only what is on the disk, or which records are left that no read may ask for.
   - names: [restart, replay, "*.log_is_replayed"]

@@ -72,6 +72,8 @@ guards:
     changes:
       - {line: 6, set: {got.0.header.revision: 5}, end: true}
 unseen:
+  - names: [compact_remove_deletion, send_progress_at_once]
+    because: Only older releases do that, and `check` reports a history that shows it.
   - names: [stall, make_room, retry_victim, "*.has_room", restore_snapshot, sync_future]
     because: A client sees that its events come late and together, but not whether a full channel or a snapshot is the cause.
   - names: [compact_remove, restart]
