@@ -109,14 +109,20 @@ all_lapses = replica_set.total("all_lapses", Controller, lambda c: ite(has_led(c
 
 
 @replica_set.invariant(layer=1, using=BASICS)
-def own_pods_are_bounded(c: Controller, p: Pod) -> Formula:
+def cache_is_past(c: Controller, p: Pod) -> Formula:
+    """A process has observed only removals that have happened, also if it has stopped since."""
+    return sees_removed(c, p) >> removed(p)
+
+
+@replica_set.invariant(layer=1, using=(*BASICS, "cache_is_past"))
+def own_pods_are_bounded(c: Controller) -> Formula:
     """A process counts as many pods as it has, except for its lapses. So it has no more than the replicas and these."""
     counted = own_pods(c) - lapses(c)
     keeps_count = leads(c) >> (counted <= cached_pods(c) + expected(c))
-    return keeps_count & (counted <= highest_replicas()) & (lapses(c) >= 0) & (sees_removed(c, p) >> removed(p))
+    return keeps_count & (counted <= highest_replicas()) & (lapses(c) >= 0)
 
 
-@replica_set.corollary(using=["expects_own_requests", "own_pods_are_bounded"], source="ReplicaSet; ControllerExpectations")
+@replica_set.corollary(using=["expects_own_requests", "cache_is_past", "own_pods_are_bounded"], source="ReplicaSet")
 def pods_are_bounded() -> Formula:
     """A ReplicaSet has no more active pods than its highest number of replicas for each leader that has created some of them,
     plus one for each lapse. A lapse is a creation whose response is lost or whose expectation expires, a pod that a stale list
@@ -176,11 +182,16 @@ def leader_counts_all(c: Controller) -> Formula:
     return leads(c) >> (unseen_pods(c) <= expected(c))
 
 
-@replica_set.invariant(using=(*WELL_FORMED, "one_leads"), assumes=FENCED)
+@replica_set.invariant(assumes=FENCED)
 def leader_counts_deletions(c: Controller, p: Pod) -> Formula:
-    """The leader does not rely on pods that it or a former leader has deleted, so none is deleted twice."""
-    is_known = (leads(c) & is_taken_away(p)) >> (sees_removed(c, p) | expects_removal(c, p))
-    return is_known & ((deleting(p) & removed(p)) >> evicted(p))
+    """The leader does not rely on pods that it or a former leader has deleted."""
+    return (leads(c) & is_taken_away(p)) >> (sees_removed(c, p) | expects_removal(c, p))
+
+
+@replica_set.invariant(assumes=FENCED)
+def deleted_once(p: Pod) -> Formula:
+    """No controller deletes a pod that a controller has removed."""
+    return (deleting(p) & removed(p)) >> evicted(p)
 
 
 @replica_set.invariant(using=WELL_FORMED, assumes=FENCED)
