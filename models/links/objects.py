@@ -22,7 +22,7 @@ from kubeproof.models.links.versions import Objects, Versions, add_invariant
 from kubeproof.models.logic import Action, Formula, Script, Specification, exists
 from kubeproof.models.logic.formulas import Sort, Symbol, Variable, conjunction, name_of
 from kubeproof.models.logic.links import Call, Joint, Link
-from kubeproof.models.logic.rewriting import substitute
+from kubeproof.models.logic.rewriting import free_variables, substitute
 
 __all__ = ["Objects", "ObjectsOnApi"]
 
@@ -141,8 +141,10 @@ class ObjectsOnApi:
         objects = versions.objects
         own = {parameter: Variable(_rename(parameter.name), parameter.domain) for parameter in action.parameters}
         step, v, read = _start_write(name, lower, tuple(own.values()), action.says)
-        target = objects.find_object(tuple(own.values()))
         changes = {symbol: update._replace(body=substitute(update.body, own)) for symbol, update in action.updates.items()}
+        # A request may name another object than the one that it changes, as a deletion by name does.
+        changed = {variable for field in objects.fields if field in changes for variable in free_variables(changes[field].body)}
+        target = objects.find_object(sorted(own.values(), key=lambda parameter: parameter not in changed))
         step.require(versions.writes(v, target) & self._is_of_no_kind(v, besides=versions), "its_object")
         assumed = [label for label in action.guards if f"{action.name}.{label}" in self._upper.assumed]
         if read is None:
