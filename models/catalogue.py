@@ -38,8 +38,10 @@ LINKS = (
     "disruption_on_api",
     "volume_binding_on_api",
     "ownership_on_api",
+    "endpoints_on_api",
     "accounts_on_api",
     "nodes_on_api",
+    "taint_eviction_on_api",
     "kubelets_on_api",
     "cloud_on_api",
 )

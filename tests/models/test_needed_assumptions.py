@@ -11,13 +11,13 @@ from kubeproof.models.logic.lassos import find_lasso
 from kubeproof.models.logic.obligations import all_names
 from kubeproof.models.logic.prover import Prover, Task
 from kubeproof.models.logic.unbounded import Status
-from kubeproof.models.taint_eviction import IDLE, scheduled, stranded
+from kubeproof.models.taint_eviction.runs import IDLE, crash, noticed, scheduled, stranded
 
 THEOREMS = {
     "balancers_converge": (load_balancers.spec, load_balancers.one),
-    "lost_pods_are_evicted": (taint_eviction.spec, taint_eviction.pair),
+    "lost_pods_are_evicted": (taint_eviction.spec, taint_eviction.runs.SIZES | {"node": 3, "attempt": 2}),
     "events_are_delivered": (watch.watch, watch.small),
-    "slices_converge": (endpoints.endpoints, endpoints.one),
+    "slices_recover": (endpoints.endpoints, endpoints.runs.one),
     "routes_converge": (routes.routes, routes.one),
     "default_account_exists": (accounts.accounts, accounts.few),
     "tokens_converge": (accounts.accounts, accounts.few),
@@ -37,18 +37,24 @@ RUNS = {
         "fail": (called, ["fail", "start_ensure"]),
     },
     "lost_pods_are_evicted": {
-        "resume": (["pause", *stranded], IDLE),
+        "resume": ([*stranded, "observe", "pause", "report_ready", "deliver_node"], IDLE),
         "time_passes": (scheduled, []),
-        "mark_unready": (stranded, IDLE),
-        "taint": (stranded, IDLE),
-        "observe": ([*stranded, "taint"], IDLE),
+        "mark_unready": ([*stranded, "observe"], IDLE),
+        "taint": ([*stranded, "observe"], IDLE),
+        "apply_taint": ([*stranded, "observe", "taint"], IDLE),
+        "reject_taint": ([*stranded, "observe"], [*IDLE, "taint", "reject_taint"]),
+        "deliver_node": ([*stranded, "observe", "taint", "apply_taint"], [*IDLE, "taint", "apply_taint"]),
+        "deliver_pod": (["restart", "bind", "lose", *noticed], IDLE),
+        "observe": ([*stranded, *noticed], IDLE),
         "evict": (scheduled, IDLE),
-        "untaint": (scheduled, [*IDLE, "untaint", "observe", "taint", "observe"]),
-        "a_node_is_ready": (["pause", "bind", "observe", "lose"], IDLE),
-        "lose": (stranded, [*IDLE, "lose"]),
-        "bind": (scheduled, [*IDLE, "evict", "bind", "observe"]),
-        "restart": (scheduled, [*IDLE, "restart", "observe"]),
-        "change_rate": (stranded, [*IDLE, "change_rate", "change_rate"]),
+        "apply_eviction": ([*scheduled, "evict"], IDLE),
+        "reject_eviction": ([*scheduled, "evict"], [*IDLE, "reject_eviction", "evict"]),
+        "untaint": ([*stranded, "observe"], [*IDLE, "taint", "apply_taint", "untaint"]),
+        "a_node_is_ready": ([*stranded, "observe", "pause"], IDLE),
+        "one_leader_remains": ([*stranded, crash], IDLE),
+        "lose": ([*stranded, "observe", *IDLE, "lose"], [*IDLE, "lose"]),
+        "report_ready": ([*stranded, "observe", "pause", "report_ready"], [*IDLE, *["report_ready", "mark_unready"] * 2]),
+        "change_rate": ([*stranded, "observe"], [*IDLE, "change_rate", "change_rate"]),
     },
     "events_are_delivered": {
         "watch_create": (["apply"], []),
@@ -63,12 +69,14 @@ RUNS = {
         "stream_ends": (["apply"], ["watch_create", "stream_ends"]),
         "restart": (["apply"], ["watch_create", "restart"]),
     },
-    "slices_converge": {
-        "observe_pods": (["change_pods"], []),
-        "observe_service": (["change_service"], []),
-        "sync": (endpoints.pod_changes, []),
-        "publish": (["sync"], []),
-        "withdraw": (["publish", *endpoints.pod_changes, "sync"], []),
+    "slices_recover": {
+        "observe_pods": (["start", "change_pods"], ["enqueue"]),
+        "observe_service": (["start", "change_service"], ["enqueue"]),
+        "observe_slice": (["start", "deliver_slice"], ["enqueue"]),
+        "enqueue": (["start", "give_up"], []),
+        "publish": (["start"], ["enqueue"]),
+        "apply": (["start", "publish"], ["enqueue"]),
+        "withdraw": ([*endpoints.runs.at_rest, *endpoints.runs.pod_changes], ["enqueue"]),
     },
     "routes_converge": {
         "start_pass": (["change_nodes"], []),
@@ -88,6 +96,7 @@ RUNS = {
 """For each assumption, the stem and the cycle of a run that only it excludes."""
 WITHOUT_A_RUN = {
     "numbers_remain": "it is true of the natural numbers",
+    "attempts_remain": "it is true of an infinite sort",
     "stream_is_finite": "it is true of each finite queue, since no response is empty",
     "restore_snapshot": "each one raises a revision, so no finite cycle has one",
 }
@@ -102,7 +111,10 @@ def omit(theorem, name):
 @pytest.mark.parametrize("name", ["balancers_converge", "lost_pods_are_evicted", "events_are_delivered"])
 def test_each_assumption_has_a_run(name):
     given = THEOREMS[name][0].theorems[name].assumptions
-    assert {*given.fair, *given.calm, *given.stable, *given.faults} - WITHOUT_A_RUN.keys() == RUNS[name].keys()
+    assumed = {*given.fair, *given.calm, *given.stable, *given.faults}
+    if "one_leader_remains" in assumed:  # A process starts and stops once, and timeouts are counted, so no cycle has them.
+        assumed -= {"restart", "stop", "time_out"}
+    assert assumed - WITHOUT_A_RUN.keys() == RUNS[name].keys()
 
 
 @pytest.mark.parametrize("spec", [endpoints.endpoints, routes.routes, accounts.accounts], ids=lambda spec: spec.name)
@@ -130,12 +142,6 @@ def test_a_run_misses_the_goal_without(name, assumption):
 def prove(spec, claims):
     prover = Prover({spec.name: spec}, {})
     return {prover(Task(spec.name, name)).status for name in all_names(spec) if name.partition(": ")[2] in claims}
-
-
-def test_pods_are_evicted_although_the_release_taints_in_an_outage():
-    spec = taint_eviction.spec
-    released = replace(spec, actions=spec.actions | {"taint": spec.actions["taint"].without_guard("not_paused")})
-    assert prove(released, {*spec.theorems, *(each.name for each in spec.invariants())}) == {Status.PROVED}
 
 
 def test_no_response_is_empty():

@@ -8,7 +8,7 @@ bug:
   effect: a pod is evicted in an outage of all nodes
   reference: "k/k#111385"
   control: {fixed: true}
-  refused_by: {taint_eviction: taint.not_paused}
+  refused_by: {taint_eviction: pause.no_taint_in_flight}
 distinct:
   - {size: {}, states: 130, release: 1.36}
   - {size: {}, states: 130, release: mixed}

@@ -1,4 +1,4 @@
-"""The refinement mapping from the node lifecycle and taint eviction controllers in a script to models/taint_eviction.py.
+"""The refinement mapping from the node lifecycle and taint eviction controllers in a script to models/taint_eviction.
 
 All is derived from writes, so the controllers' own timers and zone states are not trusted. A toleration counts from the write of
 the taint, which is the earliest time at which it can have been observed. A script is finite, so a node counts as lost only once
@@ -24,14 +24,25 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
+    Abstraction,
+    Elements,
+    PartialRelation,
+    Proposal,
+    Tuples,
+)
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
+from kubeproof.conformance.systems.kubernetes.refinement.taint_eviction import (
+    UNREACHABLE,
+    explain_eviction,
+    explain_taint,
+    read_toleration,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, START, Step
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
-from kubeproof.models import taint_eviction as spec
 from kubeproof.models.logic import forall
+from kubeproof.models.taint_eviction import state as spec
 
-UNREACHABLE = "node.kubernetes.io/unreachable"
 GRACE_S = Fraction(Flags().node_monitor_grace_period)
 TAINT_PERIOD_S = 10
 """The time between two taints at the default node-eviction-rate."""
@@ -43,23 +54,35 @@ class TaintEviction(Abstraction):
     specification = spec.taint_eviction
     kinds = ("leases", "nodes", "pods")
     constants = {spec.grace.symbol: GRACE_S}  # noqa: RUF012
-    progress = Progress(settled=forall(spec.Pod, lambda p: spec.timer(p) >> (spec.time_left(p) <= spec.zero)))
+    progress = Progress(
+        unneeded=frozenset(["attempts_remain"]),
+        settled=forall(
+            spec.Controller, spec.Pod, lambda c, p: (spec.leads(c) & spec.timer(c, p)) >> (spec.time_left(c, p) <= spec.zero)
+        ),
+    )
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
         self._zones = {name(node): labels(node).get(ZONE, "") for node in self.list_versions("nodes")}
         self._hosts = {uid(pod): at(pod, "spec", "nodeName") for pod in self.list_versions("pods") if _is_bound(pod)}
-        self._tolerations = {uid(pod): _read_toleration(pod) for pod in self.list_versions("pods") if _is_bound(pod)}
+        self._tolerations = {uid(pod): read_toleration(pod) for pod in self.list_versions("pods") if _is_bound(pod)}
+        self._names = {uid(pod): name(pod) for pod in self.list_versions("pods") if _is_bound(pod)}
+        self._starts = 0
         self._now = Fraction(START)
         self._heard: dict[str, Fraction] = {}
         """When the grace period of each node has started."""
         self._lost: set[str] = set()
         self._ready: set[str] = set()
         self._tainted: set[str] = set()
+        self._created: set[str] = set()
         self._bound: set[str] = set()
         self._stopped: set[str] = set()
-        self._is_paused = False
+        self._paused_at: Fraction | None = None
         self._due: dict[str, Fraction] = {}
+
+    @property
+    def _process(self) -> str:
+        return f"process {self._starts}"
 
     def list_fixed_elements(self) -> Elements:
         return {spec.Node: [*self._zones], spec.Zone: [*self._zones.values()], spec.Pod: [*self._hosts]}
@@ -68,20 +91,37 @@ class TaintEviction(Abstraction):
         return {
             spec.zone: self._zones.items(),
             spec.node: self._hosts.items(),
+            spec.name: self._names.items(),
             spec.tolerates: [pod for pod, seconds in self._tolerations.items() if seconds is None],
             spec.toleration: [(pod, Fraction(seconds or 0)) for pod, seconds in self._tolerations.items()],
         }
 
     def compute_state(self) -> Tuples:
-        return {
+        process = self._process
+        state: Tuples = {
             spec.lost: self._lost,
             spec.ready: self._ready,
             spec.tainted: self._tainted,
             spec.bound: self._bound,
             spec.stopped: self._stopped,
-            spec.paused: [()] if self._is_paused else [],
-            spec.timer: self._due,
-            spec.time_left: [(pod, max(due - self._now, Fraction(0))) for pod, due in self._due.items()],
+            spec.created: self._created,
+            spec.leads: [process] if self._starts else [],
+            spec.tainting: (),
+            spec.evicting: (),
+        }
+        if not self._starts:
+            return state
+        memory = {
+            spec.sees_ready: self._ready,
+            spec.sees_tainted: self._tainted,
+            spec.sees_bound: self._bound,
+            spec.timer: {*self._due},
+        }
+        return {
+            **state,
+            **{PartialRelation(relation, process): [(process, key, True) for key in keys] for relation, keys in memory.items()},
+            PartialRelation(spec.paused): [(process, self._paused_at is not None)],
+            spec.time_left: [(process, pod, max(due - self._now, Fraction(0))) for pod, due in self._due.items()],
         }
 
     def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
@@ -89,9 +129,13 @@ class TaintEviction(Abstraction):
             self._now += passage
             yield "time_passes", {"d": passage}
         if step.name == CRASH:
+            yield "stop", {"c": self._process}
+        if step.name == CRASH or not self._starts:
+            self._starts += 1
+            self._paused_at = None
             self._due.clear()
             self._heard = dict.fromkeys(self._heard, self._now)
-            yield "restart", {}
+            yield "restart", {"c": self._process}
         yield from super().follow(writes, step)
         yield from self._follow_rates()
         yield from self._follow_timers(may_cancel=step.name == CAUGHT_UP)
@@ -109,7 +153,12 @@ class TaintEviction(Abstraction):
             pod = uid(write.value)
             self._bound ^= {pod}
             self._due.pop(pod, None)
-            yield "bind" if pod in self._bound else "evict", {"p": pod}
+            if pod in self._bound:
+                self._created.add(pod)
+                yield "bind", {"p": pod}
+            else:
+                yield from explain_eviction(self._process, pod, pod)
+            yield "deliver_pod", {"c": self._process, "p": pod, "is_bound": pod in self._bound}
 
     def _explain_node(self, node: str, value: Object | None) -> Iterator[Proposal]:
         self._heard.setdefault(node, self._now)
@@ -125,13 +174,22 @@ class TaintEviction(Abstraction):
         is_tainted = any((each["key"], each["effect"]) == (UNREACHABLE, "NoExecute") for each in items(value, "spec", "taints"))
         if is_tainted != (node in self._tainted):
             self._tainted ^= {node}
-            yield "taint" if is_tainted else "untaint", {"n": node}
+            yield from self._explain_taint(node) if is_tainted else [("untaint", {"n": node})]
+        yield "deliver_node", {"c": self._process, "n": node, "is_ready": is_ready, "is_tainted": is_tainted}
+
+    def _explain_taint(self, node: str) -> list[Proposal]:
+        decision, arrival = explain_taint(self._process, node)
+        if self._paused_at != self._now:
+            return [decision, arrival]
+        # The rates become zero only at the end of the pass that finds no node ready, so the decision has preceded that.
+        return [("resume", {"c": self._process}), decision, ("pause", {"c": self._process}), arrival]
 
     def _follow_rates(self) -> Iterator[Proposal]:
-        if self._is_paused == bool(self._ready):
-            self._is_paused = not self._ready
+        is_paused = self._paused_at is not None
+        if is_paused == bool(self._ready):
+            self._paused_at = None if is_paused else self._now
             self._heard = dict.fromkeys(self._heard, self._now)
-            yield "pause" if self._is_paused else "resume", {}
+            yield "resume" if is_paused else "pause", {"c": self._process}
         for zone in sorted({*self._zones.values()}):
             nodes = {node for node in self._heard if self._zones.get(node) == zone}
             unready = len(nodes - self._ready)
@@ -145,24 +203,14 @@ class TaintEviction(Abstraction):
             is_tainted = self._hosts[pod] in self._tainted
             if is_tainted and seconds is not None and pod not in self._due:
                 self._due[pod] = self._now + seconds
-                yield "observe", {"p": pod}
+                yield "observe", {"c": self._process, "p": pod}
             elif may_cancel and not is_tainted and pod in self._due:
                 del self._due[pod]
-                yield "observe", {"p": pod}
+                yield "observe", {"c": self._process, "p": pod}
 
 
 def _is_bound(pod: Object | None) -> bool:
     return bool(at(pod, "spec", "nodeName")) and not is_deleted(pod)
-
-
-def _read_toleration(pod: Object) -> int | None:
-    """Return for how many seconds a pod tolerates an unreachable node, or None if there is no limit."""
-    matching = (
-        each.get("tolerationSeconds")
-        for each in items(pod, "spec", "tolerations")
-        if each.get("key", UNREACHABLE) == UNREACHABLE and each.get("effect", "NoExecute") == "NoExecute"
-    )
-    return next(matching, 0)
 
 
 def _list_unsupported(script: Script) -> list[str]:

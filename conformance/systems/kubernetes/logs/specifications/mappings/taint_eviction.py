@@ -1,8 +1,9 @@
-"""Maps the evictions for taints in logs to models/taint_eviction.py. Each taint NoExecute counts like that of a lost node."""
+"""Maps the evictions for taints in logs to models/taint_eviction. Each taint NoExecute counts like that of a lost node."""
 
 from __future__ import annotations
 
 from fractions import Fraction
+from functools import cache
 from math import ceil, inf
 
 from kubeproof.conformance.refinement.judge import StepChecker
@@ -14,14 +15,14 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, has,
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, UPDATES, Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision, make_step_checker
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.taint_eviction import CONTROLLER, explain_eviction, explain_taint
 from kubeproof.conformance.systems.kubernetes.rules.nodes import NODE_CONTROLLER, compute_toleration_s
-from kubeproof.models import taint_eviction as spec
+from kubeproof.models.taint_eviction import state as spec
 
 NEEDS = "a pod that is evicted for a taint, with the bodies of its node"
 CHOICES = f"{ANY_LAG}; a pod's shortest toleration counts, from the first taint NoExecute that the cache may have had"
-SUCCESSOR = "the controller evicts by name, and has hit the successor of a pod that was due"
 _CONFIGURATION: Tuples = {spec.grace.symbol: [(Fraction(0),)], spec.zone: [("node", "zone")]}
 
 
@@ -34,12 +35,18 @@ def _decide_eviction(checker: StepChecker, write: Write, history: History) -> De
     if not decision.rejection:
         return decision
     earlier = {uid(pod): pod for pod in versions if uid(pod) != uid(write.value)}
-    runs = [_explain([pod], Cached(history, "nodes", ("", node_of(pod))), history) for pod in earlier.values()]
-    is_successor = runs and not decide(checker, runs).rejection
-    return decision._replace(caveat=SUCCESSOR) if is_successor else add_doubt(decision, nodes)
+    runs = [_explain([pod], Cached(history, "nodes", ("", node_of(pod))), history, "successor") for pod in earlier.values()]
+    if runs and not (by_name := decide(_make_released_checker(), runs)).rejection:
+        return by_name
+    return add_doubt(decision, nodes)
 
 
-def _explain(pods: list[Object], nodes: Cached, history: History) -> Run:
+@cache
+def _make_released_checker() -> StepChecker:
+    return make_step_checker(spec.taint_eviction.without(spec.BY_UID))
+
+
+def _explain(pods: list[Object], nodes: Cached, history: History, victim: str = "pod") -> Run:
     tainted = [node for node in nodes if taints(node, "NoExecute")]
     tolerated_s = min((compute_toleration_s(pod, node) for pod in pods for node in tainted), default=0)
     # The timer of a taint keeps running when another taint replaces it (pkg/controller/tainteviction, processPodOnNode).
@@ -48,18 +55,21 @@ def _explain(pods: list[Object], nodes: Cached, history: History) -> Run:
     passed_s = min(history.now + history.skew_s - _find_first_taint(nodes), toleration_s) if tainted else 0
     state: Tuples = {
         **_CONFIGURATION,
-        spec.node: [("pod", "node")],
+        spec.node: [("pod", "node"), ("successor", "node")],
         spec.tolerates: list_if(tolerated_s == inf, "pod"),
-        spec.toleration: [("pod", Fraction(toleration_s))],
-        spec.time_left: [("pod", Fraction(0))],
+        spec.toleration: [("pod", Fraction(toleration_s)), ("successor", Fraction(0))],
+        spec.name: [("pod", "name"), ("successor", "name")],
+        spec.tainted: list_if(tainted, "node"),
     }
     calls: list[Proposal] = [
         ("bind", {"p": "pod"}),
-        *([("taint", {"n": "node"})] if tainted else []),
-        ("observe", {"p": "pod"}),
+        ("restart", {"c": CONTROLLER}),
+        ("observe", {"c": CONTROLLER, "p": "pod"}),
         ("time_passes", {"d": Fraction(max(ceil(passed_s), 0))}),
-        ("evict", {"p": "pod"}),
     ]
+    if victim != "pod":
+        calls += [("delete", {"p": "pod"}), ("bind", {"p": victim})]
+    calls += explain_eviction(CONTROLLER, "pod", victim)
     return Run.of(spec.taint_eviction, state, calls)
 
 
@@ -74,14 +84,15 @@ def _find_first_taint(nodes: Cached) -> float:
 
 
 def _follow_node(checker: StepChecker, write: Write, _history: History) -> Decision | None:
-    actions = []
+    calls: list[Proposal] = []
+    is_tainted = bool(taints(write.new, "NoExecute"))
+    if bool(taints(write.old, "NoExecute")) != is_tainted:
+        calls += explain_taint(CONTROLLER, "node") if is_tainted else [("untaint", {"n": "node"})]
     if has(write.old, "Ready") != has(write.new, "Ready"):
-        actions.append("report_ready" if has(write.new, "Ready") else "mark_unready")
-    if bool(taints(write.old, "NoExecute")) != bool(taints(write.new, "NoExecute")):
-        actions.append("taint" if taints(write.new, "NoExecute") else "untaint")
-    if not actions:
+        calls.append(("report_ready" if has(write.new, "Ready") else "mark_unready", {"n": "node"}))
+    if not calls:
         return None
-    return follow(checker, Run.of(spec.taint_eviction, _CONFIGURATION, [(action, {"n": "node"}) for action in actions]))
+    return follow(checker, Run.of(spec.taint_eviction, {**_CONFIGURATION, spec.leads: [CONTROLLER]}, calls))
 
 
 ORACLES = (

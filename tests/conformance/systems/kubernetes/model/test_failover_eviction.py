@@ -1,0 +1,116 @@
+"""The eviction from lost nodes obeys its specification under each fault, reaches its bound, and fails with a planted bug."""
+
+from dataclasses import replace
+from importlib import import_module
+
+import pytest
+
+from kubeproof.conformance.explore.whole import WholeExploration
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.goals import check_theorems
+from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
+from kubeproof.conformance.systems.kubernetes.model.failover import faults, model
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import EVICTION
+from kubeproof.conformance.systems.kubernetes.objects.fields import is_deleted
+from kubeproof.impl.client.requests import PODS, delete_by_name
+from kubeproof.impl.client.view import key_of
+from kubeproof.impl.release import Release
+
+EVICTOR = import_module("kubeproof.impl.controllers.taint_eviction")
+LIFECYCLE = import_module("kubeproof.impl.controllers.node_lifecycle")
+
+
+def search(**settings):
+    """Explore a cluster without its own properties, which would end the search at a planted bug."""
+    made = model(**{"workload": "replicaset", "fault": "none", "outages": 1, "delays": 0} | settings)
+    exploration = WholeExploration(replace(made, always=(), recoverable=(), eventually=()), Limits())
+    exploration.run()
+    return exploration
+
+
+def find_rejections(exploration):
+    made = exploration.model
+    return {
+        each.why.reason for each in refine(find_refinement_map("taint_eviction", made), made, exploration.taken_steps()).refused
+    }
+
+
+def list_targets(move):
+    """Return for each pod that a move evicts the UID that the request was meant for."""
+    exchanges = move.effect.exchanges if move.task.kind == EVICTION else ()
+    deletions = [each for each in exchanges if each.has_changed and each.request.value["method"] == "DELETE"]
+    return [each.request.value.get("about", each.before.uid) for each in deletions if not is_deleted(each.before.value)]
+
+
+def count_most_victims(cluster):
+    """Return the most pods that the evictions for one pod delete. Its count lasts while the one delay is about that pod."""
+    reached = [(state, 0) for state in cluster.initial()]
+    known = {*reached}
+    most = 0
+    for state, before in reached:
+        for move in cluster.list_moves(state):
+            if move.beyond:
+                continue
+            delays = [delay for delay in (*state.delays, move.begun) if delay and delay.task.kind == EVICTION]
+            victims = before + sum(list_targets(move).count(delay.items[-1].value["about"]) for delay in delays)
+            most = max(most, victims)
+            after = move.after, victims if move.after.delays else 0
+            if after not in known:
+                known.add(after)
+                reached.append(after)
+    return most
+
+
+@pytest.mark.parametrize(
+    ("fault", "leaders", "lost"),
+    [
+        ("pause", 2, 0),
+        pytest.param("none", 1, 0, marks=pytest.mark.slow),
+        pytest.param("apiserver", 1, 1, marks=pytest.mark.slow),
+    ],
+)
+def test_the_search_reaches_the_bound(fault, leaders, lost):
+    assert count_most_victims(model(workload="statefulset", fault=fault, outages=1).system) == leaders + lost
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", [Release.V1_34, Release.V1_36])
+@pytest.mark.parametrize(
+    "settings",
+    [
+        *[{"fault": fault, "outages": int(fault != faults.NODE)} for fault in faults.KINDS],
+        {"fault": "pause,apiserver", "faults": 2},
+        {"workload": "statefulset"},
+    ],
+)
+def test_each_fault_refines_the_specification(settings, release):
+    assert not find_rejections(search(**settings, delays=1, release=release))
+
+
+def test_an_eviction_from_an_untainted_node_is_rejected(monkeypatch):
+    monkeypatch.setattr(EVICTOR, "tolerance_s", lambda *_: 0)
+    assert find_rejections(search(fault="crash", nodes=1)) == {"evict.is_scheduled"}
+
+
+def test_a_taint_for_a_ready_node_is_rejected(monkeypatch):
+    swap = LIFECYCLE.Pass._swap
+    monkeypatch.setattr(LIFECYCLE.Pass, "_swap", lambda self, _, ready: swap(self, self._nodes[0], ready))
+    assert "taint.is_unready" in find_rejections(search())
+
+
+def test_a_second_deletion_for_one_event_is_rejected(monkeypatch):
+    end_pod = EVICTOR.end_pod
+
+    def end_twice(release, fixes, pod, *given, **options):
+        yield from end_pod(release, fixes, pod, *given, **options)
+        yield delete_by_name(PODS.path(*key_of(pod)))
+
+    monkeypatch.setattr(EVICTOR, "end_pod", end_twice)
+    assert find_rejections(search()) == {"evict.is_scheduled"}
+
+
+def test_a_controller_that_removes_no_taint_does_not_recover(monkeypatch):
+    monkeypatch.setattr(LIFECYCLE.Pass, "_clear", lambda *_: ())
+    exploration = search()
+    outcomes = check_theorems([find_refinement_map("taint_eviction", exploration.model)], exploration, Limits())
+    assert outcomes["taint_eviction.taints_recover"].lasso

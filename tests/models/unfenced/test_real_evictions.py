@@ -1,0 +1,63 @@
+"""The real eviction controller reaches the bound on evicted pods, and forgets an eviction that has failed five times."""
+
+import pytest
+
+from kubeproof.conformance.systems.kubernetes.objects.fields import is_deleted, taints
+from kubeproof.impl.client.requests import NODES, PODS
+from tests.timing import wait_until
+
+pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("processes")]
+
+CONTROLLERS = "nodelifecycle,taint-eviction-controller"
+FLAGS = {"node-monitor-grace-period": "1h", "node-monitor-period": "1s", "min-resync-period": "1s"}
+
+
+@pytest.fixture
+def leader(cluster):
+    cluster.create_node("lost")
+    cluster.create_node("healthy")
+    cluster.create_pod("web", nodeName="lost")
+    return cluster.elect(CONTROLLERS, FLAGS)
+
+
+def report_node(cluster, status):
+    cluster.patch(NODES, "lost/status", status={"conditions": [{"type": "Ready", "status": status}]})
+
+
+def wait_for_eviction(cluster):
+    wait_until(lambda: is_deleted(cluster.get(PODS, "web")), every_s=0.2)
+
+
+def replace_evicted_pod(cluster):
+    wait_for_eviction(cluster)
+    cluster.remove(PODS, "web")
+    cluster.create_pod("web", nodeName="healthy", tolerations=[{"operator": "Exists"}])
+
+
+def test_two_leaders_and_a_lost_response_evict_three_pods(cluster, leader):
+    first, retry = [leader.hold_request("DELETE", "/pods/web$") for _ in range(2)]
+    report_node(cluster, "Unknown")
+    first.time_out()
+    retry.wait()
+    leader.kill()
+    successor = cluster.elect(CONTROLLERS, FLAGS)
+    replace_evicted_pod(cluster)
+    for request in (first, retry):
+        request.apply()
+        replace_evicted_pod(cluster)
+    report_node(cluster, "True")
+    wait_until(lambda: not taints(cluster.get(NODES, "lost"), "NoExecute"), every_s=0.2)
+    successor.settle()
+    assert cluster.list_active_pods() == ["web"]
+
+
+def test_an_abandoned_eviction_outlasts_resyncs_but_not_its_leader(cluster, leader):
+    attempts = [leader.hold_request("DELETE", "/pods/web$") for _ in range(5)]
+    report_node(cluster, "Unknown")
+    for attempt in attempts:
+        attempt.time_out()
+    leader.settle(6)
+    assert cluster.list_active_pods() == ["web"]
+    leader.kill()
+    cluster.elect(CONTROLLERS, FLAGS)
+    wait_for_eviction(cluster)
