@@ -117,6 +117,8 @@ class _Rule:
                 yield f"enabled {helper.name}", partial(self._is_enabled, helper)
             yield f"lowers {helper.name}", partial(self._lowers, helper)
         for action in self._calm_actions:
+            if self._always_helps(action):
+                continue
             if not ranked.isdisjoint(action.updates):
                 yield f"keeps {action.name}", partial(self._keeps, action)
             for helper in helpers:
@@ -127,6 +129,13 @@ class _Rule:
         for action in self._spec.actions.values():
             if not action.updates.keys().isdisjoint(symbols_of(theorem.when)):
                 yield f"waits {action.name}", partial(self._still_waits, action)
+
+    def _always_helps(self, action: Action) -> bool:
+        """Whether each calm step of an action is helpful. Then `lowers` implies `keeps` and `stays` for its steps."""
+        helpful = self._theorem.helpful
+        if action.name not in helpful or helpful[action.name] is not None:
+            return False
+        return self._assumptions.fair[action.name].only.formula is TRUE
 
     def _of_part(self, part: Part) -> Iterator[tuple[str, Callable[[], Premise]]]:
         inputs = {symbol for term in part.inputs for symbol in symbols_of(term)}
