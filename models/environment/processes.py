@@ -29,6 +29,9 @@ from kubeproof.models.logic.formulas import Sort, Symbol, Variable, conjunction,
 from kubeproof.models.logic.rewriting import closed, make_arguments, symbols_of
 from kubeproof.models.logic.specification import Kind, Property
 
+HAS_LED = "has_led"
+"""Each specification on the environment has a relation of this name."""
+
 
 class Environment:
     """Adds processes, caches and requests to the specification of a component.
@@ -42,7 +45,7 @@ class Environment:
         self._process = process
         self.stored = tuple(stored)
         self.leads = spec.relation(leads, process, says="the process acts as leader, whether or not it still holds the Lease")
-        self.has_led = spec.relation("has_led", process, ghost=True, says="the process has acted as leader at some time")
+        self.has_led = spec.relation(HAS_LED, process, ghost=True, says="the process has acted as leader at some time")
         self.caches: list[Cache] = []
         self._requests: list[Requests] = []
         self._memory: list[Relation | Function] = []

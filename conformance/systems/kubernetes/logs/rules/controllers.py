@@ -231,7 +231,8 @@ class Controllers(of_logs.Rule):
     def _report(self, rule: Rule, tally: Tally, suspect: Suspect) -> None:
         if not self.history.has_lost_nothing():
             return
-        finding = self._find_excuse(rule.id, suspect)
+        former_leaders = self._list_former_leaders(suspect)
+        finding = self._find_excuse(rule.id, suspect, former_leaders)
         if finding.excuse:
             self.findings.add(finding)
             tally.skipped[finding.excuse.effect] += 1
@@ -239,7 +240,7 @@ class Controllers(of_logs.Rule):
                 self.excused.append(finding)
         elif rule is only_own_pods_are_bound and self._is_other_scheduler(suspect.sender):
             tally.skipped["another scheduler has bound them; name its profile with --scheduler-profile"] += 1
-        elif doubt := self._find_doubt(suspect):
+        elif doubt := self._find_doubt(suspect, former_leaders):
             self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=doubt))
         else:
             justifies = f"no state of the {suspect.lag_s:.0f} s before justifies this write; --cache-lag sets that time"
@@ -248,20 +249,20 @@ class Controllers(of_logs.Rule):
             justifies = self.edges.qualify(justifies, suspect.time)
             self.violated(rule.id, suspect, suspect.sentence, *suspect.about, (suspect.place, justifies))
 
-    def _find_excuse(self, id_: str, suspect: Suspect) -> LogFinding:
+    def _find_excuse(self, id_: str, suspect: Suspect, former_leaders: set[str]) -> LogFinding:
         """Return the finding of a suspect, with an excuse if a former leader, a webhook or a known flaw has caused it."""
         involved = {self.processes.actors[actor].process for actor in (suspect.sender, *suspect.writers)}
-        handover = Handover(involved, self._list_former_leaders(suspect))
+        handover = Handover(involved, former_leaders)
         finding = match_former_leader(make_finding(id_, suspect, suspect.sentence, (suspect.place, "this write")), handover)
         if finding.excuse:
             return finding
         return match_hazards(blame_webhooks(finding, suspect.webhooks), suspect.code, *CODED_HAZARDS)
 
-    def _find_doubt(self, suspect: Suspect) -> str:
+    def _find_doubt(self, suspect: Suspect, former_leaders: set[str]) -> str:
         """Return why the logs do not prove that a suspect is wrong, or ""."""
         if doubt := suspect.doubt or self._find_incomplete(suspect.kinds, suspect.first, suspect.last, suspect.scopes):
             return doubt
-        if self._list_former_leaders(suspect) or self._may_hide_former_leader(suspect):
+        if former_leaders or self._may_hide_former_leader(suspect):
             return NEAR_HANDOVER
         return AT_END if self._may_lack_cause(suspect) else self._find_filtered(suspect)
 

@@ -39,6 +39,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision, make_step_checker
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker
 from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Check, Mismatch, Rule
+from kubeproof.models.environment.processes import HAS_LED
 
 OVERTAKEN = "another request has changed the object during its deletion"
 UNFENCED = "its sender had not observed a write of another leader; the properties that assume fencing do not apply"
@@ -197,6 +198,12 @@ class Writers(Controllers):
     def __init__(self, oracles: Sequence[WriteOracle], scores: Mapping[str, Score], lag_s: float | None, shared: Shared) -> None:
         super().__init__(shared, _Tallies(oracles, scores, lag_s, shared))
         self._scores = scores
+        self._has_any_lag = lag_s is None
+
+    def _allows_for_rivals(self, score: Score, suspect: Suspect) -> bool:
+        """Whether a rejection has taken all into account that another leader can cause, so that none excuses it."""
+        is_on_environment = any(symbol.name == HAS_LED for symbol in score.specification.symbols)
+        return is_on_environment and self._has_any_lag and bool(self.processes.name_candidate(suspect.sender))
 
     def _conclude(self) -> None:
         for name, tally in self._summary.tallies.items():
@@ -227,7 +234,11 @@ class Writers(Controllers):
                 what, _, why = suspect.sentence.rpartition(_BUT)
                 about = ObjectName(suspect.resource, suspect.name)
                 rejection = Rejection(suspect.place, about, what, why, suspect.code, suspect.about)
-                excuse = self._find_excuse(name, suspect).excuse
+                former_leaders = set() if self._allows_for_rivals(score, suspect) else self._list_former_leaders(suspect)
+                excuse = self._find_excuse(name, suspect, former_leaders).excuse
                 score.reject(
-                    rejection, doubt=self._find_doubt(suspect), excuse=excuse, hypothesis=tally.excluded.get(suspect.place, "")
+                    rejection,
+                    doubt=self._find_doubt(suspect, former_leaders),
+                    excuse=excuse,
+                    hypothesis=tally.excluded.get(suspect.place, ""),
                 )

@@ -64,8 +64,8 @@ def test_each_pod_of_another_leader_meets_only_one_expectation(tmp_path):
     events = [json.loads(line) for line in gzip.decompress(path.read_bytes()).splitlines()][:27]
     line = append_creation(events)
     result = kubeproof.check(write(tmp_path / "audit.log", events), spec="replica_set")
-    assert result.verdict != "holds"
-    assert f"line {line}: replicaset-controller creates pod replicas/surplus" in result.message
+    assert (result.verdict, result.line) == ("violated", line)
+    assert "replicaset-controller creates pod replicas/surplus" in result.message
 
 
 def is_by_user(event):
