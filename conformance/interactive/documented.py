@@ -15,6 +15,7 @@ WORKLOADS = {
     "disruption-budget": "Pods are evicted under a PodDisruptionBudget.",
     "orphan-deletion": "A ReplicaSet is deleted, and its pods are to be orphaned.",
     "foreground-deletion": "A ReplicaSet is deleted in the foreground.",
+    "service": "A ReplicaSet and its Service are created.",
 }
 FAULTS = {
     "crash": "A leader exits, and another replica takes over.",

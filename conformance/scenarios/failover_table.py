@@ -114,7 +114,7 @@ class Table:
 
 def _select_cells(settings: Sequence[str], *, has_pairs: bool) -> Iterator[Cell]:
     given = {key: value for key, _, value in [setting.partition("=") for setting in settings]}
-    rows = [given["workload"]] if given.get("workload") else [*WORKLOADS]
+    rows = [given["workload"]] if given.get("workload") else [name for name in WORKLOADS if WORKLOADS[name].is_in_overview]
     columns = [given["fault"]] if "fault" in given else [*FAULTS]
     pairs = []
     if has_pairs:

@@ -1,6 +1,8 @@
 recordings:
   - files: &log audit/slices.log.gz
-    actions: [change_pods, change_service, observe_pods, observe_service, sync, publish, withdraw]
+    actions: &actions [start, change_pods, change_service, observe_pods, observe_service, sync, publish, withdraw, apply]
+  - files: audit/two-leaders-slices.log.gz
+    actions: *actions
 guards:
   publish.has_selector:
     says: A Service of the type ExternalName gets endpoints.
@@ -28,5 +30,11 @@ guards:
     file: *log
     changes: [{line: 19, drop: true}]
 unseen:
-  - names: ["change_*.is_later", "observe_*.never_goes_back", "observe_*.was_written"]
+  - names: ["change_*.is_later", "observe_*.never_goes_back", "observe_*.was_stored"]
     because: No log shows a cache, so only states that were written, in their order, are tried for it.
+  - names: [enqueue, give_up, time_out, "miss_*", observe_node, observe_slice, deliver_slice, discard, "*.has_own_writes", publish.has_node, publish.is_no_duplicate]
+    because: No log shows the queue, the tracker, or the cached slices and nodes of a controller.
+  - names: [stop, "start.*", "*.leads"]
+    because: A write does not say since when its sender has led. It is explained as that of a leader which has just started.
+  - names: [reject, "*.new_write", apply.requested]
+    because: Only applied writes are read, and an event of an audit log is a request together with its effect.

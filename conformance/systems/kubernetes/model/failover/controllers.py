@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS
+from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS, SLICES
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PODS, REPLICA_SETS
 from kubeproof.impl.controllers.bugs import Bugs
@@ -18,6 +18,7 @@ from kubeproof.impl.controllers.cron_job import cron_job
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.deployment import deployment_controller
 from kubeproof.impl.controllers.disruption import DISRUPTION
+from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.options import DEFAULT
@@ -46,6 +47,7 @@ OWNERS: Mapping[str, Owner] = {
     "cronjobs": Owner(lambda _, fixes: cron_job(DEFAULT.time_zones, fixes), ("cronjobs", "jobs"), has_timeouts=False),
     # A watch lags for less than the two minutes after which this controller forgets an eviction.
     BUDGETS: Owner(lambda *_: DISRUPTION, (BUDGETS, "pods"), has_timeouts=False),
+    "services": Owner(lambda bugs, _: endpoint_slices(DEFAULT, bugs=bugs), ("pods", SLICES)),
 }
 CLAIM_PROTECTION = "claim protection"
 

@@ -33,6 +33,9 @@ CONTAINERS, OUTAGES, CLOCKS = NOT_STORED = "containers", "outages", "clocks"
 """Collections outside of etcd: what runs on the nodes, the nodes whose kubelets reach no API server, and a CronJob's time."""
 CLAIMS = "persistentvolumeclaims"
 BUDGETS = "poddisruptionbudgets"
+SLICES = "endpointslices"
+ADDRESS = "address"
+"""The annotation with the IP address that a pod has while it runs. Other pods have none, since no component would read it."""
 OLD = "app:1"
 NEW = "app:2"
 NOW = START + 3600
@@ -188,12 +191,14 @@ def normalize_stored(value: Object, token: str) -> Item:
     metadata = dict(value["metadata"])
     metadata.pop("managedFields", None)
     # A StatefulSet's pod has a generateName too, but its name matters. It is that of its host.
-    if metadata.pop("generateName", None) and value["spec"].get("hostname") != metadata["name"]:
-        metadata["name"] = token
+    if metadata.pop("generateName", None) and value.get("spec", {}).get("hostname") != metadata["name"]:
+        metadata["name"] = token.removeprefix(f"{kind}:")  # The token of an existing object is its UID.
     if kind == "Deployment":
         metadata.pop("annotations", None)
     metadata |= {"uid": token if kind == "Pod" else f"{kind}:{metadata['name']}", "resourceVersion": "2", "generation": 1}
     status = {"status": _reduce_status(kind, value.get("status") or {}, "ownerReferences" in metadata)} if "spec" in value else {}
+    if (address := metadata.get("annotations", {}).get(ADDRESS)) and status["status"].get("phase") == "Running":
+        status["status"] |= {"podIP": address, "podIPs": [{"ip": address}]}
     item = Item(_TIME.sub(timestamp(START), _encode(value | {"metadata": metadata} | status)))
     if kind in _KEPT_TIMES and (time := value["status"].get(_KEPT_TIMES[kind])):
         return Item.intern(item.value | {"status": item.value["status"] | {_KEPT_TIMES[kind]: time}})

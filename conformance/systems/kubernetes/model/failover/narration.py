@@ -49,13 +49,21 @@ _KINDS = {
     "jobs": "Job",
     "cronjobs": "CronJob",
     BUDGETS: "PodDisruptionBudget",
+    "services": "Service",
 }
 _CASCADES = {"orphan": "orphan", "foregroundDeletion": "foreground"}
 """The values of kubectl's --cascade, by the finalizers that they add."""
-_CONTROLLERS = _KINDS | {NODE_MONITOR: NODE_MONITOR, EVICTION: EVICTION, RELEASE: "Job", CLAIM_PROTECTION: "PVC protection"}
+_CONTROLLERS = _KINDS | {
+    NODE_MONITOR: NODE_MONITOR,
+    EVICTION: EVICTION,
+    RELEASE: "Job",
+    CLAIM_PROTECTION: "PVC protection",
+    "services": "EndpointSlice",
+}
 COLLECTIONS = {name: f"{kind}s" for name, kind in _KINDS.items()} | {
     "pods": "pods",
     "controllerrevisions": "ControllerRevisions",
+    "endpointslices": "EndpointSlices",
     CLAIMS: "PersistentVolumeClaims",
 }
 

@@ -16,9 +16,9 @@ _NODE_COLLECTIONS = frozenset(("nodes", CONTAINERS, OUTAGES))
 
 @cache
 def select_for_workloads(items: Items) -> Items:
-    """Return the objects that concern the workload controllers. Only that of DaemonSets reads nodes."""
-    has_daemons = any(item.collection == "daemonsets" for item in items)
-    omitted = _NODE_COLLECTIONS - {"nodes"} if has_daemons else _NODE_COLLECTIONS
+    """Return the objects that concern the workload controllers. Only those of DaemonSets and Services read nodes."""
+    reads_nodes = any(item.collection in ("daemonsets", "services") for item in items)
+    omitted = _NODE_COLLECTIONS - {"nodes"} if reads_nodes else _NODE_COLLECTIONS
     return intern_tuple([item for item in items if item.collection not in omitted])
 
 

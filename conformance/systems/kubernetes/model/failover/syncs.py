@@ -516,10 +516,10 @@ def select_relevant(items: Items, task: Task, collection: str) -> Items:
 
 
 def _select_owned(items: Items, task: Task, collection: str) -> Items:
-    """Return the owner that a key names, or what it owns. The one budget covers all pods, and all claims have one StatefulSet."""
+    """Return the owner that a key names, or what it owns. A budget or Service covers all pods; claims have one StatefulSet."""
     if collection == task.kind:
         return tuple([item for item in items if item.collection == collection and item.name == task.name])
-    if task.kind == BUDGETS or collection == CLAIMS:
+    if task.kind in (BUDGETS, "services") or collection == CLAIMS:
         return tuple(select_collection(items, collection))
     return tuple([item for item in items if item.collection == collection and item.owner.partition(":")[2] == task.name])
 

@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import users
 from kubeproof.conformance.systems.kubernetes.model.failover.components import make_container
 from kubeproof.conformance.systems.kubernetes.model.failover.given import CREATION, EVICTION, ROLLOUT, SCALING, Budget, Given
 from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME as NAME
-from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, NEW, OLD, Item, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import ADDRESS, CONTAINERS, NEW, OLD, SLICES, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.users import Operation
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT, LABELS, create_object
 from kubeproof.conformance.systems.kubernetes.objects import fields
@@ -27,6 +27,7 @@ from kubeproof.impl.client.requests import (
     JOBS,
     POD_DISRUPTION_BUDGETS,
     REPLICA_SETS,
+    SERVICES,
     STATEFUL_SETS,
     Object,
     Resource,
@@ -54,6 +55,8 @@ class Workload:
     scalings_min = 0
     allows_shortcuts = True
     """Whether nothing depends on its terminating pods, or on the absence of a pod, as shortcuts.py assumes."""
+    is_in_overview = True
+    """Whether the table of all workloads and faults has a row for it."""
 
     def __init__(self, given: Given = Given()) -> None:  # noqa: B008 (it is immutable)
         self.given = given
@@ -278,6 +281,27 @@ class DeletedReplicaSet(ReplicaSet):
         return [] if is_deleted(own) else [users.delete_owner(self.path, self.policy)]
 
 
+class ExposedReplicaSet(ReplicaSet):
+    """A new ReplicaSet with a Service. That is headless, since the allocation of an address would write a second object."""
+
+    allows_shortcuts = False
+    is_in_overview = False  # It has only the hazards of a ReplicaSet.
+
+    def make_pod_template(self, image: str, **spec: Any) -> Object:
+        # With one address, pods stay symmetric. Their endpoints differ in the targetRef.
+        return super().make_pod_template(image, **spec) | {"metadata": {"labels": LABELS, "annotations": {ADDRESS: "10.0.0.1"}}}
+
+    def create(self, replicas: int) -> list[Sent]:
+        spec = {"selector": LABELS, "clusterIP": "None", "ports": [{"port": 80}]}
+        return [*super().create(replicas), create_object(SERVICES, self.name, spec=spec)]
+
+    def has_converged(self, items: Items) -> bool:
+        """Whether exactly the requested pods run, and each is listed once."""
+        endpoints = [endpoint for item in select_collection(items, SLICES) for endpoint in fields.items(item.value, "endpoints")]
+        listed = sorted(endpoint["targetRef"]["uid"] for endpoint in endpoints)
+        return super().has_converged(items) and listed == sorted(item.uid for item in list_running_containers(items))
+
+
 WORKLOADS: Mapping[str, Workload] = {
     "replicaset": ReplicaSet(),
     "deployment": Deployment(),
@@ -288,6 +312,7 @@ WORKLOADS: Mapping[str, Workload] = {
     "disruption-budget": BudgetedReplicaSet(),
     "orphan-deletion": DeletedReplicaSet(ORPHAN),
     "foreground-deletion": DeletedReplicaSet(FOREGROUND),
+    "service": ExposedReplicaSet(),
 }
 
 

@@ -1,22 +1,19 @@
-"""The refinement mapping from the EndpointSlice controller in a script to models/endpoints.py.
+"""The refinement mapping from the EndpointSlice controller in a script to models/endpoints.
 
 Each write of a slice is a sync that reads the caches which the controller has at that moment. It publishes each endpoint that
 the slice has afterwards, and withdraws the others (see ../abstraction.py). The queue stays unknown: a lost event shows as a run
-that misses the goal of `slices_converge`.
+that misses the goal of `slices_converge`. A script has one leader at a time, so a restart only advances the caches.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from ipaddress import ip_network
 from itertools import product
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
-    has,
     has_ended,
-    is_deleted,
     items,
     labels,
     name,
@@ -25,14 +22,23 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.endpoints import (
+    LEADER,
+    PROGRESS,
+    Listing,
+    Pod,
+    describe_contents,
+    describe_slices,
+    index_pods,
+    iter_changes,
+    read_slice,
+)
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.revisions import Revisions
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
-from kubeproof.models import endpoints as spec
+from kubeproof.models.endpoints import state as spec
 
 CONTROLLER = "endpointslice-controller"
-Pod = tuple[str, str]
-"""A UID and an address."""
 
 
 class Endpoints(Abstraction):
@@ -40,6 +46,7 @@ class Endpoints(Abstraction):
 
     specification = spec.endpoints
     kinds = ("pods", "services", "endpointslices")
+    progress = PROGRESS
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
@@ -47,7 +54,8 @@ class Endpoints(Abstraction):
         self._keys = {(namespace(service), name(service)) for service in self._selecting}
         self._pods = Revisions()
         self._services = Revisions()
-        self._slices: dict[str, dict[Pod, bool]] = {}
+        self._slices: Listing = {}
+        self._leaders: list[str] = []
         self._ends: dict[str, int] = {}
         """The revision at which each pod has ended."""
 
@@ -63,14 +71,15 @@ class Endpoints(Abstraction):
         return []
 
     def compute_state(self) -> Tuples:
-        listed = [(key, pod) for key, pods in self._slices.items() for pod in pods]
         return {
             spec.pods: [(self._pods.latest,)],
             spec.service: [(self._services.latest,)],
-            spec.cached_pods: [(self._pods.cached,)],
-            spec.cached_service: [(self._services.cached,)],
-            spec.listed: listed,
-            spec.listed_ready: [(key, pod) for key, pod in listed if self._slices[key][pod]],
+            spec.leads: self._leaders,
+            spec.cached_pods: [(LEADER, self._pods.cached)],
+            spec.cached_service: [(LEADER, self._services.cached)],
+            spec.tracks: (),
+            spec.writing: (),
+            **describe_slices(LEADER, self._slices, self._slices),
         }
 
     def list_fixed_elements(self) -> Elements:
@@ -81,28 +90,25 @@ class Endpoints(Abstraction):
         pods = {(r, key): pod for r in revisions for key, pod in self._find_pods(r).items() if key in elements[spec.Pod]}
         services = {
             v: service
-            for v in elements[spec.Version]
+            for v in elements[spec.Edition]
             for service in self._services.get(v)
             if (namespace(service), name(service)) in self._keys
         }
         return {
-            spec.selected: [
-                (v, r, key) for v, (r, key) in product(services, pods) if _selects(services[v], pods[r, key], key[1])
-            ],
-            spec.ready: [row for row, pod in pods.items() if has(pod, "Ready")],
-            spec.terminating: [row for row, pod in pods.items() if is_deleted(pod)],
+            **describe_contents(services, pods),
             spec.ended: [(r, key) for r, key in product(revisions, elements[spec.Pod]) if self._ends.get(key[0], r + 1) <= r],
-            spec.managed: [v for v, service in services.items() if _is_managed(service)],
-            spec.publishes_all: [v for v, service in services.items() if at(service, "spec", "publishNotReadyAddresses")],
         }
 
     def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
+        if not self._leaders:
+            self._leaders = [LEADER]
+            yield "start", {"c": LEADER}
         if step.sender_cache and any(map(_is_of_own_slice, writes)):
             if self._pods.observe(step.sender_cache.pods):
-                yield "observe_pods", {"r": self._pods.cached}
+                yield "observe_pods", {"c": LEADER, "r": self._pods.cached}
             if self._services.observe(step.sender_cache.services):
-                yield "observe_service", {"v": self._services.cached}
-            yield "sync", {}
+                yield "observe_service", {"c": LEADER, "v": self._services.cached}
+            yield "sync", {"c": LEADER}
         yield from super().follow(writes, step)
 
     def explain(self, write: Write) -> Iterator[Proposal]:
@@ -114,35 +120,19 @@ class Endpoints(Abstraction):
         elif write.kind == "services":
             yield "change_service", {"v": self._services.add(write)}
         elif _is_of_own_slice(write):
-            listed = self._slices[key] = _read_endpoints(write.new)
-            yield from (("publish", {"e": key, "p": pod}) for pod in listed)
-            yield from (("withdraw", {"e": key, "p": pod}) for pod in _read_endpoints(write.old) if pod not in listed)
+            written = read_slice(key, write.new)
+            for change in iter_changes(key, self._slices, written):
+                yield change.propose(change.action, c=LEADER, w=0)
+                yield change.propose("apply", w=0)
+                yield change.propose("observe_slice", c=LEADER)
+            self._slices = {(e, p): is_ready for (e, p), is_ready in self._slices.items() if e != key} | written
 
     def _find_pods(self, revision: int) -> dict[Pod, Object]:
-        return {(uid(pod), address["ip"]): pod for pod in self._pods.get(revision) for address in items(pod, "status", "podIPs")}
+        return index_pods(self._pods.get(revision))
 
 
 def _is_of_own_slice(write: Write) -> bool:
     return labels(write.value).get("endpointslice.kubernetes.io/managed-by") == f"{CONTROLLER}.k8s.io"
-
-
-def _is_managed(service: Object) -> bool:
-    return bool(at(service, "spec", "selector")) and at(service, "spec", "type") != "ExternalName"
-
-
-def _selects(service: Object, pod: Object, address: str) -> bool:
-    selector = at(service, "spec", "selector") or {}
-    has_family = f"IPv{ip_network(address).version}" in items(service, "spec", "ipFamilies")
-    return has_family and namespace(service) == namespace(pod) and selector.items() <= labels(pod).items()
-
-
-def _read_endpoints(value: Object | None) -> dict[Pod, bool]:
-    """Return whether each endpoint of a slice is ready."""
-    return {
-        (endpoint["targetRef"]["uid"], address): endpoint["conditions"]["ready"]
-        for endpoint in items(value, "endpoints")
-        for address in endpoint["addresses"]
-    }
 
 
 ENDPOINTS = build_script_mapping(Endpoints)

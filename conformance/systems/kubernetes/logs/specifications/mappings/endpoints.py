@@ -1,4 +1,4 @@
-"""Maps the writes of EndpointSlices in logs to models/endpoints.py, one endpoint after the other."""
+"""Maps the writes of EndpointSlices in logs to models/endpoints, one endpoint after the other."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from itertools import dropwhile
 from typing import NamedTuple
 
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
+from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, list_if
@@ -28,14 +29,16 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
+from kubeproof.conformance.systems.kubernetes.objects.states import iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
-from kubeproof.models import endpoints as spec
+from kubeproof.conformance.systems.kubernetes.refinement.endpoints import LEADER
+from kubeproof.models.endpoints import state as spec
 
 NEEDS = "writes of EndpointSlices by their controller, with the bodies of their Service and pods"
 SERVICE_NAME = "kubernetes.io/service-name"
+REQUEST = {"w": "write", "e": "slice", "p": "pod"}
 NEW_LAYOUT = "a Service was replaced, or has got other ports or families, which the hypothesis fixed_ports excludes"
 NO_NODE = "the controller may have lacked the node of a pod, which the hypothesis nodes_cached excludes"
 
@@ -66,7 +69,7 @@ def _explain(reading: _Reading, is_ready: bool | None, *, is_listed_twice: bool 
     """Return the run that publishes an endpoint with a readiness, or withdraws it."""
     endpoint = "slice", "pod"
     state: Tuples = {
-        **{number: [(0,)] for number in (spec.pods, spec.cached_pods, spec.service, spec.cached_service)},
+        **{number: [(0,)] for number in (spec.pods, spec.service)},
         spec.managed: list_if(reading.is_managed, 1),
         spec.publishes_all: list_if(reading.publishes_all, 1),
         spec.selected: list_if(reading.is_selected, (1, 1, "pod")),
@@ -76,12 +79,22 @@ def _explain(reading: _Reading, is_ready: bool | None, *, is_listed_twice: bool 
         spec.listed: [endpoint, *list_if(is_listed_twice, ("other slice", "pod"))],
     }
     calls: list[Proposal] = [
-        *((action, {"v": 1}) for action in ("change_service", "observe_service")),
-        *((action, {"r": 1}) for action in ("change_pods", "observe_pods")),
-        ("sync", {}),
-        ("withdraw" if is_ready is None else "publish", {"e": "slice", "p": "pod"}),
+        ("start", {"c": LEADER}),
+        ("change_service", {"v": 1}),
+        ("observe_service", {"c": LEADER, "v": 1}),
+        ("change_pods", {"r": 1}),
+        ("observe_pods", {"c": LEADER, "r": 1}),
+        ("sync", {"c": LEADER}),
+        ("withdraw" if is_ready is None else "publish", {"c": LEADER, **REQUEST}),
+        ("apply", REQUEST),
     ]
     return Run.of(spec.endpoints, state, calls, {spec.listed_ready: list_if(is_ready, endpoint)})
+
+
+def _explain_unseen_removal() -> Run:
+    """Return the run that deletes a slice, with an endpoint that the sender has not cached."""
+    state: Tuples = {spec.leads: [LEADER], spec.listed: [("slice", "pod")]}
+    return Run.of(spec.endpoints, state, [("discard", {"c": LEADER, **REQUEST}), ("apply", REQUEST)], {spec.listed: ()})
 
 
 def _decide(checker: StepChecker, write: Write, history: History) -> Decision | None:
@@ -93,6 +106,7 @@ def _decide(checker: StepChecker, write: Write, history: History) -> Decision | 
     its_namespace = namespace(write.value)
     services = Cached(history, "services", (its_namespace, labels(write.value)[SERVICE_NAME]))
     actions: dict[str, None] = {}
+    is_unfenced = False
     for endpoint in changed:
         pods = Cached(history, "pods", (its_namespace, endpoint.name))
         if endpoint in new:
@@ -104,7 +118,8 @@ def _decide(checker: StepChecker, write: Write, history: History) -> Decision | 
                 error = NotAllowed(error.action, None, error.symbol, f"publish gives pod {endpoint.name} the other readiness")
             return add_doubt(decision._replace(rejection=error, about=next(iter(pods))), pods, services)
         actions |= dict.fromkeys(decision.actions)
-    return Decision(tuple(actions))
+        is_unfenced |= decision.is_unfenced
+    return Decision(tuple(actions), is_unfenced=is_unfenced)
 
 
 def _decide_withdrawal(
@@ -120,6 +135,12 @@ def _decide_withdrawal(
     decision = decide(checker, iter_runs())
     if not decision.rejection:
         return decision
+    if _has_other_leader(write, history):
+        # The sender's caches may be older than those from which the endpoint was published.
+        earlier = (_explain(reading, None) for reading in _iter_readings(endpoint, services, pods))
+        unfenced = decide(checker, earlier if write.new else [*earlier, _explain_unseen_removal()])
+        if not unfenced.rejection:
+            return unfenced._replace(is_unfenced=True)
     layouts = {(uid(each), str(at(each, "spec", "ports")), str(at(each, "spec", "ipFamilies"))) for each in services if each}
     if len(layouts) > 1 or any(owner != controller(write.old) for owner, _, _ in layouts):
         return decision._replace(caveat=NEW_LAYOUT)
@@ -127,6 +148,13 @@ def _decide_withdrawal(
     # The cache has had the node when the endpoint was published.
     is_removed = any(version.write.new is None for version in Cached(history, "nodes", ("", node)).iter_versions())
     return decision._replace(caveat=NO_NODE) if is_removed or not history.before.get("nodes", node, "") else decision
+
+
+def _has_other_leader(write: Write, history: History) -> bool:
+    """Whether another leader has written a slice of the same Service, which may be gone by now."""
+    assert isinstance(history.store, RecordedStore)
+    writes = (version.write for latest in history.store.latest[write.kind].values() for version in iter_version_chain(latest))
+    return any(other.is_of_other_leader(write) and controller(other.value) == controller(write.value) for other in writes)
 
 
 def _iter_readings(endpoint: _Endpoint, services: Cached, pods: Cached) -> Iterator[_Reading]:

@@ -1,0 +1,11 @@
+# A leader is paused or lost, or a response is, while a Service gets its first pod. In the end, that is listed once.
+system: failover
+size: {nodes: 1, deletions: 0}
+options: {workload: service, fault: "pause,crash,apiserver"}
+expected: holds
+refines: [endpoints]
+distinct:
+  - {size: {}, states: 304, release: 1.34}
+  - {size: {}, states: 304, release: 1.36}
+  - {size: {}, states: 304, release: 1.37}
+  - {size: {}, states: 304, release: mixed}
