@@ -6,13 +6,13 @@ afterwards. The evicted pod need not be the one that kept the allowance: then th
 
 Pods that fail by themselves are excused. Until the first disruption is allowed, the workload may have too few pods.
 
-The controller counts the healthy pods in its cache, which no invariant restricts. Its status write names a resourceVersion, so
-it builds on the stored `disruptedPods`.
+The controller counts the healthy pods in its cache, of which the proofs know only that each was healthy at some time. Its status
+write names a resourceVersion, so it builds on the stored `disruptedPods`. Both are true of a former leader, too.
 """
 
 from __future__ import annotations
 
-from kubeproof.models.hypotheses import CONTROLLER_STATUS, NO_FENCING, ONE_WRITER
+from kubeproof.models.hypotheses import CONTROLLER_STATUS
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -37,7 +37,6 @@ disruption = Specification(
     release=Release(
         "Kubernetes",
         unmet=(
-            NO_FENCING,
             "The controller can allow a disruption for a pod whose failure it has not observed yet.",
             (
                 "The controller forgets an entry of `disruptedPods` after two minutes, so a pod whose deletion takes longer "
@@ -51,13 +50,13 @@ STATUS = Hypothesis(
     "observed_health",
     "the pods that the controller counts when it allows a disruption have not failed or been deleted since it has observed them",
     unmet=True,
-    guards=("disruption.allow.health_is_observed",),
+    guards=("disruption.allow.health_is_observed", "disruption.keep.health_is_observed"),
 )
 PROMPT_DELETIONS = Hypothesis(
     "prompt_deletions",
     "an evicted pod is deleted before the controller forgets its entry of `disruptedPods`",
     unmet=True,
-    guards=("disruption.allow.is_not_disrupted",),
+    guards=("disruption.allow.is_not_disrupted", "disruption.keep.is_not_disrupted"),
 )
 FIXED_BUDGET = Hypothesis(
     "fixed_budget",
@@ -81,10 +80,13 @@ disrupted = disruption.relation("disrupted", Pod, says="it is listed in disrupte
 keeps = disruption.relation("keeps", Pod, Place, says="the pod is counted for this slot")
 excused = disruption.relation("excused", Place, says="its pod has failed by itself")
 opened = disruption.relation("opened", ghost=True, says="the controller has allowed a disruption, now or earlier")
+was_healthy = disruption.relation("was_healthy", Pod, ghost=True, says="the pod has been healthy at some time")
+kept = disruption.relation("kept", Pod, Place, ghost=True, says="the pod had this slot when a disruption was last allowed")
 has_read = disruption.relation("has_read", Server, Place, says="the server has read a status with this allowance")
 is_current = disruption.relation("is_current", Server, says="the budget has not changed since the server has read it")
 
 disruption.init("pods", forall(Pod, Place, lambda p, x: ~healthy(p) & ~cached_healthy(p) & ~disrupted(p) & ~keeps(p, x)))
+disruption.init("history", forall(Pod, Place, lambda p, x: ~was_healthy(p) & ~kept(p, x)))
 disruption.init("budget", forall(Place, Server, lambda x, s: ~allowance(x) & ~excused(x) & ~is_current(s)) & ~opened())
 
 
@@ -108,6 +110,7 @@ def give(do: Action, p: Pod, x: Place) -> None:
 def become_healthy(do: Action, p: Pod) -> None:
     """A pod becomes ready."""
     do.add(healthy, p)
+    do.add(was_healthy, p)
 
 
 @disruption.action
@@ -120,8 +123,9 @@ def fail(do: Action, p: Pod) -> None:
 
 @disruption.action
 def keep(do: Action, p: Pod, x: Place) -> None:
-    """Bookkeeping only: a healthy pod without a slot takes over a slot from any other pod."""
-    do.require(healthy(p), "is_healthy")
+    """Bookkeeping only: a pod without a slot, which is or seems healthy, takes over a slot from any other pod."""
+    do.require(healthy(p) | cached_healthy(p), "is_healthy")
+    do.require(cached_healthy(p) >> healthy(p), "health_is_observed")
     give(do, p, x)
 
 
@@ -141,6 +145,7 @@ def allow(do: Action, p: Pod, x: Place) -> None:
     give(do, p, x)
     do.add(allowance, x)
     do.add(opened)
+    do.set(kept, lambda q, y: ((y == x) & (q == p)) | ((y != x) & keeps(q, y)))
     do.remove(is_current, ANY)
 
 
@@ -202,20 +207,35 @@ def one_keeper(p: Pod, q: Pod, x: Place) -> Formula:
     return (keeps(p, x) & keeps(q, x)) >> (p == q)
 
 
-@disruption.invariant(source="PodDisruptionBudget, disruptionsAllowed")
-def pods_count_once(p: Pod, x: Place, y: Place) -> Formula:
-    """No pod is counted twice: it is at most one of the required healthy pods, or backs at most one allowed disruption."""
+@disruption.invariant
+def one_place(p: Pod, x: Place, y: Place) -> Formula:
     return (keeps(p, x) & keeps(p, y)) >> (x == y)
+
+
+@disruption.invariant
+def cache_shows_the_past(p: Pod) -> Formula:
+    return (healthy(p) | cached_healthy(p)) >> was_healthy(p)
+
+
+@disruption.invariant(source="PodDisruptionBudget, disruptionsAllowed", assumes=(FIXED_BUDGET, CONTROLLER_STATUS))
+def pods_count_once(x: Place) -> Formula:
+    """Once a budget has allowed a disruption, desiredHealthy plus disruptionsAllowed is at most the number of its pods that have
+    been healthy at some time."""
+    has_own_pod = exists(Pod, lambda p: was_healthy(p) & kept(p, x) & forall(Place, lambda y: kept(p, y) >> (y == x)))
+    return (opened() & (needed(x) | allowance(x))) >> has_own_pod
 
 
 @disruption.invariant(
     source="PodDisruptionBudget; Eviction API",
-    assumes=(STATUS, PROMPT_DELETIONS, ONE_WRITER, FIXED_BUDGET, FIXED_SELECTION, READY_RUN, CONTROLLER_STATUS),
+    assumes=(STATUS, PROMPT_DELETIONS, FIXED_BUDGET, FIXED_SELECTION, READY_RUN, CONTROLLER_STATUS),
 )
 def budget_is_kept(x: Place) -> Formula:
     """Once a disruption was allowed, there is a healthy pod for each pod that the budget requires (desiredHealthy) and for
     each disruption that it allows, unless the pod counted for it has failed by itself or was deleted without an eviction."""
     return counts(x) >> exists(Pod, lambda p: healthy(p) & keeps(p, x))
+
+
+disruption.leaves_epr("pods_count_once", "each slot has a pod, which has no other slot")
 
 
 @disruption.picture(Pod)
@@ -281,10 +301,14 @@ disruption.never(
 )
 disruption.never(
     "pod_counts_as_two_needed",
-    "Two pods are needed, and the only one counts for both.",
+    "Two pods are needed. One counts for both, so that a disruption is allowed for the only other one.",
     breaks="pods_count_once",
     without=["keep.is_spare"],
-    script=Script(("become_healthy", ("keep", {"x": 0}), ("keep", {"x": 1})), {**two, "pod": 1}, forall(Place, needed)),
+    script=Script(
+        (*one_is_spare, ("keep", {"p": 0}), ("allow", {"p": 1})),
+        {**two, "place": 3},
+        exists(Place, lambda x, y: needed(x) & needed(y) & (x != y)),
+    ),
 )
 disruption.never(
     "pod_allows_two_disruptions",
