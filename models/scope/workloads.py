@@ -160,12 +160,14 @@ TABLES: dict[str, Table] = {
     "job": {
         "batch.v1.Job": {
             MODELLED: "spec: parallelism completions status: conditions succeeded status.uncountedTerminatedPods: succeeded",
-            job.FIXED_COUNTS: "spec: parallelism completions",
-            job.NO_SUCCESS_POLICY: "spec: successPolicy",
-            job.NOT_INDEXED: "spec: completionMode backoffLimitPerIndex maxFailedIndexes status: completedIndexes failedIndexes",
-            job.BUILT_IN: "spec: managedBy",
-            job.DELETED_FAIL: "spec: podReplacementPolicy",
-            job.UNINTERRUPTED: (
+            job.state.FIXED_COUNTS: "spec: parallelism completions",
+            job.state.NO_SUCCESS_POLICY: "spec: successPolicy",
+            job.state.NOT_INDEXED: (
+                "spec: completionMode backoffLimitPerIndex maxFailedIndexes status: completedIndexes failedIndexes"
+            ),
+            job.state.BUILT_IN: "spec: managedBy",
+            job.state.DELETED_FAIL: "spec: podReplacementPolicy",
+            job.state.UNINTERRUPTED: (
                 "metadata: deletionTimestamp ownerReferences finalizers spec: suspend backoffLimit activeDeadlineSeconds"
                 " podFailurePolicy ttlSecondsAfterFinished status: failed startTime status.uncountedTerminatedPods: failed"
             ),
@@ -179,9 +181,9 @@ TABLES: dict[str, Table] = {
             **CREATED,
             MODELLED: f"{ACTIVE} metadata: finalizers",
             OWN_PODS: "metadata: labels ownerReferences finalizers",
-            job.DELETED_FAIL: "metadata: deletionTimestamp",
-            job.NOT_INDEXED: "metadata: annotations",
-            job.UNINTERRUPTED: "spec: restartPolicy status: conditions containerStatuses initContainerStatuses",
+            job.state.DELETED_FAIL: "metadata: deletionTimestamp",
+            job.state.NOT_INDEXED: "metadata: annotations",
+            job.state.UNINTERRUPTED: "spec: restartPolicy status: conditions containerStatuses initContainerStatuses",
         },
     },
     "disruption": {

@@ -120,7 +120,7 @@ def test_an_edit_reaches_what_imports_the_file_directly_or_not():
     def list_dependents(file):
         return {name for name in (*catalogue.NAMES, *catalogue.LINKS) if kept.MODELS / file in kept.list_sources(name)}
 
-    assert list_dependents("job.py") == {"job", "job_on_api"}
+    assert list_dependents("job/state.py") == {"job", "job_on_api"}
     assert list_dependents("replica_set/state.py") == {"replica_set", "replica_set_on_api", "surge", "surge_on_api"}
     assert "job_on_api" in list_dependents("links/versions.py")
 

@@ -337,6 +337,7 @@ WORKLOADS = (
         kinds=["pods"],
         changes=(CREATES, DELETES),
         needs="a StatefulSet whose controller creates or deletes pods",
+        deletes_by_name=True,
     ),
     Oracle(
         Job,
@@ -346,5 +347,6 @@ WORKLOADS = (
         kinds=("jobs", "pods"),
         needs="a Job with `completions`",
         unobserved={"jobs": "own_status_observed"},
+        counts_creations=True,
     ),
 )

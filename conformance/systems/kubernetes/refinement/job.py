@@ -1,71 +1,68 @@
-"""The refinement mapping from a Job and its pods to models/job.py.
+"""The refinement mapping from a Job and its pods to models/job.
 
-The specification proves that a Job keeps to its parallelism and completions, and counts each success once. To avoid arithmetic,
-it has each pod work on one of `completions` tasks, in one of `parallelism` lanes. The mapping (see abstraction.py) gives a new
-pod the first free task and lane. If none is free it picks a used one, so that the specification rejects the step.
+A write of the controller is its decision, followed by the arrival of the request (see abstraction.py). Before that, its informers
+deliver the pods and the Job that it has cached, so the decision is checked against these. Of a real controller only the writes
+are known, so `conform` and `check` try each state that its caches may have.
 
-It serves both scripts and the failover model, and checks each decision against the pods and the Job that the controller has
-cached. Of a real controller only the writes are known, so `conform` tries each state that its cache may have.
+This module serves scripts and real writes. failover/jobs.py adds requests that fail or arrive late.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
-from kubeproof.conformance.systems.kubernetes.model.failover.users import DELETIONS, SCALINGS
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, has, is_active, items, uid
+from kubeproof.conformance.refinement.maps import Progress
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, has, is_active, is_deleted, items, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
-    Abstraction,
-    Elements,
-    PartialRelation,
-    Proposal,
-    Tuples,
-)
-from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
-    FailoverStep,
-    build_failover_mapping,
-    list_uncovered_settings,
-)
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
-from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
-from kubeproof.models import job as spec
-from kubeproof.models.logic.formulas import Symbol
+from kubeproof.models.job import state as spec
+from kubeproof.models.logic import Relation
 
 TRACKING = "batch.kubernetes.io/job-tracking"
+CONTROLLER = "controller"
+NEW = "new pod"
+ARRIVALS = {
+    spec.creating: "apply_creation",
+    spec.deleting: "apply_deletion",
+    spec.untracking: "apply_patch",
+    spec.reporting: "apply_status",
+}
+Request = tuple[Relation, str]
+"""A kind of request, and the UID of its pod."""
 
 
-def _get_uncounted_successes(job: Object | None) -> list[str]:
+class CachedPod(NamedTuple):
+    """What the controller reads of a pod."""
+
+    is_ended: bool
+    is_success: bool
+    is_untracked: bool
+
+    @classmethod
+    def of(cls, pod: Object) -> CachedPod:
+        """Read a version of a pod."""
+        return cls(not is_active(pod), at(pod, "status", "phase") == "Succeeded", TRACKING not in finalizers(pod))
+
+
+def list_successes(job: Object | None) -> list[str]:
+    """Return the UIDs of the successes that a status has yet to count."""
     return items(job, "status", "uncountedTerminatedPods", "succeeded")
 
 
-def _get_succeeded_count(job: Object | None) -> int:
+def count_successes(job: Object | None) -> int:
+    """Return status.succeeded."""
     return at(job, "status", "succeeded") or 0
 
 
-def _is_tracked_success(pod: Object) -> bool:
-    return at(pod, "status", "phase") == "Succeeded" and TRACKING in finalizers(pod)
+def _is_given_up(job: Object | None) -> bool:
+    return has(job, "FailureTarget") or has(job, "Failed")
 
 
-def _read_caches(step: Step | FailoverStep) -> Mapping[str, Sequence[Object]]:
-    """Return the cached objects by kind. The failover model keeps only a stale cache: all others equal the store."""
-    if isinstance(step, Step):
-        return {"pods": step.sender_cache.pods, "jobs": step.sender_cache.jobs} if step.sender_cache else {}
-    stale = step.move.ended
-    return {stale.collection: [item.value for item in stale.items]} if stale else {}
-
-
-def _list_responses(step: Step | FailoverStep) -> Sequence[Object]:
-    """Return what the controller has got for its earlier requests. In the failover model, these are in the same step."""
-    return step.sender_cache.responses if isinstance(step, Step) and step.sender_cache else ()
-
-
-def _choose_free(slots: Sequence[int], held: Mapping[str, int], cached: set[str], stored: set[str]) -> int:
-    """Return a task or lane that no pod holds. Failing that, prefer one that none of the `cached` pods holds."""
-    seems_used = {held.get(pod) for pod in cached}
-    used = {held[pod] for pod in stored}
-    return min(slots, key=lambda slot: (slot in seems_used, slot in used), default=0)
+def propose(action: str, pod: str, **arguments: Any) -> Proposal:
+    """Return an action of the controller for a pod."""
+    return action, {"c": CONTROLLER, "p": pod, **arguments}
 
 
 class Job(Abstraction):
@@ -73,23 +70,21 @@ class Job(Abstraction):
 
     specification = spec.job
     kinds = ("pods", "jobs")
+    progress = Progress(unneeded=frozenset(["one_leader_remains", "names_remain"]))
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
         self._jobs = self.list_versions("jobs")
         self._job: Object | None = None
-        self._tasks: dict[str, int] = {}
-        self._lanes: dict[str, int] = {}
-        self._active: set[str] = set()
-        self._succeeded: set[str] = set()
-        self._tracked: set[str] = set()
+        self._pods: dict[Relation, set[str]] = {field: set() for field in spec.POD_FIELDS}
         self._counted: list[str] = []
-        self._caches: Mapping[str, Sequence[Object]] = {}
-        self._cached: dict[Symbol | PartialRelation, set[str]] = {}
-        """The relations that describe the caches before the latest step."""
         self._batch: set[str] = set()
-        """The pods that the present sync has created. It counts them, although its cache lacks them."""
-        self._responses: list[Object] = []
+        """The pods that the present sync has created."""
+        self._in_flight: list[Request] = []
+        self._cached: dict[str, CachedPod] = {}
+        self._deliveries: list[Proposal] = []
+        """What the informers deliver before the step's first decision."""
+        self._prior: Tuples = {}
 
     def list_uncovered(self) -> list[str]:
         fields = "completions", "parallelism", "completionMode", "suspend"
@@ -98,119 +93,177 @@ class Job(Abstraction):
         return [] if is_covered else ["scripts without exactly one Job that has completions, no indexes, and is not changed"]
 
     def list_fixed_elements(self) -> Elements:
-        return {spec.Task: range(self._jobs[0]["spec"]["completions"]), spec.Lane: range(self._jobs[0]["spec"]["parallelism"])}
+        wanted = self._jobs[0]["spec"]
+        return {spec.Task: range(wanted["completions"]), spec.Lane: range(wanted["parallelism"]), spec.Pod: [NEW]}
 
     def compute_state(self) -> Tuples:
         return {
-            spec.created: self._tasks,
-            spec.works_on: self._tasks.items(),
-            spec.runs_in: self._lanes.items(),
-            spec.active: self._active,
-            spec.succeeded: self._succeeded,
-            spec.tracked: self._tracked,
-            spec.listed: _get_uncounted_successes(self._job),
-            # If the status counts too many successes, the extra element makes the state differ from the specification's.
-            spec.counted: [*self._counted, "no pod"][: _get_succeeded_count(self._job)],
+            **{field: self._pods[field] for field in spec.POD_FIELDS},
+            spec.listed: list_successes(self._job),
+            spec.counted: self._counted,
+            spec.recounts: [(count_successes(self._job) - len({*self._counted}),)],
             spec.complete: [()] if has(self._job, "Complete") else [],
+            spec.given_up: [()] if _is_given_up(self._job) else [],
         }
 
     def get_prior_facts(self) -> Tuples:
-        return self._cached
+        return self._prior
 
-    def follow(self, writes: Sequence[Write], step: Step | FailoverStep) -> Iterator[Proposal]:
-        self._caches = _read_caches(step)
-        self._responses = [*_list_responses(step)]
-        self._cached = self._describe_caches() if writes else {}
-        if not writes:
+    def resume(self, past: Iterable[Write], _step: object) -> None:
+        for write in self.select(past):
+            if write.kind == "jobs":
+                self._job = write.value
+            else:
+                self._add_pod(uid(write.value), CachedPod.of(write.value), is_terminating=is_deleted(write.value))
+        # A status gives only the number of its counted pods, which need not be stored any more.
+        self._counted = [f"counted {number}" for number in range(count_successes(self._job))]
+        self._add_removed_successes([*self._counted, *list_successes(self._job)])
+
+    def _add_pod(self, pod: str, state: CachedPod, *, is_terminating: bool) -> None:
+        values = True, state.is_success, state.is_ended and not state.is_success, is_terminating, state.is_untracked
+        for field, holds in zip(spec.POD_FIELDS, values, strict=True):
+            if holds:
+                self._pods[field].add(pod)
+
+    def _add_removed_successes(self, pods: Iterable[str]) -> None:
+        for pod in {*pods} - self._pods[spec.created]:
+            self._add_pod(pod, CachedPod(is_ended=True, is_success=True, is_untracked=True), is_terminating=True)
+
+    def follow(self, writes: Sequence[Write], step: Any) -> Iterator[Proposal]:
+        if not any(write.kind == "pods" and write.creates for write in writes):
             self._batch.clear()
-        yield from super().follow(writes, step)
+        self._prior = {}
+        for write in writes:
+            cache = step.sender_cache
+            self._read_caches(cache and cache.pods, cache and cache.jobs)
+            responses = cache.responses if cache else ()
+            # A script has one process at a time, which gets the response to each status that it has written.
+            confirmed = [pod for response in responses for pod in list_successes(response)]
+            self._remember(self._list_reported() if write.creates else confirmed, responses)
+            yield from self.explain(write)
 
-    def _describe_caches(self) -> dict[Symbol | PartialRelation, set[str]]:
-        pods = self._caches.get("pods", ())
-        # A status gives only the number of its counted pods. An older one includes those that were listed first.
-        successes = sum(_get_succeeded_count(job) + len(_get_uncounted_successes(job)) for job in self._caches.get("jobs", ()))
-        return {
-            spec.cached_active: {uid(pod) for pod in pods if is_active(pod)},
-            spec.cached_end: {uid(pod) for pod in pods if not is_active(pod)},
-            spec.cached_success: {uid(pod) for pod in pods if _is_tracked_success(pod)},
-            spec.cached_status: {*self._list_reported()[:successes]},
-            spec.confirmed: {pod for response in self._responses for pod in _get_uncounted_successes(response)},
-        }
+    # ---- what the controller knows
 
     def _list_reported(self) -> list[str]:
-        return [*self._counted, *_get_uncounted_successes(self._job)]
+        return [*self._counted, *list_successes(self._job)]
+
+    def _read_stored(self, pod: str) -> CachedPod:
+        is_success = pod in self._pods[spec.succeeded]
+        return CachedPod(is_success or pod in self._pods[spec.failed], is_success, pod in self._pods[spec.untracked])
+
+    def _read_caches(self, pods: Sequence[Object] | None, jobs: Sequence[Object] | None) -> None:
+        """Note the cached objects. None stands for a cache that equals the store."""
+        stored = {pod: self._read_stored(pod) for pod in sorted(self._pods[spec.created])}
+        self._cached = stored if pods is None else {uid(pod): CachedPod.of(pod) for pod in pods}
+        self._deliveries = [*self._deliver_status(jobs)]
+        for pod, state in self._cached.items():
+            if state == stored.get(pod):
+                self._deliveries.append(propose("observe_pod", pod))
+            else:
+                self._deliveries.append(propose("deliver_pod", pod, is_created=True, **state._asdict()))
+
+    def _deliver_status(self, jobs: Sequence[Object] | None) -> Iterator[Proposal]:
+        job = self._job if jobs is None else next(iter(jobs), None)
+        listed = list_successes(job)
+        if listed == list_successes(self._job) and count_successes(job) == count_successes(self._job):
+            yield "observe_status", {"c": CONTROLLER}
+            return
+        counted = {*self._counted[: count_successes(job)]}
+        for pod in sorted({*listed, *self._list_reported()}):
+            yield propose("deliver_status", pod, is_listed=pod in listed, is_counted=pod in counted)
+        yield "deliver_recounts", {"c": CONTROLLER, "number": count_successes(job) - len(counted)}
+
+    def _remember(self, confirmed: Iterable[str], responses: Sequence[Object] = ()) -> None:
+        """Note what the controller knows from its own requests before the step. Its caches are yet to be delivered."""
+        written = [pod for pod in responses if at(pod, "metadata", "uid") in self._cached]
+        expected = self._batch - self._cached.keys()
+        memory: dict[Any, Iterable[str]] = {
+            **dict.fromkeys((*spec.pod_cache.fields, *spec.status_cache.fields), ()),
+            spec.confirmed: confirmed,
+            spec.expects: expected,
+            spec.expects_end: [uid(pod) for pod in written if is_deleted(pod)],
+            spec.expects_untracked: [uid(pod) for pod in written if TRACKING not in finalizers(pod)],
+        }
+        self._prior = {
+            **{relation: [(CONTROLLER, pod) for pod in pods] for relation, pods in memory.items()},
+            **{kind: [pod for other, pod in self._in_flight if other is kind] for kind in ARRIVALS},
+            spec.leads: [CONTROLLER],
+            spec.expected: [(CONTROLLER, len(expected) + len(self._cached))],  # Each delivery lowers it.
+            spec.sees_recounts: [(CONTROLLER, 0)],
+        }
+
+    # ---- its requests
+
+    def _send(self, kind: Relation, pod: str) -> Iterator[Proposal]:
+        """Yield the decision behind a request, unless that is already in flight."""
+        if (kind, pod) in self._in_flight:
+            return
+        yield from self._deliveries
+        self._deliveries = []
+        action = self._name_decision(kind, pod)
+        self._in_flight.append((kind, pod))
+        if action == "delete_surplus" and (spec.deleting, pod) not in self._in_flight:
+            self._in_flight.append((spec.deleting, pod))
+        yield propose(action, pod)
+
+    def _name_decision(self, kind: Relation, pod: str) -> str:
+        if kind is spec.creating:
+            return "create"
+        if kind is spec.reporting:
+            return "count" if pod in list_successes(self._job) else "list_success"
+        cached = self._cached.get(pod)
+        if cached is None or (cached.is_success and pod in list_successes(self._job)):
+            return "untrack"
+        if has(self._job, "Complete") or _is_given_up(self._job):
+            return "abandon"
+        if pod in self._pods[spec.deleted] and (pod in self._pods[spec.failed] or not cached.is_ended):
+            return "abandon"
+        return "untrack" if cached.is_ended else "delete_surplus"
+
+    def _apply(self, kind: Relation, pod: str) -> Iterator[Proposal]:
+        yield from self._send(kind, pod)
+        self._in_flight.remove((kind, pod))
+        yield ARRIVALS[kind], {"p": pod}
 
     def explain(self, write: Write) -> Iterator[Proposal]:
-        if write.kind == "jobs" or not write.creates:
-            self._batch.clear()
-        yield from self._explain_job_write(write) if write.kind == "jobs" else self._explain_pod_write(write)
-        self._responses.append(write.value)
+        return self._explain_status(write.value) if write.kind == "jobs" else self._explain_pod(write)
 
-    def _observe(self, pod: str) -> Iterator[Proposal]:
-        """Let the controller learn the state of a pod, if its cache is current or it has just written the pod."""
-        if "pods" not in self._caches or any(at(response, "metadata", "uid") == pod for response in self._responses):
-            yield "observe_pod", {"p": pod}
-
-    def _explain_job_write(self, write: Write) -> Iterator[Proposal]:
-        old = self._job
-        self._job = write.value
-        if write.creates:
-            # A Job may be followed from the midst of its life, when the pods of its successes are no longer stored.
-            self._counted = [f"counted {number}" for number in range(_get_succeeded_count(self._job))]
-            for pod in (*self._counted, *_get_uncounted_successes(self._job)):
-                self._tasks.setdefault(pod, self._choose_task(set()))
-                self._succeeded.add(pod)
-        for pod in _get_uncounted_successes(self._job):
-            if pod not in _get_uncounted_successes(old):
-                yield from self._observe(pod)
-                yield "list_success", {"p": pod}
-        for pod in _get_uncounted_successes(old):
-            if pod not in _get_uncounted_successes(self._job):
+    def _explain_status(self, job: Object) -> Iterator[Proposal]:
+        old = list_successes(self._job)
+        for pod in sorted({*old} ^ {*list_successes(job)}):
+            yield from self._apply(spec.reporting, pod)
+            if pod in old:
                 self._counted.append(pod)
-                yield from self._observe(pod)
-                yield "count", {"p": pod}
-        if has(self._job, "Complete") and not has(old, "Complete"):
+            else:
+                yield propose("confirm", pod)
+        if has(job, "Complete") and not has(self._job, "Complete"):
             yield "finish", {}
+        if _is_given_up(job) and not _is_given_up(self._job):
+            yield "give_up", {}
+        self._job = job
 
-    def _explain_pod_write(self, write: Write) -> Iterator[Proposal]:
+    def _explain_pod(self, write: Write) -> Iterator[Proposal]:
         pod = uid(write.value)
+        old = self._read_stored(pod)
+        new = CachedPod.of(write.value)
+        is_terminating = write.new is None or is_deleted(write.new)
+        if write.new is None:
+            new = new._replace(is_ended=True, is_untracked=True)
         if write.creates:
-            yield from self._explain_creation(pod)
-        if at(write.new, "status", "phase") == "Succeeded" and pod not in self._succeeded:
-            self._succeeded.add(pod)
-            self._active.discard(pod)
+            self._batch.add(pod)
+            yield from self._apply(spec.creating, pod)
+        if new.is_success and not old.is_success:
             yield "succeed", {"p": pod}
-        if pod in self._active and not (write.new and is_active(write.new)):
-            self._active.remove(pod)
+        elif new.is_ended and not old.is_ended and not is_terminating:
             yield "fail", {"p": pod}
-        if pod in self._tracked and TRACKING not in finalizers(write.new):
-            self._tracked.remove(pod)
-            yield from self._observe(pod)
-            if "jobs" not in self._caches:
-                yield "observe_status", {}
-            yield "untrack", {"p": pod}
-
-    def _explain_creation(self, pod: str) -> Iterator[Proposal]:
-        observed = self._batch if "pods" in self._caches else self._active | self._tracked
-        for other in sorted(observed):
-            yield "observe_pod", {"p": other}
-        reported = self._cached[spec.cached_status]
-        if "jobs" not in self._caches:
-            reported = {*self._list_reported()}
-            yield "observe_status", {}
-        active = self._cached[spec.cached_active] | (observed & self._active)
-        successes = self._cached[spec.cached_success] | (observed & self._succeeded) | reported
-        self._tasks[pod] = self._choose_task(active | successes)
-        self._lanes[pod] = _choose_free(self.list_fixed_elements()[spec.Lane], self._lanes, active, self._active)
-        self._active.add(pod)
-        self._tracked.add(pod)
-        self._batch.add(pod)
-        yield "create", {"p": pod, "t": self._tasks[pod], "x": self._lanes[pod]}
-
-    def _choose_task(self, cached: set[str]) -> int:
-        return _choose_free(self.list_fixed_elements()[spec.Task], self._tasks, cached, self._active | self._succeeded)
+        if is_terminating and pod not in self._pods[spec.deleted]:
+            if (spec.deleting, pod) in self._in_flight:
+                yield from self._apply(spec.deleting, pod)
+            else:
+                yield "evict", {"p": pod}
+        if new.is_untracked and not old.is_untracked:
+            yield from self._apply(spec.untracking, pod)
+        self._add_pod(pod, new._replace(is_success=new.is_success or old.is_success), is_terminating=is_terminating)
 
 
 OF_SCRIPTS = build_script_mapping(Job)
-OF_FAILOVER = build_failover_mapping(Job, lambda cluster: list_uncovered_settings(cluster, "job", DELETIONS, SCALINGS, OUTAGES))
-"""In the specification, a pod that is being deleted cannot succeed any more."""

@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, State, rename_state
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS, select_collection
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
 from kubeproof.conformance.systems.kubernetes.model.leadership import LEASES
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, MappedStep
@@ -151,20 +151,6 @@ def list_broken_hypotheses(cluster: Cluster) -> list[Hypothesis]:
     if is_broken[KNOWN_OUTCOMES] and faults.CRASH in kinds:  # A request that has timed out can outlive its sender.
         is_broken[ONE_WRITER] = True
     return [hypothesis for hypothesis, breaks in is_broken.items() if breaks]
-
-
-def list_other_writers(cluster: Cluster) -> list[str]:
-    """Name what breaks the assumption that one leader knows the outcome of all writes of its role (hypotheses.ONE_WRITER)."""
-    if not {*cluster.kinds} <= {faults.CRASH, faults.NODE}:
-        return [f"fault={cluster.fault}: it assumes a single leader, which knows the outcome of all writes"]
-    return ["lists from an API server that lags"] if REPLICA in cluster.settings.keepers else []
-
-
-def list_uncovered_settings(cluster: Cluster, workload: str, *moves: str) -> list[str]:
-    """Return the settings of a cluster that are outside a specification which covers only `workload`, and none of `moves`."""
-    if cluster.settings.workload is not WORKLOADS[workload]:
-        return [f"other workloads than {workload}"]
-    return list_other_writers(cluster) + [move for move in moves if move in cluster.settings.allowed]
 
 
 def index_stored_pods(state: State) -> dict[str, Item]:

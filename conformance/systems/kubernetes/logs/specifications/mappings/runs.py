@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
     freeze,
     intern_step,
 )
-from kubeproof.models.logic.formulas import Relation
+from kubeproof.models.logic.formulas import Relation, Sort
 from kubeproof.models.logic.specification import Specification
 
 
@@ -26,6 +26,8 @@ class Run:
 
     specification: Specification = field(compare=False)
     step: MappedStep
+    singletons: tuple[Sort, ...] = ()
+    """The sorts that have an element, although the step names none."""
 
     @classmethod
     def of(cls, specification: Specification, before: Tuples, calls: Iterable[Proposal], after: Tuples | None = None) -> Run:
@@ -62,7 +64,7 @@ def _check(checker: StepChecker, run: Run) -> Decision:
     named = dict(step.before)
     relations = [symbol for symbol in specification.symbols if isinstance(symbol, Relation) and not symbol.ghost]
     step = step._replace(before=step.before + freeze({relation: () for relation in relations if relation not in named}))
-    elements = find_elements(specification, [step], {})
+    elements = find_elements(specification, [step], dict.fromkeys(run.singletons, (0,)))
     try:
         return Decision(checker.check(intern_step(step, tuple(elements.items()))))
     except NotAllowed as error:
