@@ -221,10 +221,11 @@ ownership.never(
 
 # ---- why the hypotheses are needed
 
-ownership.needs(
-    FIRST_TRY,
+ownership.never(
+    "adopted_before_the_repetition",
     "An object gets a live owner while a repeated DELETE is in flight.",
-    breaks=("no_live_owner",),
+    breaks="no_live_owner",
+    without=[FIRST_TRY],
     script=rescued_in_vain,
 )
 ownership.needs(

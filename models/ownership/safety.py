@@ -152,3 +152,13 @@ def controllers_delete_their_own(o: Object, w: Object) -> Formula:
 
 
 ownership.needs_not("finish_orphaning.orphaning", "an owner without references could be removed anyway")
+ownership.needs_not("collect_unversioned.exists", "removing an object again changes nothing")
+ownership.needs_not("observe_reference.never_goes_back", "no property needs consistent lists")
+ownership.needs_not("observe_reference.leads", "a process lists all objects when it starts")
+ownership.needs_not("start.new_process", "all that a process has read stays true")
+for guard in ("no_other_leader", "no_late_write"):
+    ownership.needs_not(f"start.{guard}", "no property needs fencing")
+for action in ("end_orphaning", "request_collection", "repeat_collection", "time_out"):
+    ownership.needs_not(f"{action}.runs", "any number of processes may act")
+for action in ("reject_finalization", "reject_collection", "reject_repetition"):
+    ownership.needs_not(f"{action}.requested", "without a request it changes nothing")
