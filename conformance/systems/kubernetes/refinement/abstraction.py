@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import lru_cache
 from typing import Any, ClassVar, NamedTuple
 
@@ -187,6 +188,20 @@ def _get_column_sorts(symbol: Symbol | PartialRelation) -> Sequence[Sort]:
     if isinstance(symbol, PartialRelation):
         return (*symbol.relation.sorts, Real)
     return (*symbol.sorts, symbol.result) if isinstance(symbol, Function) else symbol.sorts
+
+
+def rename_elements(step: Abstract, names: Mapping[str, str]) -> Abstract:
+    """Return a step with other names for some elements, in its actions and in the state after it."""
+
+    def rename(row: tuple[Any, ...]) -> Any:
+        return tuple([names.get(element, element) for element in row])
+
+    after = Known(
+        {relation: {*map(rename, rows)} for relation, rows in step.after.true.items()},
+        {relation: {*map(rename, rows)} for relation, rows in step.after.closed.items()},
+        {function: {rename(row): value for row, value in values.items()} for function, values in step.after.values.items()},
+    )
+    return replace(step, calls=tuple([Call(call.action, (*map(rename, call.arguments),)) for call in step.calls]), after=after)
 
 
 def freeze(tuples: Tuples) -> Frozen:

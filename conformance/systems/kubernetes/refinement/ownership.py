@@ -14,11 +14,13 @@ has yet to observe. Its cache plus its pending watch events also give the stored
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping, Sequence, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from dataclasses import replace
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.explore.system import Transition
-from kubeproof.conformance.refinement.maps import Progress
+from kubeproof.conformance.explore.system import Model, Transition
+from kubeproof.conformance.refinement.judge import Abstract
+from kubeproof.conformance.refinement.maps import Progress, Reading
 from kubeproof.conformance.systems.kubernetes.model.api import Got
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
 from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Program, Suspended
@@ -31,7 +33,14 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write, identify_actor
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, MappedStep, PartialRelation, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
+    STUTTER,
+    MappedStep,
+    PartialRelation,
+    Proposal,
+    Tuples,
+    rename_elements,
+)
 from kubeproof.conformance.systems.kubernetes.refinement.store import (
     ApiServerStep,
     StoreAbstraction,
@@ -42,12 +51,14 @@ from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 from kubeproof.impl.controllers.garbage_collector import Item
+from kubeproof.models.logic.structures import Structure
 from kubeproof.models.ownership import state as spec
 
 COLLECTOR = "generic-garbage-collector"
 REPLICA_SETS = "replicaset-controller"
 """It deletes pods by their version. Other controllers do not, and count as users."""
 CLIENT = "client"
+RUNS = CLIENT, "restarted client"
 STOPPED: Tuples = {spec.runs: (), spec.event: (), spec.queued: ()}
 NOTHING_IN_FLIGHT: Tuples = {spec.collecting: (), spec.repeating: (), spec.finalizing: ()}
 CONFLICT = 409
@@ -299,4 +310,16 @@ def is_waiting(value: Object | None) -> bool:
     return is_deleted(value) and "foregroundDeletion" in finalizers(value)
 
 
-OWNERSHIP = build_store_mapping(Ownership)
+def _name_by_run(step: Abstract, state: Structure) -> Abstract:
+    """Give the garbage collector another name after a restart."""
+    starts = len(state.true[spec.environment.has_led]) + sum(call.action == "start" for call in step.calls)
+    return rename_elements(step, {CLIENT: RUNS[starts - 1]})
+
+
+def _read(model: Model, taken: Iterable[Transition]) -> Reading:
+    reading = _UNNAMED.read(model, taken)
+    return replace(reading, lasting=lambda step: replace(step, elements={spec.Client: RUNS}), placed=_name_by_run)
+
+
+_UNNAMED = build_store_mapping(Ownership)
+OWNERSHIP = _UNNAMED._replace(read=_read)

@@ -18,7 +18,7 @@ from functools import lru_cache
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore.system import Message, Model, Transition
-from kubeproof.conformance.refinement.judge import Abstract, Call, Known
+from kubeproof.conformance.refinement.judge import Abstract
 from kubeproof.conformance.refinement.maps import Reading
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import Got, Sent
@@ -33,6 +33,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
     PartialRelation,
     Proposal,
     Tuples,
+    rename_elements,
 )
 from kubeproof.conformance.systems.kubernetes.refinement.store import ApiServerStep, StoreAbstraction, build_store_mapping
 from kubeproof.models.logic import Relation, Structure
@@ -310,16 +311,7 @@ def _give_lasting_names(step: Abstract, state: Structure) -> Abstract:
     if "create" in actions:
         unused = [pod for pod in state.universes[spec.Pod] if pod != NEW and (pod,) not in state.true[spec.created]]
         names[NEW] = min(unused, default=NEW)
-
-    def rename(row: tuple[Any, ...]) -> Any:
-        return tuple([names.get(element, element) for element in row])
-
-    after = Known(
-        {relation: {*map(rename, rows)} for relation, rows in step.after.true.items()},
-        {relation: {*map(rename, rows)} for relation, rows in step.after.closed.items()},
-        {function: {rename(row): value for row, value in values.items()} for function, values in step.after.values.items()},
-    )
-    return replace(step, calls=tuple([Call(call.action, (*map(rename, call.arguments),)) for call in step.calls]), after=after)
+    return rename_elements(step, names)
 
 
 def _read(model: Model, taken: Iterable[Transition]) -> Reading:
