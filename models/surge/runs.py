@@ -165,7 +165,23 @@ surge.never(
     without=[RETRIED],
     script=Script((*begin, *update, "observe", ("shrink", OLD), "reject", "finish"), ALONE),
 )
-surge.mutant(
+surge.never(
+    "creation_is_given_up",
+    "The controller gives up its first ReplicaSet. An outdated annotation does not excuse that.",
+    breaks="work_is_queued",
+    without=[RETRIED],
+    script=Script((*begin[:-1], "reject", ("catch_up", {"skips_annotation": True}), "finish"), ALONE),
+)
+surge.never(
+    "scaling_is_given_up",
+    "The Deployment is scaled to 0, and the controller leaves the latest ReplicaSet its replica.",
+    breaks="work_is_queued",
+    without=[RETRIED],
+    script=Script(
+        (("roll_over", OLD), *begin, ("scale", {"least": 0, "n": 0, "most": 1}), "observe_deployment", "observe", "finish"), ALONE
+    ),
+)
+surge.never(
     "surplus_is_kept",
     "The sizes exceed the limit, and each sync ends without a scale-down.",
     breaks="rollout_recovers",

@@ -127,5 +127,9 @@ for guard in ("grow.syncs", "shrink.syncs", "finish.runs"):
     surge.needs_not(guard, "it only decides whether the controller makes progress")
 for guard in ("grow.new_request", "shrink.new_request"):
     surge.needs_not(guard, "without it another request is lost")
+for guard in ("deliver.leads", "deliver_deployment.leads", "observe_deployment.leads", "time_out.runs", "start.new_process"):
+    surge.needs_not(guard, "a process forgets everything when it starts")
+surge.needs_not("deliver_deployment.never_goes_back", "a scale-up is measured by the limit that its sender has cached")
+surge.needs_not("reject.requested", "without it the step changes nothing")
 for name in surge.properties:
     surge.leaves_epr(name, "sizes are numbers")

@@ -16,6 +16,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.models import catalogue
+from kubeproof.models.missed_writes import CAUSES
 
 NAME = "availability"
 GUARD = "shrink.more_than_needed"
@@ -47,7 +48,7 @@ def check(folder, claims, trace=TRACE, **options):
 
 def test_true_claims_hold(tmp_path):
     result = check(tmp_path, claim_edit(TOO_FEW))
-    assert (result.verdict, result.message) == (Verdict.HOLDS, "2 of 4 actions occur, 1 of 2 guards reject an edit")
+    assert (result.verdict, result.message) == (Verdict.HOLDS, "2 of 10 actions occur, 1 of 3 guards reject an edit")
 
 
 @pytest.mark.parametrize(
@@ -93,15 +94,19 @@ def test_claims_that_do_not_fit_are_invalid(tmp_path, claims, message):
 
 def test_a_sample_counts_only_what_it_has_checked(tmp_path):
     guards = claim_edit(NOT_REDUCED, guard="delete.was_reduced")["guards"] | claim_edit(TOO_FEW)["guards"]
-    assert "1 of 2 guards" in check(tmp_path, {"guards": guards}, sample=1).message
+    assert "1 of 3 guards" in check(tmp_path, {"guards": guards}, sample=1).message
 
 
 def test_what_has_neither_evidence_nor_a_reason_is_open(tmp_path):
     write(tmp_path, {"unseen": [{"names": ["del*"], "because": "It is hidden."}]})
     spec = catalogue.load(NAME)
     actions, guards = measure_coverage(spec, load_claims(spec, tmp_path))
-    assert actions == (["become_available", "shrink"], {"delete": "It is hidden."}, ["fail"])
-    assert guards == ([], {"delete.was_reduced": "It is hidden."}, [GUARD])
+    assert actions == (
+        ["become_available", "shrink"],
+        {"delete": "It is hidden."},
+        ["fail", *CAUSES, "count_reported", "keep_unavailable"],
+    )
+    assert guards == ([], {"delete.was_reduced": "It is hidden."}, [GUARD, "keep_unavailable.new_reduction"])
 
 
 def test_a_wrong_write_of_the_environment_is_found_only_there(tmp_path):

@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGE
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
 from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS, select_collection
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, controller, image, is_active
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, image, is_active, name
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement import surge
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
     build_failover_mapping,
     list_broken_hypotheses,
 )
-from kubeproof.conformance.systems.kubernetes.refinement.surge import LEADER, PROMPT
+from kubeproof.conformance.systems.kubernetes.refinement.surge import LEADER, NOT_CREATED, PROMPT
 from kubeproof.conformance.systems.kubernetes.rules.replicas import compute_rollout_limits, get_spec_replicas, get_status_count
 from kubeproof.models.hypotheses import COUNTED_PODS, OWN_SIZES
 from kubeproof.models.logic import Hypothesis
@@ -57,6 +57,7 @@ class Surge(surge.Surge):
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
         self._step: FailoverStep | None = None
+        self._mentioned: list[Object] = []
         self._mover = LEADER
         self._processes = {LEADER}
         self._requests: dict[int, Resize] = {}
@@ -64,11 +65,11 @@ class Surge(surge.Surge):
         """The sizes with which the sync of this step has started, once it has decided something."""
 
     def identify(self, replica_set: Object) -> str:
-        """Return the image, which a ReplicaSet has before it has a UID."""
-        return image(replica_set["spec"]["template"])
+        """Return the name, which a ReplicaSet has before it has a UID."""
+        return name(replica_set)
 
     def find_latest(self, deployment: Object) -> str:
-        return self.identify(deployment)
+        return min((name(each) for each in self._mentioned if _get_image(each) == _get_image(deployment)), default=NOT_CREATED)
 
     def compute_state(self) -> Tuples:
         return {
@@ -84,7 +85,7 @@ class Surge(surge.Surge):
         assert self._step is not None
         if self._cached is None:
             return {}
-        is_stale = self._cached != self._count_sizes(select_collection(self._step.before.items, KIND))
+        is_stale = self._cached != _count_sizes(select_collection(self._step.before.items, KIND))
         return {
             spec.awaits: [self._mover] if is_stale else [],
             spec.cached_edition: [(self._mover, EARLIER)],
@@ -94,17 +95,14 @@ class Surge(surge.Surge):
 
     def resume(self, past: Iterable[Write], step: object) -> None:
         assert isinstance(step, FailoverStep)
+        self._mentioned = [*_list_replica_sets(step.before), *_list_replica_sets(step.after)]
+        self.replica_sets.update(map(name, self._mentioned))
         super().resume(past, None)
         self._step = step
         self._mover = FORMER if step.move.holder == FORMER else LEADER
         self._processes.add(self._mover)
-        self._requests = dict(enumerate(self._list_requests(step.before), PROMPT + 1))
-        self.observed = self._count_observed(step.before)
-        known = [*step.before.items, *step.after.items, *(item for delay in step.before.delays for item in delay.items)]
-        self.replica_sets |= {
-            self.identify(item.value) for item in known if item.value.get("kind") in ("Deployment", "ReplicaSet")
-        }
-        self.replica_sets |= {request.target for request in self._requests.values()}
+        self._requests = dict(enumerate(_list_requests(step.before), PROMPT + 1))
+        self.observed = _count_observed(step.before)
 
     def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
         yield from super().follow(writes, step)
@@ -113,7 +111,7 @@ class Surge(surge.Surge):
             return
         yield from self._follow_requests(step)
         yield from self._explain_fault(step)
-        observed = self._count_observed(step.after)
+        observed = _count_observed(step.after)
         for owner in sorted(self.replica_sets):
             yield from self.observe_size(owner, observed[owner])
 
@@ -134,7 +132,7 @@ class Surge(surge.Surge):
 
     def _follow_requests(self, step: FailoverStep) -> Iterator[Proposal]:
         """Yield the requests that the step makes futile, and those that it leaves in flight."""
-        new = [*self._list_requests(step.after)]
+        new = [*_list_requests(step.after)]
         for number, request in [*self._requests.items()]:
             if request in new:
                 new.remove(request)
@@ -147,15 +145,15 @@ class Surge(surge.Surge):
 
     def _send(self, step: FailoverStep, number: int, owner: str, size: int) -> Iterator[Proposal]:
         if self._cached is None:
-            self._cached = self._count_sizes(_select_cached(step, KIND))
+            self._cached = _count_sizes(_select_cached(step, KIND))
             yield from self._fill_cache(step)
         yield self.decide(self._mover, number, owner, self._cached[owner], size)
 
     def _fill_cache(self, step: FailoverStep) -> Iterator[Proposal]:
         (deployment,) = _select_cached(step, "deployments")
-        edition = self.edition if self.identify(deployment.value) == self.latest_replica_set else EARLIER
+        edition = self.edition if deployment.value["spec"] == at(self.deployment, "spec") else EARLIER
         yield "deliver_deployment", {"c": self._mover, "g": edition, "most": compute_rollout_limits(deployment.value)[1]}
-        cached = {self.identify(item.value): item.value for item in _select_cached(step, KIND)}
+        cached = {item.name: item.value for item in _select_cached(step, KIND)}
         for owner in sorted(self.replica_sets):
             size = get_spec_replicas(cached.get(owner))
             generation = STORED if size == self.sizes[owner] else EARLIER
@@ -176,24 +174,39 @@ class Surge(surge.Surge):
             yield "stop", {"c": LEADER}
             yield "start", {"c": LEADER}
 
-    def _list_requests(self, state: State) -> Iterator[Resize]:
-        stored = self._count_sizes(select_collection(state.items, KIND))
-        for delay in state.delays:
-            if delay.is_in_flight and delay.task.kind == "deployments":
-                for body in (request.value["body"] for request in delay.items if _can_resize(request, state)):
-                    owner = self.identify(body)
-                    if growth := get_spec_replicas(body) - stored[owner]:
-                        yield Resize(owner, get_spec_replicas(body), max(0, growth))
 
-    def _count_sizes(self, replica_sets: Iterable[Item]) -> Counter[str]:
-        sizes = Counter[str]()
-        for replica_set in replica_sets:
-            sizes[self.identify(replica_set.value)] += get_spec_replicas(replica_set.value)
-        return sizes
+def _list_requests(state: State) -> Iterator[Resize]:
+    stored = _count_sizes(select_collection(state.items, KIND))
+    for body in _list_bodies(state):
+        if growth := get_spec_replicas(body) - stored[name(body)]:
+            yield Resize(name(body), get_spec_replicas(body), max(0, growth))
 
-    def _count_observed(self, state: State) -> Counter[str]:
-        stored = select_collection(state.items, KIND)
-        return Counter({self.identify(replica_set.value): _find_observed_size(state, replica_set) for replica_set in stored})
+
+def _count_sizes(replica_sets: Iterable[Item]) -> Counter[str]:
+    return Counter({replica_set.name: get_spec_replicas(replica_set.value) for replica_set in replica_sets})
+
+
+def _count_observed(state: State) -> Counter[str]:
+    return Counter({each.name: _find_observed_size(state, each) for each in select_collection(state.items, KIND)})
+
+
+def _get_image(workload: Object) -> str:
+    return image(workload["spec"]["template"])
+
+
+def _list_replica_sets(state: State) -> Iterator[Object]:
+    """Yield the ReplicaSets that are stored, cached by the Deployment controller, or in its requests."""
+    yield from (item.value for item in select_collection(state.items, KIND))
+    for delay in state.delays:
+        if delay.task.kind == "deployments" and delay.collection == KIND:
+            yield from (item.value for item in delay.items)
+    yield from _list_bodies(state)
+
+
+def _list_bodies(state: State) -> Iterator[Object]:
+    for delay in state.delays:
+        if delay.task.kind == "deployments" and delay.is_in_flight:
+            yield from (request.value["body"] for request in delay.items if _can_resize(request, state))
 
 
 def _select_cached(step: FailoverStep, collection: str) -> Sequence[Item]:

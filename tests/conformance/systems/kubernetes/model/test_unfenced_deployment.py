@@ -15,6 +15,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import se
 from kubeproof.impl.controllers.rollout import Rollout, size
 from kubeproof.impl.release import Release
 
+MIXED = ",".join(faults.OF_CONTROL_PLANE)
+
 
 class Search:
     """A rolling update with a maxSurge of 1."""
@@ -35,7 +37,7 @@ class Search:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", [Release.V1_34, Release.V1_36])
-@pytest.mark.parametrize(("fault", "number"), [*((kind, 1) for kind in faults.KINDS), (",".join(faults.KINDS), 2)])
+@pytest.mark.parametrize(("fault", "number"), [*((kind, 1) for kind in faults.KINDS), pytest.param(MIXED, 2, id="mixed")])
 def test_one_update_refines_under_each_fault(release, fault, number):
     assert not Search(fault=fault, faults=number, delays=1, release=release).reasons
 

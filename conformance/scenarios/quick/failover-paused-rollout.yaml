@@ -1,0 +1,11 @@
+# A leader is paused at any point of a rolling update, and goes on beside its successor.
+system: failover
+options: {workload: deployment, fault: pause}
+size: {nodes: 1}
+expected: holds
+refines: [surge]
+distinct:
+  - {size: {}, states: 243, release: 1.34}
+  - {size: {}, states: 241, release: 1.36}
+  - {size: {}, states: 241, release: 1.37}
+  - {size: {}, states: 243, release: mixed}
