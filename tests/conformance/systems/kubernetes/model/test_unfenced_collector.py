@@ -1,10 +1,13 @@
 """The garbage collector obeys its specification under each fault, reaches its bound, and fails with a planted bug."""
 
+import gzip
 from dataclasses import replace
 from importlib import import_module
+from pathlib import Path
 
 import pytest
 
+import kubeproof
 from kubeproof.conformance.catalogue import load_model_factory
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.whole import WholeExploration
@@ -17,6 +20,7 @@ from kubeproof.impl.client.requests import delete
 from kubeproof.impl.release import Release
 from kubeproof.models.ownership.state import owner, removed
 
+TWO_LEADERS = Path(__file__).parents[5] / "traces/specifications/audit/two-leaders-owners.log.gz"
 COLLECTOR = import_module("kubeproof.impl.controllers.garbage_collector")
 
 
@@ -93,3 +97,12 @@ def test_an_orphaning_that_ignores_the_graph_is_rejected(monkeypatch):
 def test_a_leader_that_waits_for_removals_does_not_recover():
     exploration = search("control-plane", cluster="late-collector", bugs=["deletions_of_owners_only"])
     assert check_theorems([find_mapping(exploration)], exploration, Limits())["ownership.collection_recovers"].lasso
+
+
+def test_a_real_former_leader_may_not_collect_the_pod_of_a_live_owner(tmp_path):
+    lines = gzip.decompress(TWO_LEADERS.read_bytes()).splitlines(keepends=True)
+    log = tmp_path / "audit.log"
+    log.write_bytes(b"".join(line for line in lines if b"/replicasets/second" not in line))
+    result = kubeproof.check(log, spec="ownership")
+    assert result.verdict == "violated"
+    assert "not_found" in result.message
