@@ -22,6 +22,20 @@ HARMLESS: dict[str, dict[str, tuple[str, ...]]] = {
             "snapshot_is_committed without snapshot_by(m) <= snapshot_term(m)",
         ),
     },
+    "job": {
+        "status.succeeded only grows by a reported pod, and the other half says that this has succeeded": (
+            "one_task without 0 < counted_pods + recounts",
+        ),
+    },
+    "scheduling": {
+        "the hypothesis current_standbys lets no such scheduler lead, so it sends no binding": (
+            "anti_affinity_is_kept unless starts_behind(s)",
+            "anti_affinity_is_kept unless starts_behind(s) (2)",
+            "capacity_is_kept unless starts_behind(s)",
+            "capacity_is_kept unless starts_behind(s) (2)",
+            "capacity_is_kept unless starts_behind(s) (3)",
+        ),
+    },
     "membership": {LATER_TERMS: ("leader_completeness unless term(e) = t",)},
     "mvcc": {
         "a put has exactly one create revision, so a change of it violates the other half, too": (

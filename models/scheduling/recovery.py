@@ -69,7 +69,7 @@ def sleeps_for_a_reason(s: Scheduler, p: Pod, n: Node, d: Division) -> Formula:
     return (active(s) & sleeps & can_place(s, p, n, d)) >> awaits_deletion
 
 
-for name in ("only_seen_nodes_are_chosen", "no_pod_is_lost", "sleeps_for_a_reason"):
+for name in ("only_seen_nodes_are_chosen", *(invariant.name for invariant in scheduling.invariants())):
     scheduling.leaves_epr(name, "reject_pod says that on each node, some other pods are in the way")
 
 

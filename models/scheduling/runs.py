@@ -198,19 +198,40 @@ scheduling.admits(
     Script(("enqueue", "assume", "send_binding", "bind", "observe_pod"), {**one, "pod": 1}, forall(Scheduler, Pod, parked)),
     "scheduling_recovers",
 )
+other_labels: Steps = (
+    ("relabel", {"n": 0, "p": 1, "is_excluded": False}),
+    ("relabel", {"n": 1, "p": 0, "is_excluded": False}),
+    ("relabel", {"n": 0, "p": 0, "is_excluded": True}),
+)
+other_timeouts: Steps = (("time_out", {"s": 1, "p": 0}), ("time_out", {"s": 0, "p": 2}))
+
 scheduling.never(
     "labels_are_not_listed",
     "A new scheduler knows no labels and taints, and binds a pod to a node that has never suited it.",
     breaks="node_has_suited_its_pod",
     forgets=["start.sees_excluded"],
-    script=Script(("start", *place(0, 0), "bind"), one, forall(Node, Pod, excludes)),
+    script=Script((*other_labels, "start", *place(0, 0), ("bind", {"n": 0})), {**one, "node": 2}, forall(Node, Pod, excludes)),
 )
 scheduling.never(
     "kubernetes_106361",
     "An assumed pod expires although its binding has succeeded, and the same scheduler fills the node again.",
     breaks="overcommitment_is_bounded",
     without=["forget.outcome_is_known"],
-    script=Script(("start", *place(0, 0), "bind", "forget", *place(0, 1), "bind"), one, full),
+    script=Script((*both_start, *other_timeouts, *place(0, 0), "bind", "forget", *place(0, 1), "bind"), {**one, "pod": 3}, full),
+)
+scheduling.never(
+    "more_than_no_capacity",
+    "A node without resources gets a pod, although no response is lost.",
+    breaks="overcommitment_is_bounded",
+    without=["assume.fits"],
+    script=Script(("start", *place(0, 0), "bind"), {**one, "node": 2}, ends=lacks_capacity),
+)
+scheduling.never(
+    "standby_binds",
+    "A scheduler that has never led binds a pod to the node that the leader has filled.",
+    breaks="overcommitment_is_bounded",
+    without=["bind.requested"],
+    script=Script(("start", *place(0, 0), ("bind", {"s": 0, "p": 0}), ("bind", {"s": 1, "p": 1})), one, full),
 )
 scheduling.never(
     "pod_stays_on_assumed_node",

@@ -138,7 +138,7 @@ def overcommitment_is_bounded(s: Scheduler, p: Pod, n: Node) -> Formula:
     """A node gets at most its capacity from each scheduler process that has led, plus the pods whose bindings timed out or lost
     their responses. Pods that have ended do not count."""
     is_from_a_leader = bound(p, n) >> exists(Scheduler, lambda t: environment.has_led(t) & bound_by(t, p))
-    return is_from_a_leader & exists(Division, lambda d: fit(lambda q: is_placed_by(s, q, n), n, d))
+    return is_from_a_leader & exists(Division, lambda d: fit(lambda q: bound_by(s, q) & occupies(q, n) & ~unanswered(s, q), n, d))
 
 
 # ---- what fencing would add
@@ -212,5 +212,5 @@ for guard in ("observe_labels.leads", "observe_pod.leads", "time_out.active"):
 scheduling.needs_not("observe_labels.never_goes_back", "labels and taints can return")
 scheduling.needs_not("lose_binding.requested", "without a request, the step changes nothing")
 
-for name in ("own_fit", "overcommitment_is_bounded", "counted_fit", "capacity_is_kept"):
+for name in ("overcommitment_is_bounded", "capacity_is_kept"):
     scheduling.leaves_epr(name, "each node has a division, whose shares belong to nodes")

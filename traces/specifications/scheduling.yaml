@@ -7,16 +7,13 @@ recordings:
     actions: [delete_node]
   - files: audit/refused.log.gz
     environment: [reject_binding]
-  - files: audit/two-leaders-placement.log.gz
+  - files: &two audit/two-leaders-placement.log.gz
     actions: [start, assume, bind]
 guards:
   assume.not_excluded:
     says: A pod is bound to a node that has always had a taint which it does not tolerate.
-    file: *log
-    changes:
-      - {where: {responseObject.kind: Node}, set: {responseObject.spec.taints: [{key: broken, effect: NoSchedule}]}}
-      - {line: 12, drop: true}
-      - {line: 13, end: true}
+    file: *two
+    changes: [{where: {responseObject.kind: Node}, set: {responseObject.spec.taints: [{key: broken, effect: NoSchedule}]}}]
   assume.sees_node:
     says: A pod is bound to a node that has never existed.
     file: *slices
