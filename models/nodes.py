@@ -5,7 +5,7 @@ renewal, and declares a node unreachable after the grace period, which is `evict
 has seen. What has really happened also depends on how late its watch shows a renewal, for which the property assumes a bound.
 The bound matters only at that moment, so a controller can meet it by reading the Lease again.
 
-Taints follow from the condition Ready, whoever writes it (taint_eviction.py). So a node that reports that it is not ready loses
+Taints follow from the condition Ready, whoever writes it (taint_eviction/). So a node that reports that it is not ready loses
 its pods, however punctually it renews its Lease.
 
 That no two pods of one identity run, whatever happens to nodes, is in kubelets.py.
@@ -64,16 +64,20 @@ nodes = Specification(
                 " declares healthy nodes unreachable (kubernetes#138698, kubernetes#85221)."
             ),
         ),
+        caveats=(
+            "The properties are about the moment of a leader's decision. A renewal of the Lease does not change the Node, so a"
+            " late write can still mark a node that has returned since. The specification taint_eviction allows for that.",
+        ),
     ),
     hypotheses=(LATER_RENEWALS,),
 )
 
 DELAY = Hypothesis(
     "prompt_watches",
-    "when the controller declares a node unreachable, it has observed all renewals of the grace period that are older than a"
-    " fixed bound (`delay`)",
+    "when the controller decides that a node is unreachable, it has observed all renewals of the grace period that are older than"
+    " a fixed bound (`delay`)",
     unmet=True,
-    guards=("nodes.evict.seen_in_time",),
+    fixed_in="1.37",  # The controller reads the Lease from an API server first (kubernetes#138698).
 )
 After = Callable[[Any], Any]
 zero = number(0)
@@ -152,7 +156,7 @@ def evict(do: Action, n: Node) -> None:
     """The controller has observed no renewal during the grace period, and declares the node unreachable."""
     do.require(leads(), "leads")
     do.require(grace <= silence(n), "grace_period")
-    do.require(forall(Renewal, lambda r: renewed_in_time(r, n) >> seen(r)), "seen_in_time")
+    do.assume(DELAY, forall(Renewal, lambda r: renewed_in_time(r, n) >> seen(r)), "seen_in_time")
     do.add(evicted, n)
     do.set(wronged, lambda m: wronged(m) | ((m == n) & exists(Renewal, lambda r: renewed_in_time(r, n))))
 
@@ -175,14 +179,14 @@ def silence_began_after_seen(r: Renewal) -> Formula:
 
 @nodes.step(source="KEP-589; node_lifecycle_controller.go", strength=Strength.VIEW_RELATIVE)
 def evicted_was_silent(r: Renewal, after: After) -> Formula:
-    """The controller declares a node unreachable only if it has observed no renewal during the grace period."""
+    """A leader decides that a node is unreachable only if it has observed no renewal during the grace period."""
     return (~evicted(node(r)) & after(evicted(node(r))) & seen(r)) >> (grace <= age(r))
 
 
 @nodes.invariant(source="KEP-589; kubernetes#32510", assumes=(DELAY,))
 def no_healthy_node_is_evicted(n: Node) -> Formula:
-    """A node is declared unreachable only if it has not renewed its Lease during the grace period, not counting renewals so
-    recent that the watch may still be delivering them. A node that reports that it is not ready still gets the taint
+    """A leader decides that a node is unreachable only if that has not renewed its Lease during the grace period, not counting
+    renewals so recent that they may still be on their way. A node that reports that it is not ready still gets the taint
     not-ready."""
     return ~wronged(n)
 
@@ -229,7 +233,7 @@ nodes.never(
     "kubernetes_85221",
     "The watch of the Leases hangs, and healthy nodes seem to be dead.",
     breaks="no_healthy_node_is_evicted",
-    without=["evict.seen_in_time"],
+    without=[DELAY],
     script=Script(
         ("start", "time_passes", "renew", "time_passes", "evict"),
         one,

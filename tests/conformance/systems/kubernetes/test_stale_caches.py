@@ -29,9 +29,9 @@ def find_reasons(specification, system, **options):
     with suppress(Broken):
         exploration.run()
     mapping = find_refinement_map(specification, model)
-    hypotheses = {guard: each.name for each in mapping.specification.list_own_hypotheses() for guard in each.guards}
     reasons = {each.why.reason for each in refine(mapping, model, exploration.taken_steps()).refused}
-    return {hypotheses.get(f"{specification}.{reason}", reason) for reason in reasons}
+    hypotheses = {reason: mapping.specification.find_hypothesis(reason) for reason in reasons}
+    return {hypothesis.name if hypothesis else reason for reason, hypothesis in hypotheses.items()}
 
 
 @pytest.fixture
@@ -47,11 +47,7 @@ def run_script(monkeypatch):
 
 
 def test_a_job_whose_cached_status_lacks_a_success():
-    # The controller later takes the finalizer from the surplus pod, which is still active.
-    assert find_reasons("job", "scripted", script="stale-job", release=Release.V1_34) == {
-        "own_status_observed",
-        "untrack.has_ended",
-    }
+    assert find_reasons("job", "scripted", script="stale-job", release=Release.V1_34) == {"own_status_observed"}
     assert find_reasons("job", "scripted", script="stale-job", release=Release.V1_34, fixed=True) == set()
     assert find_reasons("job", "scripted", script="stale-job") == set()
 
