@@ -81,8 +81,8 @@ def evictions_are_due(a: Attempt, c: Controller, d: Controller, p: Pod) -> Formu
 
 @spec.invariant(source=SOURCE)
 def no_eviction_without_cause(p: Pod, q: Pod) -> Formula:
-    """No leader evicts a pod unless it, or another pod of its name, tolerates a lost node only for a time, and has been on a node
-    that was not ready at least that long ago."""
+    """If users add no NoExecute taint, a pod is evicted only if it, or another pod of its name, tolerates a lost node for a
+    limited time, and has been on a node that was not ready at least that long ago."""
     return evicted_for(q, p) >> ((name(q) == name(p)) & is_due(p))
 
 
