@@ -123,6 +123,13 @@ def test_steps_without_a_visible_guard_earn_no_verdict(check):
     assert "the logs lack a pod that is evicted for a taint" in result.message
 
 
+def test_a_former_leader_may_evict_only_the_namesake_of_a_pod_that_was_due(check):
+    result = check("taint_eviction", "two-leaders-evictions")
+    assert (result.verdict, count(result, "taint_eviction").outside) == (Verdict.HOLDS, 0)
+    renamed = [{"line": line, "replace": {"web": "other"}} for line in (18, 20, 21, 23)]
+    assert check("taint_eviction", "two-leaders-evictions", *renamed).verdict is Verdict.VIOLATED
+
+
 def test_a_node_may_fall_silent_for_half_the_default_grace_period(check):
     first = {"line": 22, "copy_after": 25, "replace": {"T12:22:35": "T12:23:02", '"643"': '"670"'}}
     last = {"line": 22, "copy_after": 26, "replace": {"T12:22:35": "T12:23:12", '"643"': '"685"'}}
@@ -337,3 +344,20 @@ def test_lost_writes_are_no_reason_for_a_specification_without_writes():
 def test_a_watch_that_skips_an_event_is_named_once():
     result = check_against("api", [str(TESTDATA / "kubernetes/edited_watch_event_missing")], None, Limits())
     assert result.message.count("the watch ") == 1
+
+
+UNSCALED = {"lines": [19, 23], "where": {"objectRef.resource": "statefulsets"}, "set": {"responseObject.spec.replicas": 2}}
+FAILED = {"lines": [15, 22], "where": {"objectRef.name": "web-1"}, "set": {"responseObject.status.phase": "Failed"}}
+
+
+@pytest.mark.parametrize(
+    ("changes", "verdict"),
+    [
+        ([], Verdict.VIOLATED),
+        ([FAILED], Verdict.HOLDS),
+        ([FAILED, {"line": 32, "replace": {"127.0.0.2": "127.0.0.3"}}], Verdict.VIOLATED),
+    ],
+    ids=["no reason", "former leader", "its own creator"],
+)
+def test_only_another_leader_may_delete_the_namesake_of_a_failed_pod(check, changes, verdict):
+    assert check("stateful_set", "two-leaders-ordinals", UNSCALED, *changes).verdict is verdict
