@@ -25,7 +25,7 @@ from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import OVERVIEW
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
 FAULTS = (faults.NONE, *[fault for fault in faults.NAMES if fault != faults.NONE])
@@ -114,7 +114,7 @@ class Table:
 
 def _select_cells(settings: Sequence[str], *, has_pairs: bool) -> Iterator[Cell]:
     given = {key: value for key, _, value in [setting.partition("=") for setting in settings]}
-    rows = [given["workload"]] if given.get("workload") else [name for name in WORKLOADS if WORKLOADS[name].is_in_overview]
+    rows = [given["workload"]] if given.get("workload") else [*OVERVIEW]
     columns = [given["fault"]] if "fault" in given else [*FAULTS]
     pairs = []
     if has_pairs:

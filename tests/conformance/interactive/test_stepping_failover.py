@@ -21,7 +21,7 @@ from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import BY_HAND
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import OVERVIEW, WORKLOADS
 from tests.commands import run
 
 SLOW = pytest.mark.slow
@@ -241,7 +241,7 @@ def test_the_choices_are_those_of_a_search_with_large_bounds(workload):
 
 def list_cells():
     quick = {("replicaset", "pause"), ("replicaset", "restore")}
-    cells = [(workload, fault) for workload in WORKLOADS for fault in faults.NAMES if workload != "cronjob"]
+    cells = [(workload, fault) for workload in OVERVIEW for fault in faults.NAMES if workload != "cronjob"]
     return [pytest.param(*cell, marks=() if cell in quick else SLOW) for cell in cells]
 
 

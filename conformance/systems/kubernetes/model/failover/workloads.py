@@ -55,8 +55,6 @@ class Workload:
     scalings_min = 0
     allows_shortcuts = True
     """Whether nothing depends on its terminating pods, or on the absence of a pod, as shortcuts.py assumes."""
-    is_in_overview = True
-    """Whether the table of all workloads and faults has a row for it."""
 
     def __init__(self, given: Given = Given()) -> None:  # noqa: B008 (it is immutable)
         self.given = given
@@ -285,7 +283,6 @@ class ExposedReplicaSet(ReplicaSet):
     """A new ReplicaSet with a Service. That is headless, since the allocation of an address would write a second object."""
 
     allows_shortcuts = False
-    is_in_overview = False  # It has only the hazards of a ReplicaSet.
 
     def make_pod_template(self, image: str, **spec: Any) -> Object:
         # With one address, pods stay symmetric. Their endpoints differ in the targetRef.
@@ -314,6 +311,8 @@ WORKLOADS: Mapping[str, Workload] = {
     "foreground-deletion": DeletedReplicaSet(FOREGROUND),
     "service": ExposedReplicaSet(),
 }
+OVERVIEW = tuple([name for name in WORKLOADS if name != "service"])
+"""The rows of the table of all workloads and faults. A Service adds many states to a ReplicaSet, but no hazard."""
 
 
 _CLASSES = {class_.__name__: class_ for class_ in (Deployment, StatefulSet, DaemonSet, ReplicaSet, Job, CronJob)}

@@ -19,7 +19,7 @@ from kubeproof.conformance.run import limits
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.model.failover import column_steps, faults, model
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import OVERVIEW
 from kubeproof.impl.release import Release
 
 STATES_MAX = 2500
@@ -119,16 +119,21 @@ def test_a_path_with_a_move_that_the_model_lacks_does_not_replay(monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fault", faults.NAMES)
-@pytest.mark.parametrize("workload", WORKLOADS)
+@pytest.mark.parametrize("workload", OVERVIEW)
 def test_each_workload_and_fault(workload, fault, sharing):
     compare({"workload": workload, "fault": fault}, sharing=sharing)
+
+
+@pytest.mark.slow
+def test_a_service():
+    compare({"workload": "service", "fault": "pause,apiserver", "nodes": 1, "deletions": 0})
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(16))
 def test_random_settings(seed):
     random = Random(seed)
-    workload = random.choice([*WORKLOADS])
+    workload = random.choice(OVERVIEW)
     settings = {
         "workload": workload,
         "fault": ",".join(random.sample(faults.NAMES, random.randint(1, 3))),

@@ -52,7 +52,7 @@ def test_the_search_refines_the_specification_and_reaches_its_bound(settings, le
 @pytest.mark.slow
 @pytest.mark.parametrize("release", [Release.V1_34, Release.V1_36])
 @pytest.mark.parametrize(
-    "settings", [*[{"fault": fault} for fault in faults.KINDS], {"deletions": 1}, {"fault": ",".join(faults.KINDS), "faults": 2}]
+    "settings", [*[{"fault": fault} for fault in faults.KINDS], {"deletions": 1}, {"fault": "pause,crash,machine", "faults": 2}]
 )
 def test_each_fault_refines_the_specification(settings, release):
     assert not find_rejections(search(**settings, release=release))
