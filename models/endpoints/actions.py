@@ -287,6 +287,7 @@ def reject(do: Action, w: Write, e: Slice, p: Pod) -> None:
 environment.close()
 
 endpoints.needs_not("withdraw.has_selector", "it only causes the flaw that slices are left behind (kubernetes#118376)")
+endpoints.needs_not("publish.has_node", "it only decides whether the controller comes to rest")
 endpoints.needs_not("deliver_slice.was_stored", "no proof depends on what a stale slice has")
 endpoints.needs_not("observe_service.never_goes_back", "a later Service can have any selector")
 for name in ("time_out", "observe_pods", "observe_service", "observe_slice", "deliver_slice"):

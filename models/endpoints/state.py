@@ -67,7 +67,10 @@ endpoints = Specification(
     "endpoints",
     "With any number of leaders, the EndpointSlices of a Service list only pods that it has selected.",
     (Pod, Slice, Revision, Edition, Controller, Write),
-    universes=({"pod": 1, "slice": 2, "revision": 2, "edition": 2, "controller": 2, "write": 2},),
+    universes=(
+        {"pod": 1, "slice": 2, "revision": 2, "edition": 2, "controller": 2, "write": 2},
+        {"pod": 2, "slice": 2, "revision": 2, "edition": 1, "controller": 1, "write": 2},
+    ),
     hypotheses=(OWN_SLICES, NO_OTHER_SLICES, FINAL_PHASES),
     release=Release(
         "Kubernetes",

@@ -146,7 +146,7 @@ def test_renewals_after_a_clock_was_set_back_are_outside_the_claim(check, time, 
     assert ("later_renewals" in result.message) == bool(outside)
 
 
-@pytest.mark.parametrize(("finalizers", "verdict"), [([TRACKING], Verdict.UNKNOWN), ([], Verdict.VIOLATED)])
+@pytest.mark.parametrize(("finalizers", "verdict"), [([TRACKING], Verdict.HOLDS), ([], Verdict.VIOLATED)])
 def test_a_job_may_stop_a_pod_if_a_counted_success_gets_its_finalizer_back(check, finalizers, verdict):
     fields = {"responseObject.metadata.resourceVersion": "510", "responseObject.metadata.finalizers": finalizers}
     restored = {"line": 8, "copy_after": 12, "set": fields, "replace": {"T12:13:48": "T12:13:58"}}
@@ -224,6 +224,17 @@ def test_an_endpoint_may_come_from_an_old_cache(check):
     later = {"line": 27, "copy_after": 27, "set": {"responseStatus.code": 404, "responseObject": {}}}
     assert check("endpoints", "slices", again).verdict is Verdict.HOLDS
     assert check("endpoints", "slices", again, later, cache_lag_s=0.5).verdict is Verdict.VIOLATED
+
+
+def test_a_former_leader_may_not_publish_a_pod_that_was_never_selected(check):
+    foreign = {"where": {"objectRef.name": "b"}, "set": {"responseObject.metadata.labels.app": "db"}}
+    assert check("endpoints", "two-leaders-slices", foreign).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(("address", "verdict"), [("127.0.0.3", Verdict.HOLDS), ("127.0.0.2", Verdict.VIOLATED)])
+def test_only_another_leader_may_delete_the_last_slice_of_a_ready_pod(check, address, verdict):
+    changes = {"line": 15, "drop": True}, {"line": 18, "set": {"sourceIPs": [address]}}
+    assert check("endpoints", "two-leaders-slices", *changes).verdict is verdict
 
 
 @pytest.mark.parametrize(("is_deleted", "verdict"), [(True, Verdict.HOLDS), (False, Verdict.VIOLATED)])
