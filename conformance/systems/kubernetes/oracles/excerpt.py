@@ -54,6 +54,8 @@ class Oracle(NamedTuple):
     """What replaces `select` for the stale states in logs, if the controller knows some objects only from statuses."""
     unobserved: Mapping[str, str] = {}
     """The kinds of which the release may miss its own writes, each with the hypothesis that excludes that."""
+    deletes_by_name: bool = False
+    """Whether its specification lets a deletion hit the namesake that another leader has created."""
     counts_creations: bool = False
     """Whether its specification lets the new pods of another leader meet the expectations of the controller's own."""
 

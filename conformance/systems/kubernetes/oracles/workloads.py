@@ -217,8 +217,13 @@ def _select_job(objects: Objects, write: Write) -> Excerpt | None:
     job = write.old if write.kind == "jobs" else _find_workload(objects, "jobs", write.value)
     if job is None or is_deleted(job) or not job["spec"].get("completions"):
         return None  # A work queue has no tasks to count.
-    is_scaling = write.creates or _drops_active_pod(write)
-    excerpt = _select_scaling(objects, job, write) if is_scaling else _select_accounting(objects, job, write)
+    if write.creates or _drops_active_pod(write):
+        excerpt: Excerpt | None = _select_scaling(objects, job, write)
+    elif write.old and _tracks_success_again(job, write):
+        short = _set_progress(set_spec(job, parallelism=1, completions=1), 0, set())
+        excerpt = Excerpt([*create_all("pods", [write.old]), *create_all("jobs", [short])], write, hypothesis="own_pods")
+    else:
+        excerpt = _select_accounting(objects, job, write)
     if excerpt and job["spec"].get("completionMode") == "Indexed":
         return excerpt._replace(caveat="it has no indexes")
     return excerpt
@@ -227,6 +232,13 @@ def _select_job(objects: Objects, write: Write) -> Excerpt | None:
 def _drops_active_pod(write: Write) -> bool:
     """Whether a pod loses its finalizer while it runs, so that it is not counted as failed (job_controller.go, deleteJobPods)."""
     return write.kind == "pods" and is_active(write.value) and TRACKING in {*finalizers(write.old)} - {*finalizers(write.new)}
+
+
+def _tracks_success_again(job: Object, write: Write) -> bool:
+    """Whether a Job adopts a success of its own, which it may have counted, and gives it the finalizer back."""
+    is_own = labels(write.value).get("batch.kubernetes.io/controller-uid") == uid(job)
+    may_be_counted = at(write.value, "status", "phase") == "Succeeded" and count_successes(job) > 0
+    return is_own and may_be_counted and TRACKING in {*finalizers(write.new)} - {*finalizers(write.old)}
 
 
 def _select_scaling(objects: Objects, job: Object, write: Write) -> Excerpt:

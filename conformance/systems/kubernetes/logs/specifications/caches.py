@@ -17,7 +17,7 @@ from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Key, Objects, Version, iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, UPDATES, Write
@@ -60,6 +60,10 @@ def _decide(oracle: Oracle, checker: StepChecker, write: Write, history: History
         mistaken = _MistakenCaches(write, history, oracle.cached).reconsider(decider, decision)
         if not mistaken.rejection:
             return mistaken._replace(is_unfenced=True)
+    if decision.rejection and oracle.deletes_by_name and write.deletes:
+        meant = decider.reconsider(decision, caches.iter_deletions_of_namesakes())
+        if not meant.rejection:
+            return meant._replace(is_unfenced=True)
     for kind, hypothesis in oracle.unobserved.items():
         if decision.rejection and not _Caches(write, history, oracle.cached, kind).reconsider(decider, decision).rejection:
             return decision._replace(hypothesis=hypothesis)
@@ -99,6 +103,17 @@ class _Caches:
         if next(alternatives, None):
             return decision._replace(doubt=f"its caches may have had more than {MAX_STATES:,} states; {SET_LAG}")
         return decision._replace(doubt=self._doubt)
+
+    def iter_deletions_of_namesakes(self) -> Iterator[tuple[Objects, Write]]:
+        """Yield the write as the deletion of each earlier object of its name that other leaders have replaced."""
+        if at(self._write.body, "preconditions", "uid"):
+            return
+        for version in iter_version_chain(self._written.previous):
+            missed = version.write
+            if version.number <= self._history.observed or (missed.creates and not missed.is_of_other_leader(self._write)):
+                return
+            if missed.deletes:
+                yield self._history.before, self._write._replace(old=missed.old, new=None)
 
     def _is_cached(self, first: Version) -> bool:
         """Whether the sender has seen the creation of the written object. It may update its own from the response."""
