@@ -238,6 +238,7 @@ def one_running_pod_per_identity(k: Kubelet, j: Kubelet, p: Pod, q: Pod) -> Form
 
 
 kubelets.needs_not("create.new_pod", "a UID is never used again")
+kubelets.needs_not("remove_unbound.exists", "a pod without a node does not run")
 kubelets.needs_not("delete.exists", "the deletion of a removed pod has no effect")
 
 # ---- pictures

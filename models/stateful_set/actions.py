@@ -330,3 +330,12 @@ for guard in (
     *("become_ready.exists", "remove.is_terminating", "collect_claim.pod_is_removed"),
 ):
     stateful_set.needs_not(guard, "it only decides whether the controller makes progress")
+for action in ("observe_claim", "deliver_replicas", "deliver_template", "deliver_pod", "deliver_claim", "time_out", "finish"):
+    stateful_set.needs_not(f"{action}.leads", "the memory of a process that has exited does not matter")
+for guard in ("deliver_pod.never_goes_back", "deliver_claim.never_goes_back"):
+    stateful_set.needs_not(guard, "no property depends on the order of these states")
+for guard in ("reject_creation.requested", "lose_request.requested"):
+    stateful_set.needs_not(guard, "the end of a request that is not in flight changes nothing")
+stateful_set.needs_not("start.new_process", "no property counts the leaders")
+stateful_set.needs_not("delete_again.was_repeated", "no property counts the deletions")
+stateful_set.needs_not("start.no_late_write", "a late deletion with a UID hits only the pod that was meant")

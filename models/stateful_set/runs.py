@@ -89,12 +89,32 @@ stateful_set.never(
 
 # ---- which pods are deleted
 
+sent_twice: Steps = ("observe", "condemn", "time_out", "condemn", "delete_again")
+
 stateful_set.never(
     "undisturbed_pod_is_deleted",
     "The controller deletes the first pod of a StatefulSet that has never changed.",
     breaks="deletions_are_confined",
     without=["condemn.has_failed_or_is_displaced"],
     script=Script((*begin, *delete_pod(0)), one, all_wanted),
+)
+stateful_set.never(
+    "neighbor_is_condemned",
+    "A pod fails, and the controller sends the deletion of another ordinal.",
+    breaks="deletions_are_confined",
+    without=["condemn.has_failed_or_is_displaced"],
+    script=Script(
+        (*begin, ("request_pod", {"p": 1, "i": 1}), "create", ("fail", FIRST), "observe", ("condemn", {"p": 1, "i": 1})),
+        one | {"ordinal": 2},
+        all_wanted,
+    ),
+)
+stateful_set.never(
+    "healthy_pod_is_condemned_twice",
+    "The controller sends the deletion of a healthy pod twice, and one of them is applied.",
+    breaks="only_failed_are_deleted",
+    without=["condemn.has_failed_or_is_displaced"],
+    script=Script((*begin, "become_ready", *sent_twice), one),
 )
 stateful_set.never(
     "healthy_pod_is_deleted",
@@ -114,7 +134,6 @@ stateful_set.never(
     ),
 )
 
-sent_twice: Steps = ("observe", "condemn", "time_out", "condemn", "delete_again")
 late_hit: Steps = (*replace_pod(0), ("delete", SECOND))
 stateful_set.never(
     "kubernetes_29522",

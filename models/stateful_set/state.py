@@ -96,7 +96,8 @@ missed_update = stateful_set.relation(
 stateful_set.axiom(
     "names_differ", forall(Ordinal, lambda i, j: (name_for(i) == name_for(j)) >> (i == j)), "a name ends with its ordinal"
 )
-stateful_set.init("first_version", forall(Ordinal, lambda i: iff(was_wanted(i), wanted(i)) & iff(was_unwanted(i), ~wanted(i))))
+stateful_set.init("first_version", forall(Ordinal, lambda i: (was_wanted(i) | ~wanted(i)) & (was_unwanted(i) | wanted(i))))
+stateful_set.init("no_other_version", forall(Ordinal, lambda i: ~(was_wanted(i) & was_unwanted(i))))
 stateful_set.init("no_ordinals", forall(Pod, Ordinal, lambda p, i: ~stored(p, i)))
 stateful_set.init("no_claims", forall(Ordinal, lambda i: ~stale_claim(i)))
 stateful_set.init("no_pods", forall(Pod, lambda p: ~outdated(p) & ~ready(p) & ~failed(p) & ~terminating(p) & ~condemned(p)))

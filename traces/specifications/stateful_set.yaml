@@ -51,3 +51,5 @@ unseen:
     because: The release deletes by name, so no request says which pod was meant. The hypothesis `deletions_by_uid` is unmet.
   - names: [give_claim_to_pod.is_surplus, collect_claim.pod_is_removed]
     because: These steps say when a claim counts as stale. No field records that, so it is derived by these guards.
+  - names: [force_delete]
+    because: It is not recorded. The recordings remove only pods that are terminating or that the controller deletes.

@@ -1,0 +1,74 @@
+"""The StatefulSet controller obeys its specification under each fault, reaches its bound, and fails with a planted bug."""
+
+from importlib import import_module
+
+import pytest
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.goals import check_theorems
+from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
+from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import StatefulSet, select_collection
+from tests.conformance.systems.kubernetes.model.test_failover_replica_set import NEW, OLD, search
+
+CONTROLLER = import_module("kubeproof.impl.controllers.stateful_set")
+
+
+def search_set(**settings):
+    return search(workload="statefulset", **settings)
+
+
+def find_rejections(exploration):
+    mapping = find_refinement_map("stateful_set", exploration.model)
+    return {each.why.reason for each in refine(mapping, exploration.model, exploration.taken_steps()).refused}
+
+
+def count_most_pods(exploration):
+    return max(len(select_collection(step.state.items, "pods")) for *_, step in exploration.taken_steps())
+
+
+@pytest.mark.parametrize("settings", [{"release": OLD}, {"fault": "partition,apiserver"}])
+def test_the_search_refines_the_specification_and_reaches_its_bound(settings):
+    exploration = search_set(**settings)
+    assert not find_rejections(exploration)
+    assert count_most_pods(exploration) == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", [OLD, NEW])
+@pytest.mark.parametrize(
+    "settings",
+    [
+        *[{"fault": fault, "deletions": 1} for fault in faults.KINDS],
+        {"fault": "crash,pause,partition,apiserver,etcd-leader,machine", "faults": 2},
+        {"nodes": 2, "scalings": 1},
+    ],
+)
+def test_each_fault_refines_the_specification(settings, release):
+    assert not find_rejections(search_set(**settings, release=release))
+
+
+def test_the_uid_of_a_deletion_is_checked_if_the_controller_sends_it():
+    settings = {"fault": "partition", "fixes": "deletes_with_uid"}
+    assert not find_rejections(search_set(**settings))
+    assert find_rejections(search_set(**settings, bugs=["uid_of_deletion_ignored"])) == {"delete.uid_precondition"}
+
+
+def test_the_deletion_of_an_undisturbed_pod_is_rejected(monkeypatch):
+    monkeypatch.setattr(CONTROLLER.Situation, "is_outdated", CONTROLLER.Situation.is_healthy)
+    monkeypatch.setattr(StatefulSet, "is_running", False)  # With this bug, a setup that waits for rest would never end.
+    assert find_rejections(search_set(delays=0)) == {"condemn.has_failed_or_is_displaced"}
+
+
+def test_a_leader_that_exceeds_the_bound_is_rejected(monkeypatch):
+    monkeypatch.setattr(CONTROLLER.Situation, "ordinals", range(2))
+    exploration = search_set(fault="none", nodes=2, delays=0)
+    assert count_most_pods(exploration) == 2
+    assert find_rejections(exploration) == {"request_pod.is_missing"}
+
+
+def test_a_leader_that_keeps_an_outdated_pod_does_not_recover(monkeypatch):
+    monkeypatch.setattr(CONTROLLER, "_next_outdated", lambda _: [])
+    exploration = search_set()
+    outcomes = check_theorems([find_refinement_map("stateful_set", exploration.model)], exploration, Limits())
+    assert outcomes["stateful_set.pods_recover"].lasso
