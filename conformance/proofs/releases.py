@@ -46,7 +46,10 @@ def read_releases(given: GivenRelease) -> Releases:
     if etcd and etcd[1] in ETCD_PATCHES:
         return DEFAULT_RELEASES._replace(etcd=Version.parse(f"{etcd[1]}.{etcd[2] or ETCD_PATCHES[etcd[1]]}"))
     try:
-        return Releases.of(Release.parse(given))
+        releases = Releases.of(Release.parse(given))
     except ValueError:
         expected = f"Kubernetes {SUPPORTED[0]} to {SUPPORTED[-1]}, or etcd {min(ETCD_PATCHES)} to {max(ETCD_PATCHES)}"
         raise InvalidInput("--release", None, f"expected {expected}, got {str(given)[:40]!r}") from None
+    if patched := re.match(r"[vV]?(1\.\d+\.\d{1,3})", str(given).strip()):
+        return releases._replace(kubernetes=Version.parse(patched[1]))
+    return releases
