@@ -6,10 +6,12 @@ A property that assumes the hypothesis says nothing from that step on.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.events import Log
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
@@ -22,7 +24,7 @@ def check_as_released(spec: Specification, logs: Sequence[Log], limits: Limits, 
     if not spec.mechanisms:
         return check_logs(spec, logs, limits, properties, suggests_header=True)
     logs = [[*log] for log in logs]
-    released = spec.relax(each for each in spec.mechanisms if each.unmet)
+    released = spec.relax_for_traces()
     judged = {claim.name: claim for claim in properties}
     excused: dict[str, str] = {}
     while True:
@@ -30,11 +32,12 @@ def check_as_released(spec: Specification, logs: Sequence[Log], limits: Limits, 
         claim = judged.pop(_name_violated(checked), None)
         if claim is None or not (assumed := [each.name for each in spec.list_hypotheses(claim) if each in spec.mechanisms]):
             break
-        strict = check_logs(_enforce_hypotheses(spec, claim), logs, limits, [claim])
-        if not strict.account.findings and strict.account.gaps:
-            return strict
-        if _name_violated(strict) != FOLLOWS:
-            break
+        with suppress(InvalidInput):  # The logs were valid before, so they break the axiom of a hypothesis.
+            strict = check_logs(_enforce_hypotheses(spec, claim), logs, limits, [claim])
+            if not strict.account.findings and strict.account.gaps:
+                return strict
+            if _name_violated(strict) != FOLLOWS:
+                break
         excused[claim.name] = f"the trace violates it, but is outside of what it assumes: {', '.join(assumed)}"
     checked.account.outside.update(excused)
     return checked._replace(remarks=[*checked.remarks, *(f"{name}: {reason}" for name, reason in excused.items())])

@@ -30,7 +30,7 @@ class Interpreter:
     """One state of a specification, at first an initial one. Steps change it in place.
 
     `choose` picks each value that the header, the axioms and `init` leave open. `properties` are those to watch, by default
-    all, each until the run breaks one of its hypotheses. If it `is_released`, the unmet ones restrict nothing. Raises
+    all, each until the run breaks one of its hypotheses. If it `is_released`, it may break them as a trace may. Raises
     InvalidInput without an initial state.
     """
 
@@ -45,7 +45,7 @@ class Interpreter:
     ) -> None:
         self._declared = spec
         if is_released:
-            spec = spec.relax(each for each in spec.mechanisms if each.unmet)
+            spec = spec.relax_for_traces()
         if properties is None:
             properties = [*spec.properties.values()]
         trace = resolve_trace(spec, [[header]], takes_any_action=True)

@@ -43,7 +43,7 @@ class Hypothesis:
     like: tuple[str, ...] = ()
     """Properties ("specification.property") that state it in another model. No link connects them, so it stays a hypothesis."""
     guards: tuple[str, ...] = ()
-    """The guards ("specification.action.guard") that stand for it. A refinement check fails there if the code lacks it."""
+    """The guards ("specification.action.guard") that stand for it. Code or a trace that lacks it is rejected there."""
     provable: bool = False
     """Whether it is a claim about a layer below, and not about the world, although no property states it."""
     fixed_in: str | tuple[str, ...] = ()

@@ -79,6 +79,11 @@ def test_a_release_meets_what_it_has_fixed(fix, release, unmet):
     assert read_releases(release).can_break(Hypothesis("fixed", "", unmet=True, fixed_in=fix)) == unmet
 
 
+def test_a_patch_of_kubernetes_lacks_the_fix_of_a_later_one():
+    fixed = Hypothesis("fixed", "", unmet=True, fixed_in="1.34.2")
+    assert [read_releases(each).can_break(fixed) for each in ("v1.34.1-eks-1", "1.34.2", "1.34")] == [True, False, False]
+
+
 def test_an_older_release_lacks_a_fix(prove):
     result = prove(SAFETY, "--release", "1.35")["one_writer"]
     assert [each["unmet"] for each in result["hypotheses"]] == [True, True]
@@ -98,6 +103,27 @@ def test_a_trace_is_excused_only_by_a_hypothesis_that_it_breaks(tmp_path, assume
     is_excused = (assumed == "FENCING") == (second == "start")
     assert done.returncode == (0 if is_excused else 1), done.stdout
     assert ("outside of what it assumes" in done.stdout) == is_excused
+
+
+def check_bad_client(folder, source):
+    header = {"sorts": {"client": ["a", "b"]}, "initial": {"good": ["a"]}}
+    lines = [header, *({"action": name, "args": {"c": "b"}} for name in ("ask", "get"))]
+    (folder / "own.py").write_text(source)
+    (folder / "trace.ndjson").write_text("".join(json.dumps(line) + "\n" for line in lines))
+    return run(["check", str(folder / "trace.ndjson"), "--spec", str(folder / "own.py")])
+
+
+def test_a_trace_must_obey_the_guards_that_a_hypothesis_lists(tmp_path):
+    done = check_bad_client(tmp_path, CHAIN)
+    assert done.returncode == 1
+    assert "good(b)" in done.stdout
+
+
+def test_a_trace_may_break_the_axiom_of_a_hypothesis(tmp_path):
+    source = CHAIN.replace(', guards=("chain.ask.good",)', "").replace('    do.require(good(c), "good")\n', "")
+    done = check_bad_client(tmp_path, source + 'spec.axiom("all_good", forall(Client, good), "", under=H)\n')
+    assert done.returncode == 0
+    assert "outside of what it assumes: h" in done.stdout
 
 
 def test_a_simulation_goes_on_after_it_breaks_a_hypothesis():
