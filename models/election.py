@@ -629,7 +629,7 @@ def writes_follow_renewals(n: Candidate) -> Formula:
 # ---- promised properties
 
 LEASES = "Gray and Cheriton, Leases, 1989"
-EXCLUSION = TIMING, CLOCKS, ANSWERS, ORDERLY_RELEASE, CHECKS_HOLDER
+EXCLUSION = TIMING, CLOCKS, ANSWERS, RENEWALS_DIFFER, ORDERLY_RELEASE, CHECKS_HOLDER
 
 
 @election.corollary(

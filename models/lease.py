@@ -101,6 +101,7 @@ CONFIRMED = Hypothesis(
 )
 CHECKPOINTS = Hypothesis("undisturbed_renewals", "no checkpoint of a lease is written during its renewal", unmet=True)
 STRICT = CONSENSUS, CONFIRMED, CHECKPOINTS
+NEW_IDS = Hypothesis("new_lease_ids", "no client grants a lease with the ID of an earlier one, whose revocation may come late")
 READ_INDEX = Hypothesis(
     "confirmed_leader",
     "if a quorum confirms an etcd leader, it was still the leader when it asked for that confirmation",
@@ -552,7 +553,7 @@ def revoked_only_if_expired(x: Lease, t: Term, after: After) -> Formula:
     return revoked_now >> (no_newer_leader(t) & exists(Member, lambda m: leader(m, t) & (remaining(m, x) <= zero)))
 
 
-@lease.invariant(source=LEASE_API, assumes=(CLOCKS,))
+@lease.invariant(source=LEASE_API, assumes=(CLOCKS, NEW_IDS))
 def granted_lives_for_ttl(x: Lease, t: Term) -> Formula:
     """A lease is not revoked as expired before its time to live has passed on the fastest clock, counted from when its grant was
     proposed."""
