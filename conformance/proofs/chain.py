@@ -182,7 +182,7 @@ def _list_branches(spec: Specification, links: list[Link], hypotheses: list[Hypo
         kind = "unproven link" if hypothesis.is_unproven_link else "hypothesis"
         unmet = " (real clusters can break it)" if hypothesis.unmet else ""
         if fixes := hypothesis.list_fixes():
-            unmet = f" (met since {', '.join(map(str, fixes))})"
+            unmet = f" (real clusters can break it before {', '.join(map(str, fixes))})"
         branches.append([f"{kind} {hypothesis.name}{unmet}: {hypothesis}"])
     return branches
 
