@@ -9,7 +9,7 @@ from kubeproof import spec
 from tools.manual.markdown import code, table
 
 METHODS = {
-    "Specification": "relation function constant natural integer enumeration majorities quorums size axiom init action "
+    "Specification": "relation function constant natural integer enumeration majorities quorums size total axiom init action "
     "invariant corollary step lemma finite in_use picture sometimes admits mutant never needs needs_not",
     "Action": "require assume violate add remove assign set",
     "Liveness": "every start_anywhere start_initially stop calms fair assume settles leads_to the",
