@@ -4,14 +4,14 @@ For any number of Services, nodes and crashes. The cloud is outside the store: a
 leaves one side behind. So a token in the store precedes each thing in the cloud, and is removed after it: a load balancer is
 requested only for a Service with a finalizer, which keeps the Service until the load balancer is deleted.
 
-A cloud request may be applied late, or its response may be lost. The controller then continues to reckon with it.
+A cloud request may be applied late, or its response may be lost. The properties assume that the controller reckons with that.
 """
 
 from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.models.hypotheses import KNOWN_OUTCOMES, NO_FENCING, ONE_WRITER
+from kubeproof.models.hypotheses import KNOWN_OUTCOMES, NO_FENCING, ONE_WRITER, UNDISTURBED_REMOVALS
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -47,11 +47,10 @@ cloud = Specification(
     ),
     release=Release(
         "Kubernetes",
-        differs=(
-            "In the model, the controller deletes a node by its UID. Kubernetes deletes by name, and can hit a newer node.",
-        ),
         unmet=(
             NO_FENCING,
+            "Kubernetes deletes a node by its name, and can hit a newer one.",
+            "A Service loses its finalizer to a patch that has timed out, or to a deletion that began before it was added.",
             (
                 "A cloud can apply a request after the controller has stopped waiting, and some clouds report a new "
                 "instance as missing (kubernetes#81636)."
@@ -71,7 +70,6 @@ FINALIZERS = Hypothesis(
     "finalizer_removal_observed",
     "when the controller requests a load balancer, the finalizer that it has cached has not been removed since",
     unmet=True,
-    guards=("cloud.request_balancer.removal_is_observed",),
 )
 TIMELY = Hypothesis(
     "timely_cloud_calls",
@@ -89,7 +87,6 @@ RANGES = Hypothesis(
     "ranges_observed",
     "the controller has observed the ranges that other leaders have assigned, as a single leader has after a consistent list",
     unmet=True,
-    guards=("cloud.assign_range.range_is_observed",),
 )
 
 # ---- the store and the cloud
@@ -134,9 +131,9 @@ cloud.init("reports", forall(Controller, Instance, lambda c, i: ~missing(c, i)))
 @cloud.action
 def start(do: Action, c: Controller) -> None:
     """A new leader starts with consistent lists of Services and nodes."""
-    do.require(forall(Controller, lambda d: ~leads(d)), "no_other_leader")
-    do.require(forall(Controller, Service, lambda d, s: ~creating(d, s)), "no_late_request")
-    do.require(forall(Node, Range, lambda n, r: ~assigning(n, r)), "no_late_write")
+    do.assume(ONE_WRITER, forall(Controller, lambda d: ~leads(d)), "no_other_leader")
+    do.assume(ONE_WRITER, forall(Controller, Service, lambda d, s: ~creating(d, s)), "no_late_request")
+    do.assume(ONE_WRITER, forall(Node, Range, lambda n, r: ~assigning(n, r)), "no_late_write")
     do.add(leads, c)
     do.remove(cleaned, c, ANY)
     do.set(protected, lambda d, s: ((d == c) & finalizer(s)) | ((d != c) & protected(d, s)))
@@ -178,7 +175,7 @@ def request_balancer(do: Action, c: Controller, s: Service) -> None:
     """The controller requests a load balancer from the cloud."""
     do.require(leads(c), "leads")
     do.require(protected(c, s), "has_finalizer")
-    do.require(protected(c, s) >> finalizer(s), "removal_is_observed")
+    do.assume(FINALIZERS, protected(c, s) >> finalizer(s), "removal_is_observed")
     do.remove(cleaned, c, s)
     do.add(creating, c, s)
 
@@ -199,8 +196,8 @@ def lose_request(do: Action, c: Controller, s: Service) -> None:
 
 @cloud.action
 def delete_balancer(do: Action, c: Controller, s: Service) -> None:
-    """The cloud confirms the deletion of a load balancer, after all requests of the controller for this Service have finished."""
-    do.require(~creating(c, s), "requests_have_ended")
+    """The cloud confirms the deletion of a load balancer."""
+    do.assume(TIMELY, ~creating(c, s), "requests_have_ended")
     do.remove(balancer, s)
     do.add(cleaned, c, s)
 
@@ -212,6 +209,21 @@ def remove_finalizer(do: Action, c: Controller, s: Service) -> None:
     do.require(cleaned(c, s), "balancer_is_deleted")
     do.remove(finalizer, s)
     do.set(present, lambda t: present(t) & ((t != s) | ~deleting(t)))
+
+
+@cloud.action
+def remove_finalizer_late(do: Action, s: Service) -> None:
+    """The patch of an earlier cleanup, which has timed out, removes the finalizer. It has no precondition."""
+    do.violate(KNOWN_OUTCOMES)
+    do.remove(finalizer, s)
+    do.set(present, lambda t: present(t) & ((t != s) | ~deleting(t)))
+
+
+@cloud.action
+def remove_service(do: Action, s: Service) -> None:
+    """An API server removes a Service that had no finalizer when it read it."""
+    do.violate(UNDISTURBED_REMOVALS)
+    do.remove(present, s)
 
 
 # ---- nodes
@@ -234,7 +246,7 @@ def terminate(do: Action, i: Instance) -> None:
 @cloud.action
 def look_up(do: Action, c: Controller, i: Instance) -> None:
     """The cloud reports that there is no such instance."""
-    do.require(gone(i), "not_found")
+    do.assume(CLOUD, gone(i), "not_found")
     do.add(missing, c, i)
 
 
@@ -242,7 +254,7 @@ def look_up(do: Action, c: Controller, i: Instance) -> None:
 def delete_node(do: Action, c: Controller, n: Node, seen: Node) -> None:
     """The controller deletes a node without an instance. The API server finds node n under the name of the one it has cached."""
     do.require(missing(c, instance(seen)), "instance_is_missing")
-    do.require(n == seen, "uid_precondition")
+    do.assume(BY_UID, n == seen, "uid_precondition")
     do.remove(registered, n)
     do.add(removed, n)
 
@@ -261,7 +273,7 @@ def assign_range(do: Action, c: Controller, n: Node, r: Range) -> None:
     """The controller gives a node a range that no other node has, as far as it knows."""
     do.require(leads(c), "leads")
     do.require(forall(Node, lambda m: ~occupied(c, m, r)), "range_is_free")
-    do.require(forall(Node, lambda m: (registered(m) & has_range(m, r)) >> occupied(c, m, r)), "range_is_observed")
+    do.assume(RANGES, forall(Node, lambda m: (registered(m) & has_range(m, r)) >> occupied(c, m, r)), "range_is_observed")
     do.add(occupied, c, n, r)
     do.add(assigning, n, r)
 
@@ -286,10 +298,24 @@ def reject_range(do: Action, c: Controller, n: Node, r: Range) -> None:
 
 @cloud.action
 def observe_deletion(do: Action, c: Controller, n: Node) -> None:
-    """The controller observes that a node is deleted, and reuses its range after all updates to the node have finished."""
+    """The controller observes that a node is deleted, and reuses its range."""
     do.require(~registered(n), "deleted")
-    do.require(forall(Range, lambda r: ~assigning(n, r)), "updates_have_ended")
+    do.assume(KNOWN_OUTCOMES, forall(Range, lambda r: ~assigning(n, r)), "updates_have_ended")
     do.remove(occupied, c, n, ANY)
+
+
+@cloud.action
+def overlook_range(do: Action, c: Controller, n: Node) -> None:
+    """The controller's list is from an API server that lags, and lacks a node or its range."""
+    do.violate(RANGES)
+    do.remove(occupied, c, n, ANY)
+
+
+@cloud.action
+def give_up(do: Action, c: Controller, n: Node, r: Range) -> None:
+    """An update times out, and the controller takes that for a failure."""
+    do.violate(KNOWN_OUTCOMES)
+    do.remove(occupied, c, n, r)
 
 
 # An API server checks these on the version that it has read.
@@ -297,29 +323,32 @@ cloud.assume_guards("add_finalizer.not_deleted", "write_range.exists", "write_ra
 
 # ---- invariants
 
+FOR_BALANCERS = (ONE_WRITER, FINALIZERS, TIMELY, KNOWN_OUTCOMES, UNDISTURBED_REMOVALS)
+FOR_RANGES = (ONE_WRITER, RANGES, KNOWN_OUTCOMES)
 
-@cloud.invariant
+
+@cloud.invariant(assumes=[ONE_WRITER])
 def one_leads(c: Controller, d: Controller) -> Formula:
     return (leads(c) & leads(d)) >> (c == d)
 
 
-@cloud.invariant(assumes=[FINALIZERS])
+@cloud.invariant(assumes=FOR_BALANCERS)
 def finalizer_precedes_balancer(c: Controller, s: Service) -> Formula:
     """A load balancer that exists or may be created belongs to a Service with a finalizer, which keeps it."""
     return ((balancer(s) | creating(c, s)) >> finalizer(s)) & (finalizer(s) >> present(s))
 
 
-@cloud.invariant
+@cloud.invariant(assumes=FOR_BALANCERS)
 def leader_memory_is_right(c: Controller, s: Service) -> Formula:
     return (leads(c) & cleaned(c, s)) >> (~balancer(s) & ~creating(c, s))
 
 
-@cloud.invariant
+@cloud.invariant(assumes=[ONE_WRITER])
 def only_leader_requests(c: Controller, d: Controller, s: Service) -> Formula:
     return (leads(c) & creating(d, s)) >> (c == d)
 
 
-@cloud.invariant
+@cloud.invariant(assumes=[CLOUD])
 def missing_are_gone(c: Controller, i: Instance) -> Formula:
     return missing(c, i) >> gone(i)
 
@@ -329,22 +358,22 @@ def may_have(n: Any, r: Any) -> Formula:
     return (registered(n) & has_range(n, r)) | assigning(n, r)
 
 
-@cloud.invariant(assumes=[RANGES])
+@cloud.invariant(assumes=FOR_RANGES)
 def ranges_are_assigned_once(n: Node, r: Range) -> Formula:
     return (registered(n) & assigning(n, r)) >> ~has_range(n, r)
 
 
-@cloud.invariant(assumes=[RANGES])
+@cloud.invariant(assumes=FOR_RANGES)
 def leader_reckons_with_ranges(c: Controller, n: Node, r: Range) -> Formula:
     return (leads(c) & may_have(n, r)) >> occupied(c, n, r)
 
 
-@cloud.invariant(assumes=[RANGES])
+@cloud.invariant(assumes=FOR_RANGES)
 def leader_gives_each_range_once(c: Controller, n: Node, m: Node, r: Range) -> Formula:
     return (leads(c) & occupied(c, n, r) & occupied(c, m, r)) >> (n == m)
 
 
-@cloud.invariant(assumes=[RANGES])
+@cloud.invariant(assumes=FOR_RANGES)
 def ranges_may_not_overlap(n: Node, m: Node, r: Range) -> Formula:
     """No two nodes have or may get the same range, even while no controller is leader."""
     return (may_have(n, r) & may_have(m, r)) >> (n == m)
@@ -356,7 +385,7 @@ def ranges_may_not_overlap(n: Node, m: Node, r: Range) -> Formula:
 @cloud.corollary(
     using=["finalizer_precedes_balancer"],
     source="KEP-980, finalizer for load balancers; kubernetes#78124",
-    assumes=(ONE_WRITER, FINALIZERS, TIMELY, FINALIZER_STAYS),
+    assumes=(*FOR_BALANCERS, FINALIZER_STAYS),
 )
 def balancer_has_service(s: Service) -> Formula:
     """Each load balancer belongs to a Service that exists, although that may be terminating."""
@@ -369,9 +398,7 @@ def removed_node_has_no_instance(n: Node) -> Formula:
     return removed(n) >> gone(instance(n))
 
 
-@cloud.corollary(
-    using=["ranges_may_not_overlap"], source="kubernetes#127792", assumes=(ONE_WRITER, RANGES, KNOWN_OUTCOMES, ALLOCATED)
-)
+@cloud.corollary(using=["ranges_may_not_overlap"], source="kubernetes#127792", assumes=(*FOR_RANGES, ALLOCATED))
 def ranges_do_not_overlap(n: Node, m: Node, r: Range) -> Formula:
     """No two nodes have the same pod CIDR."""
     return (registered(n) & registered(m) & has_range(n, r) & has_range(m, r)) >> (n == m)
@@ -469,19 +496,41 @@ cloud.never(
         (*protects, "stop", "delete_service", ("start", {"c": 1}), "delete_balancer", "remove_finalizer", "create_balancer"), one
     ),
 )
-
-
-def report_missing(do: Action, c: Controller, i: Instance) -> None:
-    """The cloud does not show a new instance yet."""
-    do.add(missing, c, i)
-
-
-cloud.mutant(
-    "kubernetes_81636",
+cloud.needs(
+    TIMELY,
+    "The cloud applies a request after its timeout, when the Service is removed.",
+    breaks="balancer_has_service",
+    script=Script((*protects, "delete_service", "delete_balancer", "remove_finalizer", "create_balancer"), one),
+)
+cloud.needs(
+    KNOWN_OUTCOMES,
+    "The removal of the finalizer times out, and is applied when the Service has a load balancer again.",
+    breaks="balancer_has_service",
+    script=Script(
+        (
+            *protects,
+            "lose_request",
+            "delete_balancer",
+            "request_balancer",
+            "create_balancer",
+            "remove_finalizer_late",
+            "delete_service",
+        ),
+        one,
+    ),
+)
+cloud.needs(
+    UNDISTURBED_REMOVALS,
+    "The finalizer is added while an API server removes the Service.",
+    breaks="balancer_has_service",
+    script=Script((*protects, "remove_service", "create_balancer"), one),
+)
+cloud.needs(
+    CLOUD,
     "The cloud reports a new instance as missing, and its node is deleted.",
+    name="kubernetes_81636",
     breaks="removed_node_has_no_instance",
-    actions=[report_missing],
-    script=Script(("register", "report_missing", "delete_node"), one),
+    script=Script(("register", "look_up", "delete_node"), one),
 )
 cloud.never(
     "deletion_by_name",
@@ -494,35 +543,25 @@ cloud.never(
         ends=exists(Node, lambda n: removed(n) & ~gone(instance(n))),
     ),
 )
-
-
-def start_with_any_list(do: Action, c: Controller) -> None:
-    """A new leader begins with the list of a server that lags. At worst it shows no ranges."""
-    do.require(forall(Controller, lambda d: ~leads(d)), "no_other_leader")
-    do.add(leads, c)
-    do.remove(occupied, c, ANY, ANY)
-
-
-def give_up(do: Action, c: Controller, n: Node, r: Range) -> None:
-    """An update times out, and the controller takes that for a failure."""
-    do.remove(occupied, c, n, r)
-
-
-cloud.mutant(
-    "kubernetes_127792",
+cloud.needs(
+    RANGES,
     "A new leader does not observe the range of a node, and gives it to another one.",
+    name="kubernetes_127792",
     breaks="ranges_do_not_overlap",
-    without=["assign_range.range_is_observed"],
-    actions=[start_with_any_list],
-    script=Script((*both_registered, *assign(0, 0), "stop", ("start_with_any_list", {"c": 1}), *assign(1, 1)), one),
+    script=Script((*both_registered, *assign(0, 0), "stop", ("start", {"c": 1}), "overlook_range", *assign(1, 1)), one),
 )
-cloud.mutant(
-    "timeout_taken_for_failure",
+cloud.needs(
+    KNOWN_OUTCOMES,
     "The update that gives a node its range times out, and the range is given to another node, too.",
+    name="timeout_taken_for_failure",
     breaks="ranges_do_not_overlap",
-    without=["assign_range.range_is_observed"],
-    actions=[give_up],
-    script=Script((*both_registered, *assign(0, 0), "give_up", *assign(0, 1)), one),
+    script=Script((*both_registered, "assign_range", "give_up", *assign(0, 1), "write_range"), one),
+)
+cloud.needs(
+    ONE_WRITER,
+    "The update of a former leader is applied after the next one has given the range to another node.",
+    breaks="ranges_do_not_overlap",
+    script=Script((*both_registered, "assign_range", "stop", "start", *assign(1, 1), "write_range"), one),
 )
 cloud.never(
     "range_is_given_twice",

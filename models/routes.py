@@ -4,6 +4,9 @@ For any number of nodes, ranges and crashes. The route controller works in perio
 A pass lists the cloud's routes, and reads the nodes from a cache that lags. Then it deletes routes, creates routes and patches
 conditions, and each of these may fail. An administrator may add and remove routes at any time.
 
+The specification follows any one process. To that, the calls and patches of other leaders are like an administrator's, and so
+are its own late creations and patches. So no property needs fencing.
+
 Routes and patches name a node without its UID, as in the release. So a node that replaces another one under its name can be
 declared available without a route, until a later pass.
 """
@@ -13,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.hypotheses import ATOMIC_WRITES, LISTS, NO_FENCING, ONE_WRITER
+from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import (
     ANY,
     ENABLED,
@@ -29,6 +32,7 @@ from kubeproof.models.logic import (
     exists,
     forall,
     iff,
+    ite,
     those,
 )
 from kubeproof.models.logic.specification import Script
@@ -60,9 +64,8 @@ TARGETS = Hypothesis(
 )
 NODES = Hypothesis(
     "routed_nodes_observed",
-    "the controller has observed the nodes for which another leader or an administrator has created routes",
+    "a leader's cache never goes back, and has the nodes for which another leader or an administrator has created routes",
     unmet=True,
-    guards=("routes.delete_route.node_is_observed",),
 )
 REPLACEMENT = Hypothesis(
     "routes_are_replaced", "a new route replaces any other one to the same range, which the properties do not count as a deletion"
@@ -79,12 +82,11 @@ routes = Specification(
     "The route controller deletes only routes that no node needs, and eventually each node's pod CIDR has its route.",
     (Node, Range, Revision),
     universes=({"node": 2, "range": 2, "revision": 3},),
-    hypotheses=(ATOMIC_WRITES, ONE_WRITER, LISTS, CALLS, TARGETS, REPLACEMENT),
+    hypotheses=(ATOMIC_WRITES, REPLACEMENT),
     release=Release(
         "Kubernetes",
         unmet=(
-            NO_FENCING,
-            "A new leader whose cache lacks a node deletes that node's route (kubernetes#60646).",
+            "A new or former leader whose cache lacks a node deletes that node's route (kubernetes#60646).",
             "A cloud can apply a deletion after the controller has stopped waiting, when the route is needed again.",
             "A pass that deletes a node's route as a blackhole still counts it, and may declare the network available.",
         ),
@@ -125,6 +127,14 @@ def put_route(do: Action, r: Any, n: Any, c: Any) -> None:
     do.set(made_for, lambda q, m, d: ((d != c) & made_for(q, m, d)) | ((q == r) & (m == n) & (d == c) & has_range(r, n, c)))
     do.remove(deleted, n, c)
     do.add(existed, n, c)
+
+
+def drop_route(do: Action, n: Any, c: Any) -> None:
+    """Delete a route for the controller."""
+    do.require(for_pods(c), "is_for_pods")
+    do.remove(route, n, c)
+    do.remove(made_for, ANY, n, c)
+    do.add(deleted, n, c)
 
 
 def has_ranges(n: Any) -> Formula:
@@ -170,7 +180,7 @@ def remove_route(do: Action, n: Node, c: Range) -> None:
 @routes.action
 def start_pass(do: Action, r: Revision) -> None:
     """The controller lists the routes, and reads its cache of the nodes."""
-    do.require(read() <= r, "never_goes_back")
+    do.assume(NODES, read() <= r, "never_goes_back")
     do.require(r <= nodes(), "was_written")
     do.assign(read, (), r)
     do.set(listed, route)
@@ -181,13 +191,10 @@ def start_pass(do: Action, r: Revision) -> None:
 @routes.action
 def delete_route(do: Action, n: Node, c: Range) -> None:
     """The controller deletes a route for pods whose node does not have the range."""
-    do.require(for_pods(c), "is_for_pods")
+    drop_route(do, n, c)
     do.require(~has_range(read(), n, c), "is_unused")
-    do.require(forall(Revision, lambda r: made_for(r, n, c) >> (r <= read())), "node_is_observed")
-    do.remove(route, n, c)
-    do.remove(made_for, ANY, n, c)
+    do.assume(NODES, forall(Revision, lambda r: made_for(r, n, c) >> (r <= read())), "node_is_observed")
     do.remove(listed, n, c)
-    do.add(deleted, n, c)
 
 
 @routes.action
@@ -215,6 +222,30 @@ def mark_unavailable(do: Action, n: Node) -> None:
     do.remove(available, n)
 
 
+# ---- faults of the cloud
+
+
+@routes.action
+def delete_late(do: Action, n: Node, c: Range) -> None:
+    """The cloud applies a deletion of an earlier pass, to whichever route the range has now."""
+    do.violate(CALLS)
+    drop_route(do, n, c)
+
+
+@routes.action
+def list_stale(do: Action, n: Node, c: Range) -> None:
+    """The cloud's list has a route that is gone, or lacks a new one."""
+    do.violate(CALLS)
+    do.set(listed, lambda m, d: ite((m == n) & (d == c), ~route(m, d), listed(m, d)))
+
+
+@routes.action
+def delete_blackhole(do: Action, n: Node, c: Range) -> None:
+    """The controller deletes a route that the cloud reports as a blackhole. The pass still counts it."""
+    do.violate(TARGETS)
+    drop_route(do, n, c)
+
+
 # ---- invariants
 
 
@@ -223,7 +254,7 @@ def cache_lags() -> Formula:
     return read() <= nodes()
 
 
-@routes.invariant
+@routes.invariant(assumes=[CALLS])
 def listed_routes_existed(n: Node, c: Range) -> Formula:
     return listed(n, c) >> existed(n, c)
 
@@ -244,14 +275,14 @@ def foreign_routes_stay(n: Node, c: Range) -> Formula:
     return deleted(n, c) >> for_pods(c)
 
 
-@routes.step(source=f"{SOURCE}; kubernetes#60646", assumes=(NODES,))
+@routes.step(source=f"{SOURCE}; kubernetes#60646", assumes=(NODES, CALLS, TARGETS))
 def needed_routes_stay(r: Revision, n: Node, c: Range, after: After) -> Formula:
     """The controller deletes a route that was created for a node's range only if that node has been deleted since."""
     was_deleted = exists(Revision, lambda q: (r < q) & (q <= nodes()) & ~has_range(q, n, c))
     return (made_for(r, n, c) & after(deleted(n, c))) >> was_deleted
 
 
-@routes.invariant(source=f"{SOURCE}, updateNetworkingCondition", strength=Strength.VIEW_RELATIVE)
+@routes.invariant(source=f"{SOURCE}, updateNetworkingCondition", strength=Strength.VIEW_RELATIVE, assumes=[CALLS])
 def available_nodes_had_routes(n: Node, c: Range) -> Formula:
     """The controller marks a node's network as available only if the cached node has pod CIDRs, and each of them has had its
     route during that pass over the routes."""
@@ -284,7 +315,8 @@ IS_CURRENT = (read() == nodes()) & forall(Node, Range, lambda n, c: iff(listed(n
 
 routes.finite(Node, Range)
 live = Liveness(routes)
-live.stop("change_nodes", "flip_condition", "add_route", "remove_route")
+live.stop("change_nodes", "flip_condition", "add_route", "remove_route", "delete_late", "list_stale")
+live.calms("start_pass", lambda r: read() <= r, "one leader remains, and lists from API servers that lag come to an end")
 live.assume(
     "ranges_differ",
     forall(Node, Node, Range, lambda n, m, c: (has_range(nodes(), n, c) & has_range(nodes(), m, c)) >> (n == m)),
@@ -300,6 +332,7 @@ live.settles(
     IS_CURRENT,
     rank=[those(~IS_CURRENT)],
     helpful={"start_pass": lambda: ~IS_CURRENT},
+    assumes=[TARGETS],
     using=["cache_lags"],
 )
 live.settles(
@@ -308,16 +341,18 @@ live.settles(
     ~exists(Node, Range, is_missing),
     rank=[those(Node, Range, is_missing)],
     helpful={"create_route": ENABLED},
+    assumes=[TARGETS],
     using=[],
 )
 live.settles(
     "routes_converge",
-    "Eventually each node with pod CIDRs has their routes and an available network, and --cluster-cidr has no other routes.",
+    "Once one leader remains, calls succeed in time and no nodes share a pod CIDR, each node with pod CIDRs gets their routes"
+    " and an available network, and --cluster-cidr has no other routes.",
     forall(Node, Range, is_right),
     rank=[those(Node, Range, is_surplus), those(Node, lambda n: has_ranges(n) & ~available(n))],
     helpful={"delete_route": ENABLED, "mark_available": ENABLED},
     source="Kubernetes, cloud controller manager, route controller",
-    assumes=(CONDITIONS, PERIODIC),
+    assumes=(TARGETS, CONDITIONS, PERIODIC),
     using=["routes_were_needed"],
 )
 
@@ -356,12 +391,50 @@ routes.admits(
 # ---- mutants
 
 routes.never(
+    "late_deletion",
+    "The deletion of an unused route times out, and is applied when a new node has got that route.",
+    breaks="needed_routes_stay",
+    without=[CALLS],
+    script=Script(("add_route", "start_pass", "delete_route", "change_nodes", "start_pass", "create_route", "delete_late"), one),
+)
+routes.needs(
+    CALLS,
+    "The cloud still lists a route that was removed.",
+    breaks="available_nodes_had_routes",
+    script=Script(("add_route", "remove_route", "start_pass", "list_stale", "mark_available"), one),
+)
+routes.never(
+    "blackhole_is_deleted",
+    "The route of a node whose instance is stopped is deleted as a blackhole.",
+    breaks="needed_routes_stay",
+    without=[TARGETS],
+    script=Script(("create_route", "start_pass", "delete_blackhole"), one),
+)
+routes.needs(
+    TARGETS,
+    "The route of a node whose instance is stopped is deleted and created for ever.",
+    breaks="routes_converge",
+    script=Script(
+        ("create_route", "mark_available", "start_pass"),
+        one,
+        cycle=("delete_blackhole", "start_pass", "create_route", "start_pass"),
+    ),
+)
+routes.never(
     "gateway_is_cut_off",
     "The controller deletes an administrator's route that is not for pods.",
     breaks="foreign_routes_stay",
     without=["delete_route.is_for_pods"],
     script=Script(("add_route", "start_pass", "delete_route"), one, given=~exists(Range, for_pods)),
 )
+for deletion in ("delete_late", "delete_blackhole"):
+    routes.never(
+        f"gateway_is_cut_off_by_{deletion}",
+        "A fault of the cloud makes the controller delete an administrator's route that is not for pods.",
+        breaks="foreign_routes_stay",
+        without=[f"{deletion}.is_for_pods"],
+        script=Script(("add_route", "start_pass", deletion), one, given=~exists(Range, for_pods)),
+    )
 routes.never(
     "kubernetes_60646",
     "A node joins and gets its route, which a controller that has not observed the node deletes.",

@@ -10,7 +10,8 @@ store = ObjectsOnApi(
         upper.Service,
         [upper.present, upper.deleting, upper.finalizer],
         creations=[upper.create_service],
-        removals=[upper.delete_service, upper.remove_finalizer],
+        removals=[upper.delete_service, upper.remove_finalizer, upper.remove_finalizer_late, upper.remove_service],
+        overtaken=upper.remove_service,
         exists=upper.present,
     ),
     Objects(
