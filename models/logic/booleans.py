@@ -13,7 +13,7 @@ from kubeproof.models.logic.formulas import Element, Formula, Function, Symbol, 
 
 if TYPE_CHECKING:
 
-    class Boolean(Formula, Element):  # type: ignore[misc]
+    class Boolean(Formula, Element):
         """A type checker sees both the sort and the formula."""
 
 else:
