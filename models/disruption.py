@@ -249,7 +249,9 @@ def draw(view: View, p: object) -> str:
 
 two = {"pod": 2, "place": 2, "server": 2}
 one_needed = exists(Place, needed) & ~forall(Place, needed)
-one_is_spare: Steps = (*((action, {"p": p}) for action in ("become_healthy", "observe") for p in (0, 1)), ("keep", {"p": 0}))
+two_needed = exists(Place, lambda x, y: needed(x) & needed(y) & (x != y))
+both_observed: Steps = [(action, {"p": p}) for action in ("become_healthy", "observe") for p in (0, 1)]
+one_is_spare: Steps = (*both_observed, ("keep", {"p": 0}))
 both_healthy: Steps = (*one_is_spare, ("allow", {"p": 1}))
 both_read: Steps = (("read", {"s": 0}), ("read", {"s": 1}))
 
@@ -304,11 +306,7 @@ disruption.never(
     "Two pods are needed. One counts for both, so that a disruption is allowed for the only other one.",
     breaks="pods_count_once",
     without=["keep.is_spare"],
-    script=Script(
-        (*one_is_spare, ("keep", {"p": 0}), ("allow", {"p": 1})),
-        {**two, "place": 3},
-        exists(Place, lambda x, y: needed(x) & needed(y) & (x != y)),
-    ),
+    script=Script((*one_is_spare, ("keep", {"p": 0}), ("allow", {"p": 1})), {**two, "place": 3}, two_needed),
 )
 disruption.never(
     "pod_allows_two_disruptions",
@@ -318,4 +316,18 @@ disruption.never(
     script=Script(
         ("become_healthy", "observe", ("allow", {"x": 0}), ("allow", {"x": 1})), {**two, "pod": 1}, ~exists(Place, needed)
     ),
+)
+disruption.never(
+    "unhealthy_pod_allows_a_disruption",
+    "A disruption is allowed for a pod that was never healthy.",
+    breaks="pods_count_once",
+    without=["allow.is_healthy"],
+    script=Script(("allow",), {**two, "pod": 1}, ~exists(Place, needed)),
+)
+disruption.never(
+    "needed_pods_are_not_counted",
+    "Two pods are needed and two are healthy, and a disruption is allowed.",
+    breaks="pods_count_once",
+    without=["allow.needed_are_healthy"],
+    script=Script((*both_observed, "allow"), {**two, "place": 3}, two_needed),
 )

@@ -348,3 +348,11 @@ environment.close()
 
 # An API server checks these on the version that it has read.
 job.assume_guards("succeed.is_active", "fail.is_active", "evict.exists")
+
+job.needs_not("delete_surplus.too_many_pods", "only the recovery needs it")
+job.needs_not("delete_surplus.leads", "only a leader has cached pods")
+job.needs_not("deliver_recounts.never_goes_back", "no property depends on the order of the recounts")
+for name in ("reject_deletion", "reject_patch", "reject_status"):
+    job.needs_not(f"{name}.requested", "without a request, there is nothing to undo")
+for name in ("time_out", "expire", "observe_pod", "deliver_pod", "deliver_status", "deliver_recounts"):
+    job.needs_not(f"{name}.leads", "nothing reads the memory of a process that does not act")

@@ -12,6 +12,7 @@ from kubeproof.models.job.safety import WELL_FORMED
 from kubeproof.models.job.state import (
     UNINTERRUPTED,
     Pod,
+    cached_pods,
     completions,
     count_successes,
     count_wanted,
@@ -58,7 +59,7 @@ def has_stored_status(c: Any) -> Formula:
 
 
 def may_report(c: Any, p: Any) -> Formula:
-    return has_stored_status(c) & ~reporting(p)
+    return ~is_over & has_stored_status(c) & ~reporting(p)
 
 
 def knows_activity(c: Any, p: Any) -> Formula:
@@ -88,8 +89,9 @@ live.start_anywhere(*WELL_FORMED)
 live.stop("succeed", "fail", "evict", "deliver_pod", "deliver_status", "deliver_recounts")
 live.stop("reject_creation", "reject_deletion", "reject_patch", "reject_status")
 live.calms("expire", waits_in_vain, "a request and its event eventually take less than five minutes")
+for action in ("create", "delete_surplus"):
+    live.calms(action, lambda: ~is_over, "a leader that has observed the end of a Job no longer scales it")
 live.assume("names_remain", exists(Pod, lambda p: ~is_used(p)), "only finitely many UIDs are in use")
-live.assume("is_unfinished", ~is_over, "a Job that has completed or failed stays so, and has reached the goal")
 leader = environment.end_failovers(live)
 live.fair("list_success", each="c p", only=may_report, because=SYNCS)
 live.fair("untrack", each="c p", only=lambda c, p: may_report(c, p) & listed(p) & seems_tracked(c, p), because=SYNCS)
@@ -110,9 +112,10 @@ def lags_behind_success(p: Any) -> Formula:
 
 live.settles(
     "counting_ends",
-    "No success is left to count, and the leader has observed that.",
-    all_are_counted & reports.have_ended() & has_stored_status(leader) & ~exists(Pod, lags_behind_success),
+    "The Job is over, or no success is left to count, and the leader has observed that.",
+    is_over | (all_are_counted & reports.have_ended() & has_stored_status(leader) & ~exists(Pod, lags_behind_success)),
     rank=[
+        those(~is_over),
         those(Pod, lambda p: succeeded(p) & ~sees_success(leader, p)),
         those(Pod, is_new_success),
         # A former leader's request may count a pod that the last one then lists again.
@@ -135,27 +138,24 @@ live.settles(
 
 live.settles(
     "successes_are_known",
-    "The leader's number of successes is status.succeeded.",
-    count_successes(leader) == status_succeeded,
+    "The Job is over, or the leader's number of successes is status.succeeded.",
+    is_over | (count_successes(leader) == status_succeeded),
     rank=[],
     helpful={},
 )
 
 live.fair("create", each="c", only=is_quiet, because=SYNCS)
 live.fair("delete_surplus", each="c", only=is_quiet, because=SYNCS)
-live.fair("finish", only=lambda: all_are_counted & (pods() == 0) & (completions() <= status_succeeded), because=SYNCS)
+live.fair("finish", only=lambda: ~is_over & all_are_counted & (pods() == 0) & (completions() <= status_succeeded), because=SYNCS)
 live.fair("expire", each="c p")
 live.fair("apply_creation", each="p")
 live.fair("apply_deletion", each="p")
 
 wanted = count_wanted(status_succeeded)
 live.settles(
-    "job_recovers",
-    "From any state, a Job completes, fails, or has no success left to count and exactly as many active pods as `parallelism`"
-    " and the completions missing from status.succeeded allow. That holds once one leader remains, requests succeed, deleted pods"
-    " terminate, no other pods end, and watches lag by less than five minutes. It may take until the resync after 12 to 24"
-    " hours.",
-    is_over | (all_are_counted & (status_succeeded < completions()) & (pods() == wanted)),
+    "leader_rests",
+    "The Job is over, or the leader has observed all pods, expects nothing, and has neither too few nor too many.",
+    is_over | (is_quiet(leader) & (wanted <= cached_pods(leader)) & (reliable_pods(leader) <= wanted)),
     rank=[
         those(~is_over),
         # The faults have left deletions that the leader does not expect, and expectations that nothing will meet.
@@ -163,7 +163,7 @@ live.settles(
         those(Pod, lambda p: has_ended(p) & ~sees_end(leader, p) & ~expects_end(leader, p)),
         _measure_excess(expected(leader), unseen_pods(leader)),
         # Then it creates what is missing, and observes all new pods.
-        _measure_excess(wanted, reliable_pods(leader) + expected(leader)),
+        ite(is_over, 0, _measure_excess(wanted, reliable_pods(leader) + expected(leader))),
         those(Pod, lambda p: creating(p)),
         those(Pod, lambda p: has_yet_to_see(leader, p)),
         # Then it deletes the surplus.
@@ -172,9 +172,19 @@ live.settles(
         those(Pod, lambda p: expects_end(leader, p)),
     ],
     helpful={
-        **dict.fromkeys(("create", "delete_surplus", "finish", "expire", "apply_creation", "apply_deletion"), ENABLED),
+        **dict.fromkeys(("create", "delete_surplus", "expire", "apply_creation", "apply_deletion"), ENABLED),
         "observe_pod": lambda c, p: leads(c) & ~knows_activity(c, p),
     },
+)
+live.settles(
+    "job_recovers",
+    "From any state, a Job completes, fails, or has no success left to count and exactly as many active pods as `parallelism`"
+    " and the completions missing from status.succeeded allow. That holds once one leader remains, requests succeed, deleted pods"
+    " terminate, no other pods end, and watches lag by less than five minutes. It may take until the resync after 12 to 24"
+    " hours.",
+    is_over | (all_are_counted & (status_succeeded < completions()) & (pods() == wanted)),
+    rank=[those(~is_over)],
+    helpful={"finish": ENABLED},
     source="Job",
     assumes=(UNINTERRUPTED,),
 )

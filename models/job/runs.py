@@ -14,6 +14,7 @@ from kubeproof.models.job.state import (
     Pod,
     complete,
     expected,
+    is_over,
     is_used,
     job,
     leads,
@@ -51,6 +52,7 @@ takeover = "start", {"c": 1}
 first_pod = _take(MAKE)
 observed_pod = _take(f"{MAKE} observe_pod")
 success = _take(f"{MAKE} succeed observe_pod")
+failure = _take(f"{MAKE} fail observe_pod")
 counting = _take(f"{LIST} {UNTRACK} {COUNT}")
 second_request = _take("create", p=1)
 second_pod = _take(MAKE, p=1)
@@ -73,7 +75,7 @@ job.sometimes(
     without=[ONE_WRITER],
 )
 
-is_stuck = forall(Controller, lambda c: leads(c) & (expected(c) == 1)) & ~exists(Pod, is_used) & (recounts() == 0)
+is_stuck = forall(Controller, lambda c: leads(c) & (expected(c) == 1)) & ~exists(Pod, is_used) & (recounts() == 0) & ~is_over
 alone = {"pod": 2, "task": 1, "lane": 1, "controller": 1}
 watching = *_take("observe_status observe_pod"), *_take("observe_pod", p=1)
 job.admits(
@@ -90,7 +92,7 @@ job.never(
     "The only pod fails, and the status lists it as a success.",
     breaks="one_task",
     without=["list_success.has_succeeded"],
-    script=_script(*_take(f"{MAKE} fail observe_pod {LIST}"), pods=1),
+    script=_script(*failure, *_take(LIST), pods=1),
 )
 job.never(
     "success_is_lost",
@@ -98,6 +100,49 @@ job.never(
     breaks="no_success_is_lost",
     without=["untrack.is_listed"],
     script=_script(*success, "untrack", "apply_patch", pods=1),
+)
+job.never(
+    "failure_is_counted_beside_a_success",
+    "One pod has succeeded, and status.succeeded includes another one, which has failed.",
+    breaks="one_task",
+    without=["list_success.has_succeeded"],
+    script=_script(*_take(f"{MAKE} succeed", p=1), *failure, *counting, tasks=2, lanes=2),
+)
+job.never(
+    "complete_without_a_success",
+    "A Job is complete after its only pod has failed.",
+    breaks="one_task",
+    without=["finish.enough_successes"],
+    script=_script(*failure, "finish", pods=1),
+)
+job.never(
+    "count_exceeds_successes",
+    "The only pod fails, and status.succeeded becomes 1.",
+    breaks="successes_count_once",
+    without=["list_success.has_succeeded"],
+    script=_script(*failure, *counting, pods=1),
+)
+job.never(
+    "one_of_two_successes_counts_twice",
+    "Two pods have succeeded, and status.succeeded includes one of them twice.",
+    breaks="successes_count_once",
+    without=["count.is_untracked"],
+    script=_script(*_take(f"{MAKE} succeed", p=1), *success, *_take(f"{LIST} {COUNT} {LIST} {COUNT}"), tasks=2, lanes=2),
+)
+job.never(
+    "success_is_abandoned",
+    "The controller takes a success for a pod that is left over, although the Job goes on.",
+    breaks="no_success_is_lost",
+    without=["abandon.is_left_over"],
+    script=_script(*success, "abandon", "apply_patch", pods=1),
+)
+lost_before_the_end = *success, *_take("untrack give_up"), *_take("abandon", p=1), *_take("apply_patch abandon")
+job.never(
+    "success_is_lost_before_the_end",
+    "The controller drops a success while the Job goes on. Only later does the Job fail, and give up all its pods.",
+    breaks="no_success_is_lost",
+    without=["untrack.is_listed"],
+    script=_script(*_take(f"{MAKE} observe_pod", p=1), *lost_before_the_end, tasks=2, lanes=2),
 )
 job.never(
     "one_leader_makes_two_pods",

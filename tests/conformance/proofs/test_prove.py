@@ -101,9 +101,11 @@ def test_a_wrong_guard_violates_only_the_properties_that_a_run_breaks(monkeypatc
     spec = catalogue.load("job")
     monkeypatch.setattr("kubeproof.conformance.proofs.refutation.SEARCH_S", 0.1)  # A script has the run.
     monkeypatch.setattr("kubeproof.conformance.proofs.prove.list_links", lambda _: [])
-    monkeypatch.setitem(spec.actions, "count", spec.actions["count"].without_guard("is_untracked"))
-    verdicts = {each.subject: each.verdict for each in prove(["job"], None, ProofOptions(hints=load_hints(["job"])), Limits())}
-    assert (verdicts["job successes_count_once"], verdicts["job one_task"]) == (Verdict.VIOLATED, Verdict.UNKNOWN)
+    monkeypatch.setitem(spec.actions, "list_success", spec.actions["list_success"].without_guard("has_succeeded"))
+    options = ProofOptions(hints=load_hints(["job"]))
+    results = [each for wanted in ("one_task", "no_success_is_lost") for each in prove(["job"], wanted, options, Limits())]
+    verdicts = {each.subject: each.verdict for each in results}
+    assert (verdicts["job one_task"], verdicts["job no_success_is_lost"]) == (Verdict.VIOLATED, Verdict.UNKNOWN)
 
 
 def test_an_empty_specification_is_violated(lock: Specification) -> None:
