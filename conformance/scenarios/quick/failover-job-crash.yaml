@@ -1,5 +1,5 @@
 # The controller manager crashes between any two of the writes that count a pod of a Job.
-# The specification needs a controller that waits for its own writes: see failover-repeated-work.
+# This controller waits for its own writes, as that of 1.36 does: see failover-repeated-work.
 system: failover
 options: {workload: job, fault: crash, fixes: awaits_own_writes}
 expected: holds

@@ -58,7 +58,7 @@ def counts_success_again(finding: KeyedFinding, scene: Scene) -> bool:
 
 def misses_rival_or_releases_pod(finding: KeyedFinding, scene: Scene) -> bool:
     """Whether a write for a Job is misled, or removes the finalizer of a pod that a misled write has made superfluous."""
-    if finding.guard and finding.guard.action == "untrack":
+    if finding.guard and finding.guard.action in ("untrack", "delete_surplus"):
         pod = get_wrong(finding)
         position = get_witness(finding).position
         # Of too many running pods, the controller may give up any.

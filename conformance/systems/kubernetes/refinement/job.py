@@ -263,6 +263,7 @@ class Job(Abstraction):
                 yield "evict", {"p": pod}
         if new.is_untracked and not old.is_untracked:
             yield from self._apply(spec.untracking, pod)
+        self._pods[spec.untracked].discard(pod)  # A finalizer that comes back must show, since no action explains it.
         self._add_pod(pod, new._replace(is_success=new.is_success or old.is_success), is_terminating=is_terminating)
 
 

@@ -24,7 +24,7 @@ def test_all_that_the_table_counts_is_checked():
 def test_verify_checks_a_sample_when_it_is_quick():
     job = list_validations(is_quick=True)["validate/job"](Limits())
     assert job.verdict is Verdict.HOLDS
-    assert job.message == "9 of 9 actions occur, 1 of 15 guards reject an edit"
+    assert job.message == "13 of 29 actions occur, 1 of 55 guards reject an edit"
 
 
 def test_each_recording_is_used_and_is_of_a_real_format():

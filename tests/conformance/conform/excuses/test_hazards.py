@@ -105,8 +105,8 @@ def test_only_a_miscounted_job_may_release_its_running_pod(is_miscounted):
     recording.edit(str(running.key), {"metadata": {"deletionTimestamp": None}})
     if not is_miscounted:
         recording.drop("jobs*", replica=1)
-    [release] = [finding for finding in recording.check(HAZARDS) if finding.code == "untrack.has_ended"]
-    assert bool(release.excuse) == is_miscounted
+    violations = {finding.code for finding in recording.check(HAZARDS) if not finding.excuse}
+    assert ("delete_surplus.too_many_pods" not in violations) == is_miscounted
 
 
 @pytest.mark.parametrize("near_miss", [None, fail_for_another_object, observe_all])

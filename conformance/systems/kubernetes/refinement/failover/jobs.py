@@ -1,8 +1,8 @@
 """The refinement mapping from a Job in the failover model to models/job, under every fault.
 
-A step (see ../job.py) has the store and the process that moves. Each sync is checked against that process's caches, and begins
-without expectations, since the model stores none. A request that arrives late counts as in flight: the model delays only the
-requests of a sync that it also takes as a whole, and there their decisions are checked.
+A step (see ../job.py) has the store and the process that moves. Each sync is checked against that process's caches. The model
+stores no expectations, so a sync begins without any, and must have met its own by the end of the move. A request that arrives
+late counts as in flight: the model delays only the requests of a sync that it also takes as a whole, where they are checked.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ from typing import Any
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
 from kubeproof.conformance.systems.kubernetes.model.failover.names import TAKEOVERS
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE, EXIT, STALE, Move
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE, EXIT, STALE, SYNC, Move
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, Exchange
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
 from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS, select_collection
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, has, is_deleted, items
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import MappedStep, Proposal
 from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
     FailoverStep,
     build_failover_mapping,
@@ -57,6 +57,17 @@ def _list_stale(move: Move, collection: str) -> list[Object] | None:
     return [item.value for item in move.ended.items]
 
 
+def _keeps_stale_pods(step: FailoverStep) -> bool:
+    """Whether the process that moves has a stale cache of pods afterwards."""
+    move = step.move
+    before, after = (
+        sum((delay.holder, delay.task, delay.collection) == (move.holder, move.task, "pods") for delay in state.delays)
+        for state in (step.before, step.after)
+    )
+    of_others = before if _list_stale(move, "pods") is None else before - 1
+    return after > of_others
+
+
 class FailoverJob(Job):
     """Also explains the requests that change nothing, and the changes of leader."""
 
@@ -83,6 +94,15 @@ class FailoverJob(Job):
                     state = state._replace(is_ended=True, is_untracked=True)
                 self._add_pod(pod.uid, state, is_terminating=is_removed or is_deleted(pod.value))
                 self._uids[pod.key] = pod.uid
+
+    def take(self, writes: Iterable[Write], step: FailoverStep) -> MappedStep:
+        """Also demand that a sync which has created pods ends without expectations."""
+        mapped = super().take(writes, step)
+        if step.move.name not in (SYNC, STALE) or len(self._batch) <= step.move.observed:
+            return mapped  # Before 1.36, any new pods meet them.
+        observed = [] if _keeps_stale_pods(step) else sorted(self._batch)
+        end = MappedStep.of({}, [propose("observe_pod", pod) for pod in observed], {spec.expected: [(CONTROLLER, 0)]})
+        return mapped._replace(calls=mapped.calls + end.calls, after=mapped.after + end.after)
 
     def follow(self, writes: Sequence[Write], step: FailoverStep) -> Iterator[Proposal]:
         move = step.move

@@ -34,12 +34,7 @@ def reasons(*specifications: str, **settings: Any) -> set[str]:
         ("kubelets", "evicted_pods_forgotten", {"fault": "node", "delays": 0}, "runs"),
         ("kubelets", "bound_pods_bound_again", {"fault": "pause"}, "bind.not_bound"),
         ("replica_set", "own_writes_not_awaited", {"nodes": 1}, "expects"),
-        (
-            "job",
-            "own_writes_not_awaited",
-            {"workload": "job", "nodes": 1, "fixes": "awaits_own_writes"},
-            "create.pods_are_observed",
-        ),
+        ("job", "own_writes_not_awaited", {"workload": "job", "nodes": 1, "fixes": "awaits_own_writes"}, "expected"),
     ],
 )
 def test_a_bug_is_rejected(specification: str, bug: str, settings: dict[str, Any], reason: str) -> None:

@@ -1,0 +1,11 @@
+# A paused leader resumes beside its successor, and both create and count the pods of a Job. A leader may also crash.
+system: failover
+options: {workload: job, fault: "pause,crash"}
+size: {nodes: 1, faults: 2}
+expected: holds
+refines: [job]
+distinct:
+  - {size: {}, states: 329, release: 1.34}
+  - {size: {}, states: 329, release: 1.36}
+  - {size: {}, states: 329, release: 1.37}
+  - {size: {}, states: 329, release: mixed}
