@@ -139,7 +139,7 @@ live.relies_on(
     each=ReplicaSet,
     inputs=[(inner.replicas(), size)],
     outputs=[(inner.pods(), n_active)],
-    rank=[],
+    rank=[distance()],
 )
 live.settles(
     "status_is_cached",

@@ -26,7 +26,9 @@ from kubeproof.models.surge.state import (
     needed,
     owner,
     queued,
+    replicas,
     reported,
+    size,
     surge,
     total,
 )
@@ -138,6 +140,7 @@ for name, sentence, script in (
 rolls: Steps = (*first_pod, *update, ("catch_up", {"skips_annotation": False}), "observe")
 surged: Steps = (*deploy(most=2), *rolls, *grow_new, *second_pod, ("become_available", NEW_POD))
 counts_new_pod: Steps = (("report", NEW), "observe")
+has_surplus = forall(ReplicaSet, lambda o: size(o) == 1) & (needed() == 0) & (replicas() == 1) & (limit() == 1)
 stall = Script((*begin, *first_pod, *update, ("catch_up", {"skips_annotation": True}), "observe", "finish"), ALONE)
 
 surge.admits(
@@ -149,7 +152,7 @@ surge.admits(
 surge.admits(
     "surplus_is_removed",
     "An old ReplicaSet has a pod beyond the limit, and loses it.",
-    Script((*shrink_old, "remove_pod"), ALONE, (total() == 2) & (limit() == 1)),
+    Script((*shrink_old, "remove_pod"), ALONE, has_surplus),
     "rollout_recovers",
 )
 surge.needs(
@@ -186,7 +189,7 @@ surge.never(
     "The sizes exceed the limit, and each sync ends without a scale-down.",
     breaks="rollout_recovers",
     without=["finish.nothing_to_do"],
-    script=Script(("finish",), ALONE, (total() == 2) & (limit() == 1), cycle=("resync", "finish")),
+    script=Script(("observe_deployment", "observe", "finish"), ALONE, has_surplus, cycle=("resync", "finish")),
 )
 
 
