@@ -69,9 +69,9 @@ def test_each_pod_of_another_leader_meets_only_one_expectation(tmp_path):
 
 
 def test_a_former_leader_may_not_exceed_the_limit_with_one_replica_set(tmp_path):
-    events = [json.loads(line) for line in gzip.decompress((AUDIT / "two-leaders-rollout.log.gz").read_bytes()).splitlines()][:31]
+    events = [json.loads(line) for line in gzip.decompress((AUDIT / "two-leaders-rollout.log.gz").read_bytes()).splitlines()]
     for body in ("requestObject", "responseObject"):
-        events[-1][body]["spec"]["replicas"] = 3
+        events[30][body]["spec"]["replicas"] = 3
     result = check(write(tmp_path / "audit.log", events), spec="surge")
     assert (result.verdict, result.details.guard.guard) == ("violated", "all_sizes_are_counted")
 
