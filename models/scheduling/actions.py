@@ -34,6 +34,7 @@ from kubeproof.models.scheduling.state import (
     environment,
     excludes,
     fits_beside,
+    has_missed,
     in_flight,
     is_bound,
     is_pending,
@@ -61,6 +62,12 @@ from kubeproof.models.scheduling.state import (
 CURRENT_STANDBYS = Hypothesis(
     "current_standbys",
     "a scheduler does not take over with a watch that lags; delayCacheUntilActive ensures that, and is off by default",
+    unmet=True,
+)
+ALL_DELETIONS = Hypothesis(
+    "pod_deletions_delivered",
+    "a scheduler gets an event for the deletion of each pod; a real informer that lists again reports a new pod of the same"
+    " name as an update",
     unmet=True,
 )
 RELISTS = Hypothesis(
@@ -138,6 +145,13 @@ def observe_deletion(do: Action, s: Scheduler, p: Pod) -> None:
     do.remove(maybe_bound, s, p)
     wake(do, s)
     do.remove(queued, s, p)
+
+
+@scheduling.action
+def miss_deletion(do: Action, s: Scheduler) -> None:
+    """The informer lists again, and finds another pod under a cached name. The scheduler may count the old one for ever."""
+    do.violate(ALL_DELETIONS)
+    do.add(has_missed, s)
 
 
 # ---- decisions

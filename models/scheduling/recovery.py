@@ -19,6 +19,7 @@ from kubeproof.models.logic import (
     iff,
     those,
 )
+from kubeproof.models.scheduling.actions import ALL_DELETIONS
 from kubeproof.models.scheduling.safety import COMPARED, COUNTS_ALL, scheduling
 from kubeproof.models.scheduling.state import (
     Division,
@@ -33,6 +34,7 @@ from kubeproof.models.scheduling.state import (
     deleted,
     environment,
     excludes,
+    has_missed,
     in_flight,
     is_bound,
     is_pending,
@@ -69,6 +71,11 @@ def sleeps_for_a_reason(s: Scheduler, p: Pod, n: Node, d: Division) -> Formula:
     return (active(s) & sleeps & can_place(s, p, n, d)) >> awaits_deletion
 
 
+@scheduling.invariant(layer=1, using=(), assumes=[ALL_DELETIONS])
+def no_deletion_is_missed(s: Scheduler) -> Formula:
+    return ~has_missed(s)
+
+
 for name in ("only_seen_nodes_are_chosen", *(invariant.name for invariant in scheduling.invariants())):
     scheduling.leaves_epr(name, "reject_pod says that on each node, some other pods are in the way")
 
@@ -82,7 +89,7 @@ CATCHES_UP = "a watch has only finitely many old events to deliver"
 
 live = Liveness(scheduling)
 live.start_anywhere(*WELL_FORMED)
-live.stop("delete", "add_node", "delete_node", "relabel", "observe_node_deletion", "forget", "reject_binding")
+live.stop("delete", "add_node", "delete_node", "relabel", "observe_node_deletion", "forget", "reject_binding", "miss_deletion")
 live.calms("lose_binding", lambda p: ~is_pending(p), "requests for pending pods are no longer lost")
 live.calms("assume", lambda p: ~deleted(p), "the watch delivers each deletion")
 live.calms("observe_pod", lambda p, n, is_there: iff(is_there, occupies(p, n)), CATCHES_UP)
@@ -91,7 +98,7 @@ me = environment.end_failovers(live)
 live.fair("observe_labels", "s n p", only=lambda s, n, p: ~label_cache.is_current(s, n, p))
 live.fair("observe_pod", "s p n", only=lambda s, p, n: ~pod_cache.is_current(s, p, n))
 live.fair("observe_node", "s n", only=lambda s, n: active(s) & available(n) & ~sees_node(s, n))
-live.fair("observe_deletion", "s p", only=lambda s, p: active(s) & counts_pod(s, p))
+live.fair("observe_deletion", "s p", only=lambda s, p: active(s) & counts_pod(s, p) & ~has_missed(s))
 live.fair("assume", "s p", only=lambda s, p: queued(s, p))
 live.fair("park", "s p", only=lambda s: active(s))
 live.fair("send_binding", "s p n", only=is_unsent)
@@ -115,8 +122,8 @@ unbound = those(Pod, lambda p: ~is_bound(p))
 uncounted = those(Pod, lambda p: ~deleted(p) & ~counts_pod(me, p))
 live.settles(
     "pods_are_observed",
-    "The leader comes to count on each node exactly the pods that are there.",
-    forall(Pod, Node, lambda p, n: iff(counts(me, p, n), occupies(p, n))),
+    "The leader comes to count on each node exactly the pods that are there, unless it has missed a deletion.",
+    has_missed(me) | forall(Pod, Node, lambda p, n: iff(counts(me, p, n), occupies(p, n))),
     rank=[
         unbound,
         uncounted,
@@ -137,7 +144,8 @@ it = live.every("pod", Pod)
 there = live.every("target", Node)
 way = live.every("division", Division)
 waits = is_pending(it) & available(there) & ~excludes(there, it) & suits(lambda q: occupies(q, there), it, there, way)
-is_set_aside = waits & ~queued(me, it)
+is_due = waits & ~exists(Scheduler, lambda s: active(s) & has_missed(s))
+is_set_aside = is_due & ~queued(me, it)
 
 
 def select_it(when: Formula) -> Callable[..., Formula]:
@@ -153,8 +161,8 @@ live.settles(
     rank=[unbound, uncounted, those(is_set_aside)],
     helpful={"assume": select_it(waits & queued(me, it)), "park": select_it(is_set_aside)},
     source="the scheduling queue of kube-scheduler; kubernetes#73078, kubernetes#55587, kubernetes#134859",
-    assumes=(*COUNTS_ALL, *PLACEABLE),
-    using=[*WELL_FORMED, "sleeps_for_a_reason"],
+    assumes=(*COUNTS_ALL, *PLACEABLE, ALL_DELETIONS),
+    using=[*WELL_FORMED, "sleeps_for_a_reason", "no_deletion_is_missed"],
 )
 
 live.start_anywhere(*WELL_FORMED)
@@ -164,11 +172,12 @@ live.fair(
 live.settles(
     "scheduling_recovers",
     "From any state, once faults and changes stop, no pod stays pending that fits on a node beside the pods there. That can take"
-    " the retry of unschedulable pods after five minutes.",
-    ~waits,
+    " the retry of unschedulable pods after five minutes, or until the next leader starts if a pod was replaced by one of the"
+    " same name while the leader's watch was broken.",
+    ~is_due,
     rank=[unbound, uncounted, those(is_set_aside), those(is_set_aside & ~parked(me, it))],
     helpful={
-        "assume": select_it(waits & queued(me, it)),
+        "assume": select_it(is_due & queued(me, it)),
         "enqueue": select_it(is_set_aside & parked(me, it)),
         "park": select_it(is_set_aside & ~parked(me, it)),
     },

@@ -13,7 +13,7 @@ from kubeproof.models.logic import (
     forall,
 )
 from kubeproof.models.logic.specification import Script, Steps
-from kubeproof.models.scheduling.actions import CURRENT_STANDBYS
+from kubeproof.models.scheduling.actions import ALL_DELETIONS, CURRENT_STANDBYS
 from kubeproof.models.scheduling.recovery import scheduling
 from kubeproof.models.scheduling.safety import may_take
 from kubeproof.models.scheduling.state import (
@@ -276,6 +276,12 @@ scheduling.needs(
     "The scheduler lacks the labels of a namespace, so a namespaceSelector does not match its pod.",
     breaks="anti_affinity_is_kept",
     script=Script(("start", *place(0, 0), *place(0, 1)), one),
+)
+scheduling.needs(
+    ALL_DELETIONS,
+    "An assumed pod is replaced by one of the same name while the watch is broken, and its room is never used again.",
+    breaks="a_pod_that_fits_is_bound",
+    script=Script(("add_node", "start", *place(0, 0), "bind", ("delete", {"p": 0}), "miss_deletion"), one, full),
 )
 
 misplaces: Steps = ("observe_node", ("assume", {"p": 0}), ("reject_pod", {"p": 1}), "park", "observe_pod")

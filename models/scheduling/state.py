@@ -66,6 +66,8 @@ scheduling = Specification(
             "kube-scheduler forgets a pod whose binding gets no response (kubernetes#100140).",
             "If a pod is bound to another node than a scheduler has assumed, the pods that wait for that room stay parked for"
             " five minutes (kubernetes#134859).",
+            "If an assumed pod is replaced by one of the same name while the watch is broken, the scheduler keeps its room"
+            " reserved until the next leader starts.",
         ),
     ),
 )
@@ -124,6 +126,7 @@ parked = environment.relation("parked", Pod, says="the pod is unschedulable, and
 moved = environment.relation("moved", Pod, says="there was an event since it found no node for the pod")
 sees_pod = environment.relation("sees_pod", Pod, Node, says="its informer has the pod on the node")
 sees_excluded = environment.relation("sees_excluded", Node, Pod, says="the cached labels or taints keep the pod from the node")
+has_missed = environment.relation("has_missed", says="it has got no event for the deletion of a pod")
 starts_behind = scheduling.relation("starts_behind", Scheduler, rigid=True, says="its watch lags when it takes over")
 
 

@@ -42,7 +42,7 @@ unseen:
   - names: [stop, start.new_process, start.no_other_leader, assume.active, send_binding.active]
     because: No log shows when a scheduler stops. The specification election has its Lease.
   - names: [observe_node_deletion, park, enqueue, forget, observe_deletion, observe_unbound, assume.not_assumed,
-     send_binding.assumed, observe_pod, observe_labels, assume.namespaces_are_known, start.watch_is_current]
+     send_binding.assumed, observe_pod, observe_labels, assume.namespaces_are_known, start.watch_is_current, miss_deletion]
     because: No log shows the cache or the queue of a scheduler.
   - names: [reject_pod.fits_nowhere]
     because: The scheduler has further filters, and may have assumed pods that no log shows on any node.

@@ -91,3 +91,25 @@ def test_random_schedules_stay_within_the_bound(cluster, seed):
             leader.deliver_event(PODS)
     assert max(load.read()) <= capacity * len(leaders) + len(bindings)
     assert_recovery(cluster, leaders, capacity)
+
+
+@pytest.mark.parametrize("successor", ["web", "other"])
+def test_an_assumed_pod_that_is_replaced_under_its_name_keeps_its_room_until_the_next_leader(cluster, successor):
+    leader = cluster.elect("scheduler")
+    cluster.create_pod("web")
+    leader.hold_events(PODS)
+    cluster.create_node("node")
+    wait_until(lambda: list_bound(cluster.list_objects(PODS)), every_s=0.2)
+    cluster.remove(PODS, "web")
+    cluster.create_pod(successor)
+    leader.expire_watch(PODS)
+    leader.settle(BACKOFF_S)
+    cluster.remove(PODS, successor)
+    cluster.create_pod("later")
+    if successor == "web":
+        wait_until(lambda: at(cluster.get(PODS, "later"), "status", "conditions"), every_s=0.2)
+        leader.settle(BACKOFF_S)
+        assert "Insufficient cpu" in cluster.get(PODS, "later")["status"]["conditions"][0]["message"]
+        leader.kill()
+        cluster.elect("scheduler")
+    wait_until(lambda: list_bound(cluster.list_objects(PODS)), every_s=0.2)

@@ -292,6 +292,7 @@ def _describe_scheduler(
     cache = scheduling.scheduler.cache
     return {
         PartialRelation(spec.active): [(scheduler, True)],
+        PartialRelation(spec.has_missed): [(scheduler, False)],
         PartialRelation(spec.counts, scheduler): [(scheduler, pod.uid, pod.node_name, True) for pod in cache.pods],
         PartialRelation(spec.sees_pod, scheduler): [(scheduler, *pod, True) for pod in _find_observed(scheduling)],
         PartialRelation(spec.sees_excluded, scheduler): [(scheduler, node, pod, True) for node, pod in excluded],

@@ -88,12 +88,13 @@ class Placement(NamedTuple):
         return cls(bound, deleted, {node.name for node in nodes}, excluded, [each for each in bindings if each.pod in pending])
 
     def describe_store(self) -> Tuples:
-        """Return the pods and nodes."""
+        """Return the pods and nodes. No watch of this model skips a deletion."""
         return {
             spec.bound: self.bound.items(),
             spec.deleted: self.deleted,
             spec.available: self.nodes,
             spec.excludes: self.excluded,
+            spec.has_missed: (),
         }
 
     def describe_cache(self, leader: str) -> Tuples:
