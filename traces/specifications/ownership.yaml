@@ -91,6 +91,8 @@ unseen:
   - names: [conflict, reject_collection, reject_repetition, reject_finalization, time_out]
     because: A request that fails changes no object.
   - names: [repeat_collection, collect_unversioned, delete_unchecked]
-    because: Each logged deletion is checked against the version that it hits, as if its sender had just read that.
+    because: >-
+      Each logged deletion is checked against the version that it hits, as if its sender had just read that. One that names no
+      version, and was right only for an earlier one, breaks `versioned_collections` and is outside the claim.
   - names: ["*.runs", "*.requested", "*.has_no_finalizer", finish_orphaning.orphaning]
     because: An event of an audit log is a request together with its effect on one object, so the guard is true by its form.

@@ -44,6 +44,7 @@ from kubeproof.conformance.systems.kubernetes.rules.placement import (
 from kubeproof.conformance.systems.kubernetes.rules.readiness import find_covered_pods
 from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, get_bound_volume, get_claim_uid
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.models.ownership.state import FIRST_TRY
 
 ANY_KIND = "objects"
 """The kind of owners and dependents, which the specification does not tell apart."""
@@ -193,7 +194,7 @@ _OF_BINDINGS = partial(
 )
 CLUSTER = (
     Oracle(Disruption, ["disruption-controller"], _select_budget, ["pods"], [BUDGETS], needs="a budget that allows a disruption"),
-    Oracle(Ownership, [COLLECTOR], _select_family, needs="writes of the garbage collector"),
+    Oracle(Ownership, [COLLECTOR], _select_family, needs="writes of the garbage collector", versioned_deletions=FIRST_TRY.name),
     Oracle(
         VolumeBinding,
         ["persistent-volume-binder", SCHEDULER],

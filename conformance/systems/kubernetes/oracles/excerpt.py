@@ -58,6 +58,8 @@ class Oracle(NamedTuple):
     """Whether its specification lets a deletion hit the namesake that another leader has created."""
     counts_creations: bool = False
     """Whether its specification lets the new pods of another leader meet the expectations of the controller's own."""
+    versioned_deletions: str = ""
+    """The hypothesis that is broken if a deletion without a version was right only for an earlier version of its object."""
 
     @property
     def name(self) -> str:

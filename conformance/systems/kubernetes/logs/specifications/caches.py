@@ -17,7 +17,7 @@ from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, owners, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Key, Objects, Version, iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, UPDATES, Write
@@ -64,6 +64,10 @@ def _decide(oracle: Oracle, checker: StepChecker, write: Write, history: History
         meant = decider.reconsider(decision, caches.iter_deletions_of_namesakes())
         if not meant.rejection:
             return meant._replace(is_unfenced=True)
+    if decision.rejection and oracle.versioned_deletions and write.deletes:
+        meant = decider.reconsider(decision, caches.iter_deletions_of_earlier_versions())
+        if not meant.rejection:
+            return decision._replace(hypothesis=oracle.versioned_deletions)
     for kind, hypothesis in oracle.unobserved.items():
         if decision.rejection and not _Caches(write, history, oracle.cached, kind).reconsider(decider, decision).rejection:
             return decision._replace(hypothesis=hypothesis)
@@ -114,6 +118,15 @@ class _Caches:
                 return
             if missed.deletes:
                 yield self._history.before, self._write._replace(old=missed.old, new=None)
+
+    def iter_deletions_of_earlier_versions(self) -> Iterator[tuple[Objects, Write]]:
+        """Yield the write as the deletion of each version whose owners were changed, in the last state that had it."""
+        if at(self._write.body, "preconditions", "resourceVersion"):
+            return
+        for version in self._earlier:
+            old = version.write.old
+            if old and version.number > self._history.observed and owners(old) != owners(version.write.new):
+                yield self._history.get_state(version.number - 1), self._write._replace(old=old, new=None)
 
     def _is_cached(self, first: Version) -> bool:
         """Whether the sender has seen the creation of the written object. It may update its own from the response."""

@@ -1,6 +1,7 @@
 """The garbage collector obeys its specification under each fault, reaches its bound, and fails with a planted bug."""
 
 import gzip
+import json
 from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
@@ -106,3 +107,28 @@ def test_a_real_former_leader_may_not_collect_the_pod_of_a_live_owner(tmp_path):
     result = kubeproof.check(log, spec="ownership")
     assert result.verdict == "violated"
     assert "not_found" in result.message
+
+
+@pytest.mark.parametrize(
+    ("was_abandoned", "names_version", "verdict"),
+    [(True, False, "unknown"), (True, True, "violated"), (False, False, "violated")],
+)
+def test_a_logged_loss_is_the_known_flaw_only_after_a_late_rescue(tmp_path, was_abandoned, names_version, verdict):
+    events = [json.loads(line) for line in gzip.decompress(TWO_LEADERS.read_bytes()).splitlines()]
+    rescue = events[14]
+    loss = events[19]
+    metadata = rescue["responseObject"]["metadata"]
+    if was_abandoned:
+        metadata["resourceVersion"] = "381"
+        rescue |= {field: events[18][field] for field in ("requestReceivedTimestamp", "stageTimestamp")}
+        events[18] = rescue
+        del events[14]
+    loss |= {field: rescue[field] for field in ("requestURI", "objectRef")}
+    loss["responseObject"]["metadata"] |= metadata | {"resourceVersion": "383"}
+    named = ("uid", "resourceVersion") if names_version else ("uid",)
+    loss["requestObject"]["preconditions"] = {field: metadata[field] for field in named}
+    log = tmp_path / "audit.log"
+    log.write_text("".join(json.dumps(event) + "\n" for event in events))
+    result = kubeproof.check(log, spec="ownership")
+    assert result.verdict == verdict, result.message
+    assert ("versioned_collections" in result.message) == (verdict == "unknown")
