@@ -89,8 +89,8 @@ live.settles(
 me = live.the("collector", Client, runs)
 live.settles(
     "collection_recovers",
-    "From any objects and requests in flight, once the faults stop, every object whose owners are all removed is deleted."
-    " The exception is a leader whose watch has expired and skipped events: then that can take until the next one starts.",
+    "From any objects and requests in flight, once faults and changes stop, every object whose owners are all removed is"
+    " deleted. If a leader's watch has expired and skipped events, that can take until the next one starts.",
     exists(Object, is_garbage) >> exists(Client, lambda g: runs(g) & has_skipped(g)),
     rank=[
         those(Object, lambda o: created(o) & ~removed(o)),

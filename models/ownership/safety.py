@@ -105,15 +105,15 @@ conflicted_objects = ownership.size("conflicted_objects", Object, had_conflict)
 
 @ownership.step(source="Kubernetes, garbage collection; attemptToDeleteItem")
 def only_abandoned_are_collected(o: Object, after: After) -> Formula:
-    """The garbage collector deletes an object only if at some moment it had owners, and each of them was removed or had been
-    deleted in the foreground."""
+    """Since 1.34, the garbage collector deletes an object only if at some moment it had owners, and each of them was removed or
+    had been deleted in the foreground."""
     return (~collected(o) & after(collected(o))) >> (is_abandoned(o) | was_abandoned(o))
 
 
 @ownership.corollary(using=["losses_follow_conflicts"], source="Kubernetes, garbage collection; deleteObject")
 def losses_are_bounded() -> Formula:
-    """However many leaders there are, the garbage collector's DELETEs hit at most as many objects with a live owner, or without
-    ownerReferences, as there are objects for which one of its DELETEs has got a conflict."""
+    """Since 1.34, with any number of leaders, the garbage collector's DELETEs hit at most as many objects with a live owner, or
+    without ownerReferences, as there are objects for which one of its DELETEs has got a conflict."""
     return lost_objects() <= conflicted_objects()
 
 
