@@ -1112,20 +1112,37 @@ election.never(
     script=both_step_down,
 )
 
-# ---- when a Lease fences
-
-stolen_at_once = Script(
-    (*takes(0, 0), "work_write", looks(1), *takes(1, 1)[:2]),
-    pair,
-    forall(Candidate, lambda n: clock_ratio * longest_work(n) < lease_duration(n)),
-)
-for name, claim in ("long_lease_is_stolen", "lease_fences"), ("write_follows_theft", "late_writes_are_bounded"):
+for name, leadership in ("release_outlasts_acquisition", takes(0, 2)), ("release_outlasts_recovery", recovers(0, 2)):
     election.never(
         name,
-        "A candidate takes a long Lease at the moment at which its holder sends a write.",
+        "A leader sends its release and gets the Lease again, but that keeps its version, so the release can still be applied.",
+        breaks="who_works_has_not_released",
+        without=["lease_update.newer_version"],
+        script=Script(
+            (*takes(0, 0), "elector_stop", ("elector_release", {"n": 0, "r": 1}), *leadership),
+            pair,
+            ends=exists(Request, lambda r: empties(r) & (over(r) == now)),
+        ),
+    )
+
+# ---- when a Lease fences
+
+is_long = forall(Candidate, lambda n: clock_ratio * longest_work(n) < lease_duration(n))
+for name, claim, leadership in (
+    ("long_lease_is_stolen", "lease_fences", takes(0, 0)),
+    ("write_follows_theft", "late_writes_are_bounded", recovers(0, 0)),
+    ("last_write_follows_theft", "late_writes_are_bounded", [*takes(0, 0), "elector_lose"]),
+):
+    election.never(
+        name,
+        "A candidate takes a long Lease at the moment at which its holder sends a write, and writes itself.",
         breaks=claim,
         without=["elector_try.free_or_own_or_expired"],
-        script=stolen_at_once,
+        script=Script(
+            (*leadership, "work_write", looks(1), *takes(1, 1), ("elector_stop", {"n": 1}), ("work_write", {"n": 1})),
+            pair,
+            is_long,
+        ),
     )
 
 last_write = (*stays_then_taken.steps[:11], *takes(1, 2), "time_passes", "elector_lose", "time_passes", ("work_write", {"n": 0}))
@@ -1166,13 +1183,10 @@ election.needs(
 # ---- guards that are redundant for safety
 
 for guard, because in {
-    "lease_update.names_sender": "a release that was applied as a renewal would be harmless",
     "elector_renewed.awaited": "a leader may wait after any timely response, as its time limit counts from the last write",
     "elector_stop.leads": "a candidate that is not leader has no context to end",
     "elector_release.new_request": "each request is sent once; a repeated one could not be applied",
     "elector_release.context_has_ended": "work_has_returned implies it; client-go releases before it ends the context",
-    "elector_release.names_nobody": "it only tells releases from renewals, and the holder may also renew",
     "resource_write.sent": "only sent writes can be accepted; one without a sender would be harmless",
-    "elector_release.read_version": "own_record implies it; without own_record it still restricts what a release overwrites",
 }.items():
     election.needs_not(guard, because)

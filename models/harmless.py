@@ -71,6 +71,9 @@ HARMLESS: dict[str, dict[str, tuple[str, ...]]] = {
         ),
     },
     "watch": {
+        "bookmarkable, which reads this history, assumes ordered_progress, and that excludes the action": (
+            "send_progress_at_once.told_progress without x0 = w and x1 = current_revision(served_by(w))",
+        ),
         BEYOND_SENTENCE: ("bookmarkable without p < next_revision(w)", "bookmarkable unless next_revision(w) = p"),
         "a progress notification carries no event, so it cannot repeat one": (
             "receive_progress.received without x0 = w and x1 = i",
@@ -82,6 +85,9 @@ HARMLESS: dict[str, dict[str, tuple[str, ...]]] = {
         ),
     },
     "backup": {
+        "each property that reads this history assumes revision_bump, which excludes the action": (
+            "restore_without_bump.outdated without has_list(w)",
+        ),
         "a second write of a revision makes it `reused`, which the rest forbids": (
             "revisions_never_repeat without written(r, k, v) and written(r, j, u) implies k = j and v = u",
             "revisions_never_repeat without k = j",
@@ -89,6 +95,10 @@ HARMLESS: dict[str, dict[str, tuple[str, ...]]] = {
         ),
     },
     "election": {
+        "token_of_one_leader says that each writer has held the version of its token": (
+            "no_write_of_a_former_leader without holder(x, k)",
+            "no_write_of_a_former_leader without holder(v, n)",
+        ),
         BEYOND_SENTENCE: ("token_of_one_leader without wrote(n, v) implies holder(v, n)",),
         "each writer is the holder of that version by the rest, and a version has one holder": (
             "token_of_one_leader without wrote(n, v) and wrote(k, v) implies n = k",

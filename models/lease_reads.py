@@ -566,3 +566,5 @@ for guard, because in {
     "receive_answer.own_message": "the age of a heartbeat bounds the time since it was received, whichever clock has measured it",
 }.items():
     lease_reads.needs_not(guard, because)
+for guard in receive_answer_counting_from_now.guards:
+    lease_reads.needs_not(f"receive_answer_counting_from_now.{guard}", "the only claim about leases excludes this action")

@@ -1356,3 +1356,4 @@ for guard, because in {
     "compact_remove_tombstone.record": "removing a record again changes nothing",
 }.items():
     mvcc.needs_not(guard, because)
+mvcc.needs_not("compact_remove_deletion.record", "a second removal changes nothing")

@@ -1265,6 +1265,8 @@ watch.never(
 
 for guard, because in {
     "restart.stored": "a member that has applied more has the same history; only liveness needs it",
+    "send_progress_at_once.is_open": "the claims about progress exclude this action",
+    "send_progress_at_once.behind_revision": "the claims about progress exclude this action",
     "retry_victim.has_room": "a watcher with a full channel waits; an unbounded queue would be safe",
     "send_progress.has_room": "a watcher with a full channel waits; an unbounded queue would be safe",
     "cancel_compacted.has_room": "a watcher with a full channel waits; an unbounded queue would be safe",
