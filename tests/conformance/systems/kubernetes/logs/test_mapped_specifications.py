@@ -126,8 +126,14 @@ def test_steps_without_a_visible_guard_earn_no_verdict(check):
 def test_a_former_leader_may_evict_only_the_namesake_of_a_pod_that_was_due(check):
     result = check("taint_eviction", "two-leaders-evictions")
     assert (result.verdict, count(result, "taint_eviction").outside) == (Verdict.HOLDS, 0)
+    assert "had not observed a write of another leader" in str(result)
     renamed = [{"line": line, "replace": {"web": "other"}} for line in (18, 20, 21, 23)]
     assert check("taint_eviction", "two-leaders-evictions", *renamed).verdict is Verdict.VIOLATED
+
+
+def test_a_leader_that_evicts_a_pod_and_then_its_healthy_namesake_is_reported(check):
+    result = check("taint_eviction", "two-leaders-evictions", {"lines": [20, 22], "set": {"sourceIPs": ["127.0.0.3"]}})
+    assert count(result, "taint_eviction").outside == 1
 
 
 def test_a_node_may_fall_silent_for_half_the_default_grace_period(check):
@@ -235,6 +241,12 @@ def test_a_former_leader_may_not_publish_a_pod_that_was_never_selected(check):
 def test_only_another_leader_may_delete_the_last_slice_of_a_ready_pod(check, address, verdict):
     changes = {"line": 15, "drop": True}, {"line": 18, "set": {"sourceIPs": [address]}}
     assert check("endpoints", "two-leaders-slices", *changes).verdict is verdict
+
+
+def test_a_leader_that_has_never_written_an_endpoint_does_not_excuse_its_removal(check):
+    empty = {"line": 15, "set": {"responseObject.endpoints": []}}
+    by_its_creator = {"line": 18, "set": {"sourceIPs": ["127.0.0.2"]}}
+    assert check("endpoints", "two-leaders-slices", empty, by_its_creator).verdict is Verdict.VIOLATED
 
 
 @pytest.mark.parametrize(("is_deleted", "verdict"), [(True, Verdict.HOLDS), (False, Verdict.VIOLATED)])

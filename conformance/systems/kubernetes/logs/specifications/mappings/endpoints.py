@@ -135,7 +135,7 @@ def _decide_withdrawal(
     decision = decide(checker, iter_runs())
     if not decision.rejection:
         return decision
-    if _has_other_leader(write, history):
+    if _is_written_by_other_leader(endpoint, write, history):
         # The sender's caches may be older than those from which the endpoint was published.
         earlier = (_explain(reading, None) for reading in _iter_readings(endpoint, services, pods))
         unfenced = decide(checker, earlier if write.new else [*earlier, _explain_unseen_removal()])
@@ -150,11 +150,12 @@ def _decide_withdrawal(
     return decision._replace(caveat=NO_NODE) if is_removed or not history.before.get("nodes", node, "") else decision
 
 
-def _has_other_leader(write: Write, history: History) -> bool:
-    """Whether another leader has written a slice of the same Service, which may be gone by now."""
+def _is_written_by_other_leader(endpoint: _Endpoint, write: Write, history: History) -> bool:
+    """Whether another leader has written or removed the endpoint in a slice of the same Service, which may be gone by now."""
     assert isinstance(history.store, RecordedStore)
     writes = (version.write for latest in history.store.latest[write.kind].values() for version in iter_version_chain(latest))
-    return any(other.is_of_other_leader(write) and controller(other.value) == controller(write.value) for other in writes)
+    others = (other for other in writes if other.is_of_other_leader(write) and controller(other.value) == controller(write.value))
+    return any(endpoint in _read_endpoints(other.old) | _read_endpoints(other.new) for other in others)
 
 
 def _iter_readings(endpoint: _Endpoint, services: Cached, pods: Cached) -> Iterator[_Reading]:

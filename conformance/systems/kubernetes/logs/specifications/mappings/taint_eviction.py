@@ -23,6 +23,7 @@ from kubeproof.models.taint_eviction import state as spec
 
 NEEDS = "a pod that is evicted for a taint, with the bodies of its node"
 CHOICES = f"{ANY_LAG}; a pod's shortest toleration counts, from the first taint NoExecute that the cache may have had"
+SUCCESSOR = "the controller evicts by name, and has hit the successor of a pod that was due"
 _CONFIGURATION: Tuples = {spec.grace.symbol: [(Fraction(0),)], spec.zone: [("node", "zone")]}
 
 
@@ -37,7 +38,10 @@ def _decide_eviction(checker: StepChecker, write: Write, history: History) -> De
     earlier = {uid(pod): pod for pod in versions if uid(pod) != uid(write.value)}
     runs = [_explain([pod], Cached(history, "nodes", ("", node_of(pod))), history, "successor") for pod in earlier.values()]
     if runs and not (by_name := decide(_make_released_checker(), runs)).rejection:
-        return by_name
+        # The specification allows that without another leader, too. But then nothing tells it from a needless eviction.
+        if any(version.write.is_of_other_leader(write) for version in pods.iter_versions()):
+            return by_name._replace(is_unfenced=True)
+        return decision._replace(caveat=SUCCESSOR)
     return add_doubt(decision, nodes)
 
 
