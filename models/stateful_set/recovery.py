@@ -186,9 +186,9 @@ live.start_anywhere(*WELL_FORMED)
 live.fair("enqueue", each="c", because="an informer resyncs every 12 to 24 hours")
 live.settles(
     "pods_recover",
-    "From any state, each wanted ordinal gets and keeps a ready pod, once one leader remains, requests succeed, and all pods can"
-    " start and terminate. Surplus and outdated pods go, unless two surplus pods have ended under OrderedReady. That may take"
-    " until the resync after 12 to 24 hours.",
+    "From any state, each wanted ordinal gets and keeps a ready pod, once one leader remains, changes and faults stop, and all"
+    " pods can start and terminate. Surplus pods go, and so do those that the update strategy replaces, unless two surplus pods"
+    " have ended under OrderedReady. That may take until the resync after 12 to 24 hours.",
     has_recovered,
     rank=[*writes, those(~has_recovered & ~queued(leader))],
     helpful={"enqueue": lambda c: leads(c) & ~has_recovered},

@@ -142,8 +142,8 @@ has_stale_taint = ready(host) & tainted(host)
 live.settles(
     "taints_recover",
     "From any state, each ready node loses the NoExecute taints unreachable and not-ready, and each lost node gets one, once one"
-    " leader remains, requests succeed, and no more nodes fail or return. That needs a ready node, and no taint is added in a"
-    " small zone in which most nodes are not ready.",
+    " leader remains, requests succeed, and no more nodes fail or return. That needs a ready node. A lost node may stay"
+    " untainted in a small zone in which most nodes are not ready.",
     ~has_stale_taint & (needs_taint(host) >> tainted(host)),
     rank=[
         those(Controller, lambda c: ready(host) & tainting(c, host)),

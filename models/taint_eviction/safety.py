@@ -81,8 +81,8 @@ def evictions_are_due(a: Attempt, c: Controller, d: Controller, p: Pod) -> Formu
 
 @spec.invariant(source=SOURCE)
 def no_eviction_without_cause(p: Pod, q: Pod) -> Formula:
-    """If users add no NoExecute taint, a pod is evicted only if it, or another pod of its name, tolerates a lost node for a
-    limited time, and has been on a node that was not ready at least that long ago."""
+    """If users add no NoExecute taint, a pod is evicted for a taint only if it, or another pod of its name, tolerates a lost
+    node for a limited time (perhaps 0), and has been on a node that was not ready at least that long ago."""
     return evicted_for(q, p) >> ((name(q) == name(p)) & is_due(p))
 
 
@@ -123,7 +123,7 @@ def evictions_are_bounded(p: Pod) -> Formula:
 
 @spec.invariant(source=SOURCE, assumes=[BY_UID])
 def tolerant_pod_stays(p: Pod, q: Pod) -> Formula:
-    """A pod that tolerates the taint without a time limit is never evicted."""
+    """A pod that tolerates the taint without a time limit is never evicted for it."""
     return evicted_for(q, p) >> ~tolerates(q)
 
 
