@@ -10,7 +10,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, model
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import EVICTION
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import EVICTION, NODE_MONITOR
 from kubeproof.conformance.systems.kubernetes.objects.fields import is_deleted
 from kubeproof.impl.client.requests import PODS, delete_by_name
 from kubeproof.impl.client.view import key_of
@@ -49,7 +49,7 @@ def count_most_victims(cluster):
     most = 0
     for state, before in reached:
         for move in cluster.list_moves(state):
-            if move.beyond:
+            if move.beyond or (move.begun and move.begun.task.kind != EVICTION):
                 continue
             delays = [delay for delay in (*state.delays, move.begun) if delay and delay.task.kind == EVICTION]
             victims = before + sum(list_targets(move).count(delay.items[-1].value["about"]) for delay in delays)
@@ -71,6 +71,17 @@ def count_most_victims(cluster):
 )
 def test_the_search_reaches_the_bound(fault, leaders, lost):
     assert count_most_victims(model(workload="statefulset", fault=fault, outages=1).system) == leaders + lost
+
+
+def test_the_late_requests_of_a_paused_leader_refine_the_specification():
+    def has_late_request(state):
+        return any(delay.task.kind in (EVICTION, NODE_MONITOR) for delay in state.delays)
+
+    exploration = search(fault="pause", nodes=1, deletions=0, delays=1, lag=1)
+    steps = [step for step in exploration.taken_steps() if has_late_request(step[1]) or has_late_request(step[3].state)]
+    result = refine(find_refinement_map("taint_eviction", exploration.model), exploration.model, steps)
+    assert not result.refused
+    assert all(result.actions[action] for action in ("restart", "apply_taint", "apply_eviction"))
 
 
 @pytest.mark.slow
