@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from fractions import Fraction
+from functools import lru_cache
 from itertools import combinations, product
 from typing import Any
 
@@ -41,7 +42,7 @@ from kubeproof.models.logic.formulas import (
     is_whole,
     name_of,
 )
-from kubeproof.models.logic.rewriting import Update, free_variables
+from kubeproof.models.logic.rewriting import Update, for_some, free_variables, substitute
 from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.structures import Structure, Tuples
 
@@ -302,6 +303,8 @@ class Grounding:
         return either([all_of(each) for each in agree])
 
     def _written_out(self, formula: Quantified, values: Values, state: int) -> Condition:
+        if (simpler := _substitute_equated(formula)) is not None:
+            return self._formula(simpler, values, state)
         bound = {each: z3.FreshInt() if is_whole(each) else z3.FreshReal() for each in formula.variables if each.sort is Real}
         reals = {each: z3.ToReal(number) if is_whole(each) else number for each, number in bound.items()}
         finite = [each for each in formula.variables if each not in reals]
@@ -315,6 +318,23 @@ class Grounding:
             return body
         # An incremental solver is incomplete for quantifiers, but linear arithmetic can do without them.
         return z3.Tactic("qe")(z3_terms.quantified(formula.universal, [*bound.values()], body)).as_expr()
+
+
+@lru_cache(1 << 10)
+def _substitute_equated(formula: Quantified) -> Formula | None:
+    """Return "for some n: n = term and ..." without n. Z3's elimination of an integer among reals may not terminate."""
+    if formula.universal or not isinstance(formula.body, And):
+        return None
+    for variable, part in product(filter(is_whole, formula.variables), formula.body.parts):
+        if (
+            isinstance(part, Equal)
+            and part.left is variable
+            and is_whole(part.right)
+            and variable not in free_variables(part.right)
+        ):
+            others = tuple(each for each in formula.variables if each is not variable)
+            return for_some(others, substitute(formula.body, {variable: part.right}))
+    return None
 
 
 def _get_fixed(term: Any, values: Values) -> Any | None:

@@ -106,8 +106,10 @@ live.fair("observe_deployment", each="c", only=lambda c: ~deployment_cache.is_cu
 live.fair("observe", each="c", only=lambda c: runs(c) & is_stale(c))
 live.fair("resize", each="r")
 live.fair("resync", each="c", only=lambda c: runs(c) & has_work(c) & ~queued(c), because="an informer resyncs within 24 hours")
-live.fair("grow", each="c", only=has_work)
-live.fair("shrink", each="c", only=lambda c, n: is_due_to_shrink(c) & (n >= 1))
+# A resize by more equals that one and a request for a single replica, which arrives just after it and has no effect. So fairness
+# to single replicas excludes no real run, and spares the solver a quantifier over numbers.
+live.fair("grow", each="c", only=lambda c, n: has_work(c) & (n == 1))
+live.fair("shrink", each="c", only=lambda c, n: is_due_to_shrink(c) & (n == 1))
 live.fair("report", only=lambda o: (o == latest()) & IS_UNREPORTED)
 live.fair("become_available", each="p", only=is_starting, because="pods of the latest template start; those of old ones need not")
 
