@@ -260,7 +260,7 @@ def test_described(name: str) -> None:
 
 @pytest.mark.parametrize(
     ("name", "sentence"),
-    [("raft", "(in a model without the axiom quorums_intersect)"), ("surge", "eventually stop changing.\n    rank: ")],
+    [("raft", "(in a model without the axiom quorums_intersect)"), ("surge", "eventually stop changing.\n    assumes: ")],
 )
 def test_words_stand_for_the_formula_true(name: str, sentence: str) -> None:
     assert sentence in "\n".join(describe_specification(catalogue.load(name)))
