@@ -26,7 +26,7 @@ def what_never_changes(state: Structure) -> Structure:
 def test_every_specification_has_one_where_a_solver_finds_one(name: str) -> None:
     spec = catalogue.load(name)
     witness = next(iter(spec.witnesses.values()))
-    found = run(spec, witness.script, witness.reaches, 60)
+    found = run(spec.relax(witness.without), witness.script, witness.reaches, 60)
     assert found is not None
     state = initial_state(spec, what_never_changes(found.initial))
     assert {label: evaluate(formula, state) for label, formula in spec.initially.items()} == dict.fromkeys(spec.initially, True)
