@@ -44,6 +44,7 @@ LINKS = (
     "taint_eviction_on_api",
     "kubelets_on_api",
     "cloud_on_api",
+    "load_balancers_on_api",
 )
 """The links between them, each named UPPER_on_LOWER. Of two that prove the same guards, the first assumes less."""
 THEOREM = "end_to_end"

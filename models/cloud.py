@@ -75,7 +75,6 @@ TIMELY = Hypothesis(
     "timely_cloud_calls",
     "the cloud applies no call to a load balancer after the controller has stopped waiting for it",
     unmet=True,
-    guards=("load_balancers.complete_ensure.is_awaited",),
 )
 FINALIZER_STAYS = Hypothesis("cleanup_finalizer_stays", "no user removes the controller's finalizer from a Service")
 BY_UID = Hypothesis("node_deletions_by_uid", "the deletion of a node names its UID", unmet=True)
@@ -246,7 +245,14 @@ def terminate(do: Action, i: Instance) -> None:
 @cloud.action
 def look_up(do: Action, c: Controller, i: Instance) -> None:
     """The cloud reports that there is no such instance."""
-    do.assume(CLOUD, gone(i), "not_found")
+    do.require(gone(i), "not_found")
+    do.add(missing, c, i)
+
+
+@cloud.action
+def report_missing(do: Action, c: Controller, i: Instance) -> None:
+    """The cloud does not show a new instance yet."""
+    do.violate(CLOUD)
     do.add(missing, c, i)
 
 
@@ -530,7 +536,7 @@ cloud.needs(
     "The cloud reports a new instance as missing, and its node is deleted.",
     name="kubernetes_81636",
     breaks="removed_node_has_no_instance",
-    script=Script(("register", "look_up", "delete_node"), one),
+    script=Script(("register", "report_missing", "delete_node"), one),
 )
 cloud.never(
     "deletion_by_name",

@@ -73,7 +73,7 @@ TABLES: dict[str, Table] = {
     "load_balancers": {
         SERVICE: {
             MODELLED: "metadata: deletionTimestamp spec: type loadBalancerClass",
-            load_balancers.HANDLED: "metadata: finalizers",
+            load_balancers.KEPT: "metadata: finalizers",
             load_balancers.PROVIDED: "metadata: annotations",
             OTHERS_DELETE: "metadata: ownerReferences",
             UNREAD: "metadata: labels",

@@ -113,9 +113,7 @@ READS: dict[str, dict[Reason | Hypothesis, str]] = {
     "taint_eviction": {Reason.NEW_UID: "bind: new_pod", Reason.OBSERVATION: "deliver_pod: was_stored overlook: is_replacement"},
     "kubelets": {Reason.NEW_UID: "create: new_pod", Reason.FINAL: "observe: bound"},
     "cloud": {Reason.NEW_UID: "register: new_node", Reason.OBSERVATION: "observe_deletion: deleted"},
-    "load_balancers": {
-        Reason.CACHED: "start_ensure: is_wanted cached_nodes delete_balancer: is_unwanted update_backends: cached_nodes"
-    },
+    "load_balancers": {},
     "routes": {Reason.NEW_UID: "change_nodes: is_later", Reason.FINAL: "start_pass: was_written"},
     "control_plane": {
         Reason.NO_CONTROLLER: "delete: exists",
@@ -129,7 +127,6 @@ READS: dict[str, dict[Reason | Hypothesis, str]] = {
 UNLINKED = {
     "coordinated_election": "holder preferred remaining registered",
     "conditional_binding": "bound deleted share",
-    "load_balancers": "wants eligible balancer backends",
     "routes": "nodes available route",
     "control_plane": "written",
 }

@@ -457,7 +457,6 @@ def test_a_specification_of_objects_rests_on_the_whole_chain() -> None:
     assert assumes_it == [
         "coordinated_election",
         "conditional_binding",
-        "load_balancers",
         "routes",
         "control_plane",
     ]

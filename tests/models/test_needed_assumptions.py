@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from kubeproof.models import accounts, endpoints, load_balancers, routes, taint_eviction, watch
-from kubeproof.models.load_balancers import called, changed, created, joined
+from kubeproof.models.load_balancers.runs import called, changed, created, deleted, ensured, joined, updated
 from kubeproof.models.logic import Script, exists
 from kubeproof.models.logic.lassos import find_lasso
 from kubeproof.models.logic.obligations import all_names
@@ -14,7 +14,7 @@ from kubeproof.models.logic.unbounded import Status
 from kubeproof.models.taint_eviction.runs import IDLE, crash, noticed, scheduled, stranded
 
 THEOREMS = {
-    "balancers_converge": (load_balancers.spec, load_balancers.one),
+    "balancers_converge": (load_balancers.spec, load_balancers.state.one),
     "lost_pods_are_evicted": (taint_eviction.spec, taint_eviction.runs.SIZES | {"node": 3, "attempt": 2}),
     "events_are_delivered": (watch.watch, watch.small),
     "slices_recover": (endpoints.endpoints, endpoints.runs.one),
@@ -25,15 +25,17 @@ THEOREMS = {
 BLOCKED = ("watch_create", "stall", "apply")
 RUNS = {
     "balancers_converge": {
-        "observe_service": (["change_service"], []),
+        "observe_service": (["restart", "change_service"], []),
         "observe_nodes": ([*created, "change_nodes"], []),
-        "start_ensure": (changed, []),
+        "start_ensure": (["restart", *changed], []),
         "complete_ensure": (called, []),
         "delete_balancer": ([*created, *changed], []),
+        "complete_deletion": ([*created, *changed, "delete_balancer"], []),
         "update_backends": ([*created, *joined], []),
-        "change_service": ([], [*created, *changed, "delete_balancer"]),
-        "change_nodes": (created, [*joined, "update_backends"] * 2),
-        "restart": (called, ["restart", "start_ensure"]),
+        "complete_update": ([*created, *joined, "update_backends"], []),
+        "change_service": (created, [*changed, *deleted, *changed, *ensured]),
+        "change_nodes": ([*created, *joined, *updated], [*joined, *updated] * 2),
+        "one_leader_remains": (["change_service"], []),
         "fail": (called, ["fail", "start_ensure"]),
     },
     "lost_pods_are_evicted": {
@@ -95,6 +97,9 @@ RUNS = {
 }
 """For each assumption, the stem and the cycle of a run that only it excludes."""
 WITHOUT_A_RUN = {
+    "calls_remain": "it is true of an infinite sort",
+    "overlook_service": "each one is counted, so no cycle has one",
+    "overlook_nodes": "each one is counted, so no cycle has one",
     "numbers_remain": "it is true of the natural numbers",
     "attempts_remain": "it is true of an infinite sort",
     "stream_is_finite": "it is true of each finite queue, since no response is empty",

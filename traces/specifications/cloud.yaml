@@ -44,7 +44,7 @@ guards:
       - {line: 13, drop: true}
       - {line: 12, move_after: 17, replace: {'"267"': '"290"', "T12:31:56": "T12:32:10"}}
 unseen:
-  - names: [remove_finalizer_late, remove_service, overlook_range, give_up]
+  - names: [remove_finalizer_late, remove_service, report_missing, overlook_range, give_up]
     because: They are faults that a hypothesis excludes, and no write is explained by one.
   - names: [create_balancer.requested, lose_request, "delete_balancer.*", remove_finalizer.balancer_is_deleted, register.instance_exists]
     because: No log of Kubernetes shows when the cloud applies a call, or its state.

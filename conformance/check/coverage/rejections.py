@@ -9,14 +9,19 @@ import json
 from collections.abc import Iterator
 
 from kubeproof.conformance.run.ndjson import read_text
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings import load_balancers
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
-from kubeproof.models import cloud, load_balancers, replica_set, scheduling
+from kubeproof.models import cloud, replica_set, scheduling
 
 CREATED = 201
 FORBIDDEN = 403
-CLOUD_CALLS = {"UpdatedLoadBalancer": "update_backends", "UpdateLoadBalancerFailed": "fail", "SyncLoadBalancerFailed": "fail"}
-"""By the reason of an Event of the Service controller, its action."""
+CLOUD_CALLS = {
+    "UpdatedLoadBalancer": ("update_backends", "complete_update"),
+    "UpdateLoadBalancerFailed": ("update_backends", "fail"),
+    "SyncLoadBalancerFailed": ("start_ensure", "fail"),
+}
+"""By the reason of an Event of the Service controller, its actions."""
 
 
 def iter_rejections(specification: str, path: str) -> Iterator[tuple[str, Run]]:
@@ -29,11 +34,10 @@ def iter_rejections(specification: str, path: str) -> Iterator[tuple[str, Run]]:
 
 def _explain_report(event: Object) -> Run | None:
     reported = event.get("responseObject") if at(event, "responseStatus", "code") == CREATED else None
-    action = CLOUD_CALLS.get(at(reported, "reason"))
-    if action is None or at(reported, "source", "component") != "service-controller":
+    actions = CLOUD_CALLS.get(at(reported, "reason"))
+    if actions is None or at(reported, "source", "component") != "service-controller":
         return None
-    call = action, {"s": "service", "nodes": "nodes"}
-    return Run.of(load_balancers.load_balancers, {load_balancers.eligible: [("nodes",)]}, [call])
+    return load_balancers.build_run(*actions, is_wanted=True)
 
 
 def _explain(event: Object) -> Run | None:

@@ -50,11 +50,12 @@ def test_an_eviction_during_the_toleration_is_rejected(monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("calls", "guard"), [("slow", "update_backends.no_call_in_flight"), ("late", "complete_ensure.is_awaited")]
+    ("calls", "guards"),
+    [("slow", ["update_backends.no_call_in_flight"]), ("late", ["complete_ensure.is_awaited", "complete_deletion.is_awaited"])],
 )
-def test_the_release_misses_the_goal_where_it_breaks_a_hypothesis(calls, guard):
+def test_the_release_misses_the_goal_where_it_breaks_a_hypothesis(calls, guards):
     result = explore(f"scripted-{calls}-balancers", (), Limits(), How(refines=("load_balancers",)))
-    assert (result.property, [*result.details["refines"]["load_balancers"]["refused_by"]]) == (CONVERGE, [guard])
+    assert (result.property, [*result.details["refines"]["load_balancers"]["refused_by"]]) == (CONVERGE, guards)
 
 
 @pytest.mark.parametrize("loop", ["sync_unsynced", "retry_victims"])

@@ -2,7 +2,7 @@
 
 Without faults, each action of the user comes when all processes are idle, and all watch events arrive immediately. On its way
 the execution passes numbered fault points: a request may fail, its sender may crash, the user's next action may race with it,
-and a watch may lag or break. A call to the cloud may also be slow, or be applied after its timeout.
+and a watch may lag or break. A call to the cloud may also be slow, or be applied after its timeout, and its sender may be paused.
 
 The given faults are injected at their points. Each point after the last of them is recorded in `offers`, from which model.py
 starts further executions with one more fault.
@@ -76,6 +76,12 @@ SLOW_CALL = "slow call"
 """The fault by which a call to the cloud takes until all other workers have reacted to the user's next action."""
 LATE_CALL = "late call"
 """The fault by which a call to the cloud times out, and is applied before one of the user's later actions."""
+PAUSE = "pause"
+"""The fault by which a process is paused before a call to the cloud, until a new leader has reacted to the user's next action."""
+RESUME = "resume"
+"""The step after which a paused process completes its turn, with the caches that it had."""
+EXIT = "exit"
+"""The step in which that process then exits."""
 CALL = "call"
 """The step in which a process changes the cloud."""
 CAUGHT_UP = "catch up"
@@ -199,6 +205,8 @@ class Execution(Processes):
         self._slow_calls = 0
         """The number of those that are in flight."""
         self._late_calls: list[_LateCall] = []
+        self._resumed: ControllerManager | None = None
+        """The former leader that is completing its turn. It has no further faults."""
         self._delay = Delay(())
         self._failing = Fail()
         self._is_reading = self._is_converging = False
@@ -359,6 +367,9 @@ class Execution(Processes):
         except _Crashed:
             if self._running[name] is process:  # Otherwise it has restarted during a slow call.
                 self._start(name)
+        if self._resumed:
+            self._resumed = None
+            self._record_step(EXIT, f"the former {name} exits, as it has lost its Lease", process=name)
         self._cached_at_turn = None
 
     # ---- requests
@@ -372,7 +383,7 @@ class Execution(Processes):
         subject = _parse_resource(request)
         self._sender_cache = None
         if (request.method, subject) in DECISIONS:
-            self._sender_cache = read_sender_cache(self._running.get(process), self.history.now, self._responses)
+            self._sender_cache = read_sender_cache(self._resumed or self._running.get(process), self.history.now, self._responses)
         writes = self.history.count
         if not self._is_reading:
             # Rules accept the states since a process's first GET in this turn, or else only the one before this request.
@@ -415,12 +426,13 @@ class Execution(Processes):
 
     def _call_cloud(self, call: Read | CloudChange, perform: Callable[[], Any]) -> Any:
         process = CLOUD_MANAGER
-        self._sender_cache = read_sender_cache(self._running.get(process), self.history.now, self._responses)
+        self._sender_cache = read_sender_cache(self._resumed or self._running.get(process), self.history.now, self._responses)
         self._offer_race(process, CLOUD, f"{process} calls {describe_call(call)}")
         if self._pass_fault_point(process, CLOUD, {ERROR: f"the cloud refuses {describe_call(call)}"}, call):
             return Refusal("the cloud is unavailable")
         if not isinstance(call, Read) and self._offer_late_call(call):
             return Refusal("the call has timed out")
+        self._offer_pause(call)
         is_slow = self._offer_slow_call(call)
         before = self.history.cloud.state.resources
         result = perform()
@@ -428,7 +440,7 @@ class Execution(Processes):
             opening = "the cloud completes" if is_slow else f"{process} calls"
             self._record_step(CALL, f"{opening} {describe_call(call)}", CLOUD, call)
             self._offer_crash(process, CLOUD)
-        elif self._slow_calls and not isinstance(call, Read):
+        elif (is_slow or self._slow_calls or self._resumed) and not isinstance(call, Read):
             self._record_step("idle call", f"{process} calls {describe_call(call)}, which changes nothing", cause=call)
         return result
 
@@ -460,11 +472,27 @@ class Execution(Processes):
         if self._pass_fault_point(process, subject, {CRASH: f"{process} crashes and restarts"}):
             raise _Crashed
 
+    def _is_user_next(self) -> bool:
+        return bool(self._actions) and isinstance(self._actions[0], Send | Change)
+
+    def _offer_pause(self, call: Read | CloudChange) -> None:
+        sentence = f"{CLOUD_MANAGER} is paused just before it calls {describe_call(call)}, and another one becomes leader"
+        if not (self._is_user_next() and self._pass_fault_point(CLOUD_MANAGER, CLOUD, {PAUSE: sentence})):
+            return
+        former = self._running[CLOUD_MANAGER]
+        assert isinstance(former, ControllerManager)
+        turn = self._is_reading, self._responses, self._sender_cache, self.history.read
+        self._start(CLOUD_MANAGER)
+        self._act(self._actions.popleft())
+        self._work()
+        self._is_reading, self._responses, self._sender_cache, self.history.read = turn
+        self._resumed = former
+        self._record_step(RESUME, f"the former {CLOUD_MANAGER} resumes", process=CLOUD_MANAGER)
+
     def _offer_slow_call(self, call: Read | CloudChange) -> bool:
         """Return whether a call is slow, after all that happens in the meantime."""
-        is_user_next = self._actions and isinstance(self._actions[0], Send | Change)
         sentence = f"{CLOUD_MANAGER} calls {describe_call(call)}, which takes long"
-        if not (is_user_next and self._pass_fault_point(CLOUD_MANAGER, CLOUD, {SLOW_CALL: sentence}, call)):
+        if not (self._is_user_next() and self._pass_fault_point(CLOUD_MANAGER, CLOUD, {SLOW_CALL: sentence}, call)):
             return False
         manager = self._running[CLOUD_MANAGER]
         assert isinstance(manager, ControllerManager)
@@ -505,7 +533,8 @@ class Execution(Processes):
         # A kubelet gets faults only if it is the component under test.
         is_supporting = process.startswith(KUBELET) and any((script.controllers, script.scheduler, script.cloud_controllers))
         possible = [name for name in faults if name in self._kinds]
-        if not possible or is_supporting or self._is_converging or (script.disturbed and subject not in script.disturbed):
+        is_spared = is_supporting or self._is_converging or self._resumed is not None
+        if not possible or is_spared or (script.disturbed and subject not in script.disturbed):
             return ""
         self._points += 1
         if not self._faults:

@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.execution import (
     CRASH,
     ERROR,
     LATE_CALL,
+    PAUSE,
     QUIESCENT,
     RACE,
     SLOW_CALL,
@@ -58,7 +59,7 @@ class Executions:
 
     def __init__(self, script: Script, kinds: frozenset[str], faults_max: int) -> None:
         self.script = script
-        self._kinds = kinds
+        self.kinds = kinds
         self._faults_max = faults_max
         self._done: dict[tuple[Fault, ...], tuple[list[Step], dict[int, list[Fault]]]] = {}
 
@@ -71,7 +72,7 @@ class Executions:
         """Return the steps of the execution with these faults, which is run at the first call."""
         if faults not in self._done:
             with pause_collector():
-                execution = Execution(self.script, self.setup, self._kinds, faults)
+                execution = Execution(self.script, self.setup, self.kinds, faults)
             self._done[faults] = execution.steps, execution.offers
         return self._done[faults][0]
 
@@ -123,6 +124,7 @@ def model(
     errors: bool = False,
     slow_calls: bool = False,
     late_calls: bool = False,
+    paused_calls: bool = False,
     fixed: bool = False,
     bugs: Sequence[str] = (),
     release: Release = DEFAULT_RELEASE,
@@ -136,7 +138,7 @@ def model(
     explored = (released.fixed or released) if fixed else released
     explored = _inject_bugs(explored, bugs)._replace(release=release)
     chosen = {RACE: races, DELAY: delays, EXPIRE: breaks, DISCONNECT: breaks, CRASH: crashes, ERROR: errors}
-    chosen |= {SLOW_CALL: slow_calls, LATE_CALL: late_calls}
+    chosen |= {SLOW_CALL: slow_calls, LATE_CALL: late_calls, PAUSE: paused_calls}
     kinds = frozenset([kind for kind, is_on in chosen.items() if is_on])
     executions = Executions(_declare_hazards_of_errors(explored) if errors else explored, kinds, faults)
     rules = {rule.id: rule.sentence for rule in executions.script.rules}

@@ -23,13 +23,16 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
     intern_state,
     intern_step,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, ERROR, RETRIES_S, Fault, Step
+from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, ERROR, PAUSE, RETRIES_S, Fault, Step
 from kubeproof.conformance.systems.kubernetes.scripted.model import Executions, Position
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 
 
 def build_script_mapping(
-    mapping_class: type[Abstraction], list_unsupported: Callable[[Script], list[str]] = lambda _: []
+    mapping_class: type[Abstraction],
+    list_unsupported: Callable[[Script], list[str]] = lambda _: [],
+    *,
+    follows_pauses: bool = False,
 ) -> RefinementMap:
     """Return the RefinementMap for a mapping class.
 
@@ -40,6 +43,8 @@ def build_script_mapping(
     def leaves_out(model: Model) -> list[str]:
         if not isinstance(model.system, Executions):
             return ["other systems than scripted"]
+        if PAUSE in model.system.kinds and not follows_pauses:
+            return ["paused leaders"]
         return list_unsupported(model.system.script) or mapping_class(_list_faultless_writes(model.system)).list_uncovered()
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:

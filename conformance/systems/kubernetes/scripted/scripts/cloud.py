@@ -126,6 +126,20 @@ def late_balancers() -> Script:
     return Script([], [node("a")], actions, cloud_controllers=services.controllers, hazards=hazards, prevention=prevention)
 
 
+def paused_balancers() -> Script:
+    """A paused leader leaks one load balancer, and restores the old backends of another. An annotation repairs those."""
+    actions = (
+        together(_create_service("brief"), _create_service("web"), _create_service("internal", type="ClusterIP")),
+        together(node("b"), delete(SERVICES, "brief")),
+        Converge(BEYOND_RESYNCS_S),
+        patch(SERVICES, "web", metadata={"annotations": {"example.com/resync": "1"}}),
+        Converge(6),
+    )
+    hazards = cloud.balancers_have_a_service, cloud.services_have_their_balancer, resync_changes_nothing
+    prevention = "no setting; after a failover, change an annotation of each Service, and delete load balancers without a Service"
+    return Script([], [node("a")], actions, cloud_controllers=services.controllers, hazards=hazards, prevention=prevention)
+
+
 def _make_route_controllers(provider: Cloud, bugs: Bugs = AS_RELEASED) -> list[Controller]:
     return [route_controller.controller(provider, 10, "10.0.0.0/16", bugs)]
 
@@ -403,6 +417,6 @@ def stranded_disks() -> Script:
 
 
 SCRIPTS = (
-    *(balancers, slow_balancers, late_balancers, routes, instances, disks, provisioning),
+    *(balancers, slow_balancers, late_balancers, paused_balancers, routes, instances, disks, provisioning),
     *(refused_balancers, refused_routes, unobserved_node, joining_instances, stranded_disks),
 )

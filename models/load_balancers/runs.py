@@ -1,0 +1,176 @@
+"""The witnesses and the counterexamples of the specification of load balancers."""
+
+from __future__ import annotations
+
+from kubeproof.models.hypotheses import ONE_WRITER
+from kubeproof.models.load_balancers.safety import (
+    is_at_rest,
+)
+from kubeproof.models.load_balancers.state import (
+    HANDLED,
+    KEPT,
+    RESYNCED,
+    Call,
+    Controller,
+    Service,
+    backends,
+    balancer,
+    eligible,
+    in_flight,
+    is_right,
+    lapses,
+    leads,
+    node_cache,
+    one,
+    queued,
+    service_cache,
+    spec,
+    wants,
+    were_eligible,
+)
+from kubeproof.models.logic import (
+    Script,
+    View,
+    exists,
+    forall,
+)
+from kubeproof.models.logic.formulas import conjunction
+from kubeproof.models.logic.specification import Steps
+
+# ---- pictures
+
+
+@spec.picture(Service)
+def draw(view: View, s: object) -> str:
+    """`wants one, queued by c1, load balancer with n1`."""
+    words = ["wants one"] if view.holds(wants, s) else []
+    words += [f"queued by {c}" for c in view.all(Controller) if view.holds(queued, c, s)]
+    words += [f"{k} in flight" for k in view.all(Call) if view.holds(in_flight, k, s)]
+    return ", ".join([*words, f"load balancer with {view.value(backends, s)}" if view.holds(balancer, s) else "no load balancer"])
+
+
+# ---- witnesses and mutants
+
+changed: Steps = ("change_service", "observe_service")
+called: Steps = ("change_service", "restart", "start_ensure")
+ensured: Steps = ("start_ensure", "complete_ensure")
+created: Steps = (*called, "complete_ensure")
+deleted: Steps = ("delete_balancer", "complete_deletion")
+joined: Steps = ("change_nodes", "observe_nodes")
+updated: Steps = ("update_backends", "complete_update")
+overtaken: Steps = (*called, "change_nodes", "restart", *ensured, "complete_ensure", "stop")
+"""A leader is paused in a call. A node joins, the next leader creates the load balancer, and the first call is applied."""
+INITIAL = conjunction(*spec.initially.values())
+HAS_CAUGHT_UP = exists(
+    Controller, Service, lambda c, s: leads(c) & service_cache.is_current(c, s) & node_cache.is_current(c) & ~queued(c, s)
+)
+
+spec.sometimes(
+    "bound_is_reached",
+    "One call of a former leader leaves one load balancer wrong.",
+    Script(overtaken, one),
+    exists(Controller, lambda c: is_at_rest(c) & (lapses(c) == 1)) & ~forall(Service, is_right),
+    without=[ONE_WRITER],
+)
+spec.admits(
+    "retry_after_failed_update",
+    "A node joins, the update of the backends fails, and the first worker repairs them.",
+    Script((*created, *joined, "update_backends", "fail", *ensured), one),
+    "balancers_converge",
+)
+spec.admits(
+    "annotation_repairs_backends",
+    "A former leader leaves wrong backends, and a new annotation repairs them.",
+    Script((*overtaken, "enqueue", *ensured), one, given=INITIAL),
+    "balancers_recover",
+)
+spec.never(
+    "internal_service_is_exposed",
+    "A Service that has always had the type ClusterIP gets a load balancer.",
+    breaks="balancers_were_wanted",
+    without=["start_ensure.is_wanted"],
+    script=Script(("restart", ("change_service", {"s": 0}), ("start_ensure", {"s": 1}), "complete_ensure"), one | {"service": 2}),
+)
+spec.never(
+    "excluded_node_is_backend",
+    "A node that has always been excluded becomes a backend.",
+    breaks="balancers_were_wanted",
+    without=["update_backends.cached_nodes"],
+    script=Script(
+        (("change_nodes", {"nodes": 0}), *created, *updated),
+        one | {"nodes": 3},
+        ends=exists(Service, lambda s: ~were_eligible(backends(s))),
+    ),
+)
+spec.never(
+    "new_leader_trusts_the_cloud",
+    "A new leader does not sync a Service that was created before its start.",
+    breaks="wrong_balancers_are_bounded",
+    forgets=["restart.queued"],
+    script=Script(("change_service", "restart"), one, ends=~exists(Controller, Service, queued)),
+)
+spec.never(
+    "deletion_is_ignored",
+    "A Service is deleted but not queued, and the sync for a new node skips it.",
+    breaks="wrong_balancers_are_bounded",
+    forgets=["observe_service.queued"],
+    script=Script((*created, *changed, *joined), one, ends=HAS_CAUGHT_UP & forall(Service, lambda s: backends(s) != eligible())),
+)
+spec.never(
+    "failed_creation_is_forgotten",
+    "The creation of a load balancer fails and is not retried. A sync of the nodes finds no change.",
+    breaks="wrong_balancers_are_bounded",
+    forgets=["fail.queued"],
+    script=Script((*called, "fail", "observe_nodes"), one, ends=HAS_CAUGHT_UP),
+)
+spec.never(
+    "wrong_backends_stay",
+    "As released: a former leader's call restores old backends, and nothing queues the Service again.",
+    breaks="balancers_recover",
+    without=[RESYNCED],
+    script=Script(overtaken, one, given=INITIAL),
+)
+spec.never(
+    "annotation_is_ignored",
+    "A load balancer has wrong backends, and a new annotation does not queue its Service.",
+    breaks="balancers_recover",
+    forgets=["enqueue.queued"],
+    script=Script(overtaken, one, given=INITIAL, cycle=("enqueue",)),
+)
+spec.never(
+    "missing_backend",
+    "As released: a node joins while the load balancer is created, and never becomes a backend.",
+    breaks="balancers_converge",
+    without=["update_backends.no_call_in_flight"],
+    script=Script((*called, *joined, *updated, "complete_ensure"), one),
+)
+spec.never(
+    "leaked_balancer",
+    "As released: a call times out, and the cloud applies it after the Service is deleted.",
+    breaks="balancers_converge",
+    without=["complete_ensure.is_awaited"],
+    script=Script((*called, "time_out", *changed, *deleted, "complete_ensure"), one),
+)
+spec.never(
+    "node_change_without_sync",
+    "As released: a node gets the autoscaler's taint, which starts no sync.",
+    breaks="balancers_converge",
+    without=[HANDLED],
+    script=Script((*created, *joined, "overlook_nodes"), one),
+)
+spec.never(
+    "failure_is_not_retried",
+    "The update of the backends fails, and the Service is not queued.",
+    breaks="balancers_converge",
+    forgets=["fail.queued"],
+    script=Script((*created, *joined, "update_backends", "fail"), one),
+)
+spec.needs(
+    ONE_WRITER, "A former leader's call restores old backends.", breaks="balancers_converge", script=Script(overtaken, one)
+)
+spec.needs(
+    KEPT,
+    "A Service without its finalizer is deleted, and its load balancer stays.",
+    breaks="balancers_converge",
+    script=Script((*created, *changed, "overlook_service"), one),
+)
