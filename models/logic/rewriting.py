@@ -67,9 +67,11 @@ def children(expression: Expression) -> tuple[Expression, ...]:
 
 def walk(expression: Expression) -> Iterator[Expression]:
     """Yield the expression and all that it contains."""
-    yield expression
-    for part in children(expression):
-        yield from walk(part)
+    pending = [expression]
+    while pending:
+        part = pending.pop()
+        yield part
+        pending += children(part)[::-1]
 
 
 def with_children(expression: Expression, parts: tuple[Any, ...]) -> Any:

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import cache
 from itertools import product
 from typing import Any, NamedTuple
 
@@ -85,9 +86,11 @@ class _Facts:
         terms = [*_list_counts(goal), *_list_counts(self._premise.step.guard() if self._premise.step else TRUE)]
         terms = _list_distinct([*terms, *(count(term.size, term.arguments) for term in terms if term.is_next)])
         others = [self._make_term(size) for size in self._sizes if all(term.size is not size for term in terms)]
+        # The goal of a lexicographic rank repeats each comparison for all later parts of the rank.
+        compare = cache(lambda part: [*self._compare_sides(part.left - part.right)])
         for part in walk(goal):
             if isinstance(part, Equal | LessOrEqual) and sizes_of(part):
-                yield from self._compare_sides(part.left - part.right)
+                yield from compare(part)
         for term in terms:
             if not term.is_next:
                 yield from self._compare_with_others(term)
@@ -108,12 +111,13 @@ class _Facts:
     def _compare_sides(self, difference: Element) -> Iterator[Formula]:
         for sort in dict.fromkeys(term.member.sort for term in _list_counts(difference)):
             multiples, _ = _separate(difference, [sort])
+            if not multiples:
+                continue
             # The facts about inclusion already compare two plain sizes.
             is_weighted = any(term.size.is_total for _, term in multiples) or _has_product(difference)
             if len(multiples) > (1 if is_weighted else 2):
                 yield self._bound(difference, sort, is_sharp=True)
-            if multiples:
-                yield from self._compare_in_groups(difference, sort)
+            yield from self._compare_in_groups(difference, sort)
 
     def _compare_in_groups(self, difference: Element, sort: Sort) -> Iterator[Formula]:
         """Yield the rule for a difference whose sums over other sorts are first grouped by the elements of this one."""
