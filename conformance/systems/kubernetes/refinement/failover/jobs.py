@@ -13,10 +13,11 @@ from itertools import count
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import Exchange
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
 from kubeproof.conformance.systems.kubernetes.model.failover.names import TAKEOVERS
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE, EXIT, STALE, SYNC, Move
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, Exchange
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
 from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS, select_collection
