@@ -168,7 +168,8 @@ def nothing_is_overlooked(x: Reduction) -> Formula:
 @availability.corollary(using=["reductions_are_covered"], source="Deployment, maxUnavailable", assumes=(STATUS, ROLLS))
 def shortfall_is_bounded() -> Formula:
     """Once an update has scaled available pods down, it exceeds maxUnavailable by at most the pods that fail by themselves, plus
-    one for each pod whose scale-down a leader has overlooked, or has meant for an unavailable pod."""
+    one for each pod whose scale-down a leader has overlooked, or has meant for an unavailable pod. If maxSurge and
+    maxUnavailable both round to 0, maxUnavailable counts as 1."""
     return rolling() >> (n_needed() <= n_available() + n_excused() + n_overlooked())
 
 

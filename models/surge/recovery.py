@@ -170,9 +170,10 @@ live.settles(
 )
 live.settles(
     "rollout_recovers",
-    "From any state, if new pods become available, a rolling update that is not paused ends with exactly `replicas` active pods"
-    " of one ReplicaSet. That is the latest one, unless its annotation desired-replicas is outdated. It may take a resync (12 to"
-    " 24 hours).",
+    "From any state, a rolling update ends with exactly `replicas` active pods of one ReplicaSet: the latest one, or an old one"
+    " whose annotation desired-replicas is outdated. That holds once one leader remains, requests succeed, watches lag by less"
+    " than five minutes, the Deployment is neither changed nor paused, and its new pods become and stay available. It may take a"
+    " resync (12 to 24 hours).",
     IS_COMPLETE | (unannotated() & exists(ReplicaSet, has_all_pods)),
     rank=[],
     helpful={},

@@ -78,7 +78,7 @@ def no_oversized_set(o: ReplicaSet) -> Formula:
 @surge.invariant(layer=1, source=SOURCE)
 def surge_is_bounded() -> Formula:
     """The sizes of all ReplicaSets together exceed the highest replicas + maxSurge so far by at most the replicas that blind
-    scale-ups in a row have added. A scale-up is blind if it is applied after another one that its sender had not observed."""
+    scale-ups in a row have added. A scale-up is blind if it is applied after another one that its sender's cache lacked."""
     return total() <= highest() + blind()
 
 

@@ -41,7 +41,8 @@ ANNOTATED = Hypothesis(
 SMALL = {"replicaset": 2, "pod": 2, "process": 2, "resize": 2}
 surge = Specification(
     "surge",
-    "A Deployment exceeds replicas + maxSurge only if one scale-up misses another, and returns to its replicas.",
+    "A Deployment's ReplicaSets grow beyond its highest replicas + maxSurge only if one scale-up misses another, and return to"
+    " its replicas.",
     (ReplicaSet, Pod, Process, Resize, Integer),
     universes=(SMALL,),
     release=Release(
