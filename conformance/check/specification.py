@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.check.check import Open, check_input, detect_format
 from kubeproof.conformance.check.translated import RealTraces, open_real_traces
+from kubeproof.conformance.check.vocabularies import check_in_own_vocabulary
 from kubeproof.conformance.proofs.custom_file import import_specification, is_file_name
 from kubeproof.conformance.run.folders import is_folder
 from kubeproof.conformance.run.format import CheckedTrace, LogOptions
@@ -23,15 +24,16 @@ from kubeproof.conformance.run.ndjson import (
     is_regular_file,
     join_chunks,
     open_archives_around,
+    read_ahead,
     read_chunks,
 )
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.validation.conditional import check_as_released
-from kubeproof.conformance.validation.events import Event, Header
+from kubeproof.conformance.validation.events import Event, Header, Log
 from kubeproof.conformance.validation.formats.itf import is_itf, read_itf
 from kubeproof.conformance.validation.formats.ndjson import EVENT_FIELDS, HEADER_FIELDS, read_ndjson
 from kubeproof.conformance.validation.several import ALL
-from kubeproof.models import catalogue
+from kubeproof.models import catalogue, earlier
 from kubeproof.models.logic.deadline import limit_time
 from kubeproof.models.logic.specification import Mutant, Specification
 
@@ -75,12 +77,23 @@ def check_against(
     whether they alone reject a trace (coverage/). `cache_lag_s` and `jobs` are as in `check_file`.
     """
 
+    def check_logs(spec: Specification, logs: Sequence[Log]) -> CheckedTrace:
+        properties = [] if without else [*spec.properties.values()]
+        if not is_file_name(name):  # The others only support proofs, and are proven.
+            properties = [claim for claim in properties if claim.source]
+        return check_as_released(spec, logs, limits, properties)
+
     def check_steps(texts: Sequence[_Text]) -> CheckedTrace:
         with limit_time(limits.check_time), open_specification(name, without) as spec:
-            properties = [] if without else [*spec.properties.values()]
-            if not is_file_name(name):  # The others only support proofs, and are proven.
-                properties = [claim for claim in properties if claim.source]
-            return check_as_released(spec, [_read_log(spec, text, limits) for text in texts], limits, properties)
+            if name not in earlier.NAMES or without:
+                return check_logs(spec, [_read_log(spec, text, limits) for text in texts])
+            # A pipe can be read only once.
+            kept = [(text, [*read_ahead(text.path, text.chunks)]) for text in texts if text.chunks]
+
+            def read(vocabulary: Specification) -> list[Log]:
+                return [_read_log(vocabulary, text._replace(chunks=iter(chunks)), limits) for text, chunks in kept]
+
+            return check_in_own_vocabulary(spec, read, check_logs)
 
     def check_real(traces: RealTraces) -> CheckedTrace:
         with limit_time(limits.check_time), ExitStack() as stack:
