@@ -37,6 +37,11 @@ ANNOTATED = Hypothesis(
     " already has the new size",
     unmet=True,
 )
+FITTING = Hypothesis(
+    "proportions_fit",
+    "proportional scaling, which follows a pause or a change of replicas while several ReplicaSets have replicas, enlarges none"
+    " by more than the room below replicas + maxSurge; after changes of maxSurge it can exceed every limit so far",
+)
 
 SMALL = {"replicaset": 2, "pod": 2, "process": 2, "resize": 2}
 surge = Specification(
@@ -50,14 +55,15 @@ surge = Specification(
         differs=(
             "The model does not say how a change of replicas is spread over the ReplicaSets, except that each scale-up fits the"
             " limit. If they were last resized under different limits, the real controller may enlarge one before it reduces"
-            " another (sync.go, scale).",
+            " another (sync.go, scale). It also multiplies a size that is above its annotation max-replicas: 5 can become 23,"
+            " although the limit was never above 12.",
         ),
         unmet=(
             "Kubernetes has no fencing tokens, and the Deployment controller does not wait until its cache has its own writes."
             " So the limit can be exceeded if the template changes twice in quick succession (the mutant `stale_cache`).",
         ),
     ),
-    hypotheses=(OWN_SETS,),
+    hypotheses=(OWN_SETS, FITTING),
 )
 
 # ---- the Deployment

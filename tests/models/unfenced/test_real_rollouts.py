@@ -101,3 +101,36 @@ def test_a_rollout_stalls_if_it_is_scaled_to_the_size_of_its_old_replica_set_dur
 
     cluster.patch(DEPLOYMENTS, "web", spec={"replicas": 2})
     wait_for_sizes(cluster, 1, 1)
+
+
+def test_proportional_scaling_exceeds_every_limit_after_changes_of_max_surge(cluster):
+    def change(replicas, surge, is_paused):
+        strategy = {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": 1}}
+        cluster.patch(DEPLOYMENTS, "web", spec={"replicas": replicas, "strategy": strategy, "paused": is_paused})
+        leader.settle(QUIET_S)
+
+    leader = cluster.elect(CONTROLLERS)
+    deploy(cluster, 1, surge=1, unavailable=0)
+    start_pods(cluster, 1)
+    leader.settle(QUIET_S)
+    (oldest,) = map(name, cluster.list_objects(REPLICA_SETS))
+    update(cluster, "2")
+    wait_for_sizes(cluster, 1, 1)
+    leader.settle(QUIET_S)
+    change(2, surge=10, is_paused=True)
+    pods = [pod for pod in cluster.wait_for_pods(12) if pod.startswith(oldest)]
+    for pod in pods:
+        cluster.report(pod, is_ready=pod != pods[0])
+    update(cluster, "3")
+    leader.settle(QUIET_S)
+    scale_down = hold_update(cluster, leader, "2")
+    change(2, surge=0, is_paused=False)
+    scale_down.wait()
+    assert list_sizes(cluster) == [0, 5, 6]
+
+    # The 5 replicas have the annotation max-replicas 2, so their share of 9 is 5 * 9 / 2.
+    largest = cluster.track(REPLICA_SETS, lambda sets: max(each["spec"]["replicas"] for each in sets))
+    change(3, surge=6, is_paused=False)
+    scale_down.time_out()
+    leader.settle(QUIET_S)
+    assert max(largest.read()) == 23
