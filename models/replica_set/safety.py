@@ -126,7 +126,8 @@ def own_pods_are_bounded(c: Controller) -> Formula:
 def pods_are_bounded() -> Formula:
     """A ReplicaSet has no more active pods than its highest number of replicas for each leader that has created some of them,
     plus one for each lapse. A lapse is a creation whose response is lost or whose expectation expires, a pod that a stale list
-    sets back, or a removal of another leader's pod that a leader observes while it has yet to observe a pod of its own."""
+    sets back, or the end or deletion of another leader's pod that a leader observes while it has yet to observe a pod of its
+    own."""
     is_bounded: Formula = pods() <= highest_replicas() * makers() + all_lapses()
     return is_bounded
 

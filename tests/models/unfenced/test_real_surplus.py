@@ -133,3 +133,16 @@ def test_random_schedules_stay_within_the_bound(cluster, workload, seed):
         leader.settle(workload.sync_delay_s)
         assert max(active.read()) <= size * len(leaders) + len(creations) + sum(map(count_foreign_removals, leaders))
     assert_recovery(cluster, workload, leaders, size)
+
+
+def test_a_foreign_pod_that_fails_adds_one_although_it_stays(cluster):
+    former, successor = cluster.elect_many("replicaset", 2)
+    former.hold_events(PODS, REPLICA_SETS)
+    cluster.create_workload(REPLICA_SETS, replicas=1)
+    cluster.report(*cluster.wait_for_pods(1), "Failed")
+    cluster.wait_for_pods(1)
+    successor.pause()
+    former.deliver_event(REPLICA_SETS)
+    cluster.wait_for_pods(2)
+    assert [former.deliver_event(PODS)["type"] for _ in range(2)] == ["ADDED", "MODIFIED"]
+    assert len(cluster.wait_for_pods(3)) == 3
