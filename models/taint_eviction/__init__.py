@@ -2,11 +2,13 @@
 
 After pkg/controller/nodelifecycle and tainteviction, as released: with any number of leaders, stale caches and late requests. An
 eviction deletes whichever pod has the name, so a late one hits a successor, such as the next pod of a StatefulSet. Kubernetes
-deliberately evicts nothing in three cases:
+evicts nothing in three cases:
 
 - The pod tolerates the taint without tolerationSeconds, as those of DaemonSets do.
 - No node of the whole cluster is ready. A zone that is lost entirely is evicted as long as another one has a ready node.
 - The zone is *stopped*: it has at most 50 nodes, of which at least three and 55 % are not ready, but not all.
+  Or it has no ready node since all nodes were lost, and one in a new zone has ended that: handleDisruption then leaves its
+  rate at zero.
 
 Nodes with the label node.kubernetes.io/exclude-disruption, which count for neither, are omitted. An evicted pod has a
 deletionTimestamp, and stays until its kubelet returns (kubelets.py). When a node may be declared unreachable is in nodes.py.

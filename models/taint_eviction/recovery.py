@@ -143,7 +143,8 @@ live.settles(
     "taints_recover",
     "From any state, each ready node loses the NoExecute taints unreachable and not-ready, and each lost node gets one, once one"
     " leader remains, requests succeed, and no more nodes fail or return. That needs a ready node. A lost node may stay"
-    " untainted in a small zone in which most nodes are not ready.",
+    " untainted in a small zone in which most nodes are not ready. So it may in any zone without a ready node, until the next"
+    " leader starts, if all nodes were lost and then a ready one has joined in a new zone.",
     ~has_stale_taint & (needs_taint(host) >> tainted(host)),
     rank=[
         those(Controller, lambda c: ready(host) & tainting(c, host)),

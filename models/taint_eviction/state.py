@@ -123,7 +123,7 @@ spec.init("pods", forall(Pod, lambda p: ~created(p) & ~bound(p)))
 
 lost = spec.relation("lost", Node, says="its heartbeats have stopped")
 grace_left = spec.function("grace_left", Node, to=Real, says="the time until its grace period has ended for all leaders")
-stopped = spec.relation("stopped", Zone, says="it is small and partially disrupted, so its eviction rate is zero")
+stopped = spec.relation("stopped", Zone, says="its eviction rate is zero, as when it is small and partially disrupted")
 spec.init("nodes", forall(Node, lambda n: ~lost(n) & ~tainted(n) & (grace_left(n) == zero)))
 spec.init("zones", forall(Zone, lambda z: ~stopped(z)))
 

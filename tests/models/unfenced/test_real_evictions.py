@@ -61,3 +61,24 @@ def test_an_abandoned_eviction_outlasts_resyncs_but_not_its_leader(cluster, lead
     leader.kill()
     cluster.elect(CONTROLLERS, FLAGS)
     wait_for_eviction(cluster)
+
+
+def test_a_ready_node_in_a_new_zone_does_not_resume_the_tainting_of_a_large_zone(cluster):
+    def create_node(name, zone, status):
+        metadata = {"labels": {"topology.kubernetes.io/zone": zone}}
+        cluster.create(NODES, name, metadata, status={"conditions": [{"type": "Ready", "status": status}]})
+
+    def count_tainted():
+        return sum(bool(taints(node, "NoExecute")) for node in cluster.list_objects(NODES))
+
+    for number in range(51):
+        create_node(f"lost-{number}", "old", "False")
+    former = cluster.elect(CONTROLLERS, FLAGS)
+    former.settle(3)
+    before = count_tainted()  # A taint can precede the end of the first round, which stops evictions.
+    create_node("healthy", "new", "True")
+    former.settle(12)  # The default rate is one node in ten seconds.
+    assert count_tainted() == before
+    former.kill()
+    cluster.elect(CONTROLLERS, FLAGS)
+    wait_until(lambda: count_tainted() > before, every_s=0.5)
