@@ -123,7 +123,7 @@ class ObjectsOnApi:
         for action in self._upper.actions.values():
             if action in objects.creations:
                 self._add_write(action.name, versions, action, api.create)
-            elif action in objects.removals and objects.exists is None:
+            elif action in objects.removals and (objects.exists is None or action is objects.overtaken):
                 self._add_write(action.name, versions, action, api.remove_unchanged)
             elif action in objects.removals:
                 self._add_write(action.name, versions, action, api.update)
