@@ -71,14 +71,16 @@ def scale_ups_fit(r: Resize) -> Formula:
 
 @surge.invariant(layer=1, source=SOURCE)
 def no_oversized_set(o: ReplicaSet) -> Formula:
-    """No ReplicaSet is ever larger than the highest replicas + maxSurge that its Deployment has had."""
+    """Unless a Deployment is scaled or paused during a rollout, none of its ReplicaSets is ever larger than the highest replicas
+    + maxSurge that it has had."""
     return size(o) <= highest()
 
 
 @surge.invariant(layer=1, source=SOURCE)
 def surge_is_bounded() -> Formula:
-    """The sizes of all ReplicaSets together exceed the highest replicas + maxSurge so far by at most the replicas that blind
-    scale-ups in a row have added. A scale-up is blind if it is applied after another one that its sender's cache lacked."""
+    """Unless a Deployment is scaled or paused during a rollout, the sizes of its ReplicaSets together exceed the highest replicas
+    + maxSurge so far by at most the replicas that blind scale-ups in a row have added. A scale-up is blind if it is applied after
+    another one that its sender's cache lacked."""
     return total() <= highest() + blind()
 
 

@@ -37,10 +37,10 @@ ANNOTATED = Hypothesis(
     " already has the new size",
     unmet=True,
 )
-FITTING = Hypothesis(
-    "proportions_fit",
-    "proportional scaling, which follows a pause or a change of replicas while several ReplicaSets have replicas, enlarges none"
-    " by more than the room below replicas + maxSurge; after changes of maxSurge it can exceed every limit so far",
+UNSCALED = Hypothesis(
+    "no_proportional_scaling",
+    "users neither scale nor pause the Deployment during a rollout, as any leader observes it; the controller would then spread"
+    " the replicas in proportion, which after changes of maxSurge can exceed every limit so far",
 )
 
 SMALL = {"replicaset": 2, "pod": 2, "process": 2, "resize": 2}
@@ -63,7 +63,7 @@ surge = Specification(
             " So the limit can be exceeded if the template changes twice in quick succession (the mutant `stale_cache`).",
         ),
     ),
-    hypotheses=(OWN_SETS, FITTING),
+    hypotheses=(OWN_SETS, UNSCALED),
 )
 
 # ---- the Deployment
