@@ -149,7 +149,8 @@ def test_what_is_called_final_is_never_undone(name: str) -> None:
 
 
 def test_a_guard_that_can_be_undone_is_not_final() -> None:
-    assert list_undoing_actions(catalogue.load("kubelets"), "observe.exists") == ["remove_unbound", "confirm"]
+    removals = ["remove_unbound", "confirm", "force_delete", "remove_misreported", "remove_late"]
+    assert list_undoing_actions(catalogue.load("kubelets"), "observe.exists") == removals
 
 
 def test_a_guard_without_its_hypothesis_is_noticed() -> None:

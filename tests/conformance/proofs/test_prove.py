@@ -255,7 +255,7 @@ def test_described(name: str) -> None:
     assert run("spec", name).stdout.strip() == page
     assert f"`kubeproof prove {name}` checks its claims" in page.splitlines()[1]
     for hypothesis in {each for claim in select_targets(spec, None) for each in list_hypotheses(spec, claim)}:
-        assert page.count(f"  {hypothesis.name}: {hypothesis.sentence}\n") == 1
+        assert len(re.findall(rf"  {hypothesis.name}: {re.escape(hypothesis.sentence)}( \(met since .*\))?\n", page)) == 1
 
 
 @pytest.mark.parametrize(
