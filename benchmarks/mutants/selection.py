@@ -26,7 +26,7 @@ from benchmarks.mutants.mutations import PACKAGES, Mutation, count_mutations, ge
 from benchmarks.mutants.statements import all_statements
 from benchmarks.mutants.trial import NOTICED, Effort, Outcome, get_family, trial
 from kubeproof.conformance.commands.verify import checks
-from kubeproof.conformance.commands.verify.parts import PARTS
+from kubeproof.conformance.commands.verify.parts import PARTS, PAUSED_LEADERS
 from kubeproof.conformance.commands.verify.shipped import QUICK
 from kubeproof.conformance.commands.verify.simulations import FAILOVERS
 from kubeproof.conformance.explore.compiled.compiling import force_machine_code
@@ -121,7 +121,7 @@ def list_required(seconds: Mapping[str, float]) -> list[str]:
         *[[*checks.list_explorations([part.scenario])] for part in PARTS],
         *[[*checks.list_explorations(name for name in holding if spec in holding[name])] for spec in NAMES],
     ]
-    required = [*checks.list_validations(is_quick=True)]
+    required = [*checks.list_validations(is_quick=True), *checks.list_explorations(PAUSED_LEADERS)]
     for names in choices:
         if not any(name in required for name in names):
             required.append(min(seconds.keys() & names, key=seconds.__getitem__))

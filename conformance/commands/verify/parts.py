@@ -96,11 +96,24 @@ PARTS = (
         "nodes are lost, a leader crashes",
     ),
 )
+PAUSED_LEADERS = (
+    "failover-binding",
+    "failover-paused-replicas",
+    "failover-paused-rollout",
+    "failover-statefulset-paused",
+    "failover-job-pause",
+    "failover-orphaning",
+    "failover-paused-eviction",
+    "failover-paused-slices",
+    "scripted-paused-balancers",
+)
+"""For each component of docs/during-a-failover.md, a scenario with a paused leader. `--quick` always explores these, too."""
 HEADS = ("part", "proofs about", "proven", "conditional", "states", "real traces", "explored failure")
 LEGEND = (
     "proven: properties that Z3 has proven for any size; conditional: those of them whose assumptions real clusters can break",
     "states: of the reference, with each step checked against these specifications",
     "real traces: of etcd and Kubernetes, checked against these specifications or the reference",
+    "for what is proven without fencing, run `kubeproof help during-a-failover.md`",
 )
 
 
