@@ -1,31 +1,21 @@
 """The EndpointSlice controller obeys its specification under each fault, reaches its bound, and fails with a planted bug."""
 
-from dataclasses import replace
 from importlib import import_module
 
 import pytest
 
-from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.goals import check_theorems
-from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
+from kubeproof.conformance.scenarios.refine import find_refinement_map
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, model
 from kubeproof.impl.release import Release
+from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
 
 CONTROLLER = import_module("kubeproof.impl.controllers.endpoint_slice")
 
 
 def search(**settings):
-    """Explore a cluster without its own properties, which would end the search at a planted bug."""
-    made = model(**{"workload": "service", "fault": "pause", "nodes": 1, "deletions": 0} | settings)
-    exploration = WholeExploration(replace(made, always=(), recoverable=(), eventually=()), Limits())
-    exploration.run()
-    return exploration
-
-
-def find_rejections(exploration):
-    made = exploration.model
-    return {each.why.reason for each in refine(find_refinement_map("endpoints", made), made, exploration.taken_steps()).refused}
+    return explore_unchecked(model(**{"workload": "service", "fault": "pause", "nodes": 1, "deletions": 0} | settings))
 
 
 def count_copies(exploration):
@@ -45,7 +35,7 @@ def count_copies(exploration):
 )
 def test_the_search_refines_the_specification_and_reaches_its_bound(settings, leaders, lapses):
     exploration = search(**settings)
-    assert not find_rejections(exploration)
+    assert not find_rejections("endpoints", exploration)
     assert count_copies(exploration) == leaders + lapses
 
 
@@ -55,12 +45,12 @@ def test_the_search_refines_the_specification_and_reaches_its_bound(settings, le
     "settings", [*[{"fault": fault} for fault in faults.KINDS], {"deletions": 1}, {"fault": "pause,crash,machine", "faults": 2}]
 )
 def test_each_fault_refines_the_specification(settings, release):
-    assert not find_rejections(search(**settings, release=release))
+    assert not find_rejections("endpoints", search(**settings, release=release))
 
 
 def test_an_address_that_the_pod_has_never_had_is_rejected(monkeypatch):
     monkeypatch.setattr(CONTROLLER.services, "addresses", lambda *_: ["10.0.0.2"])
-    assert find_rejections(search(fault="none", delays=0)) == {"publish.is_selected"}
+    assert find_rejections("endpoints", search(fault="none", delays=0)) == {"publish.is_selected"}
 
 
 def test_a_leader_that_exceeds_the_bound_is_rejected(monkeypatch):
@@ -70,7 +60,7 @@ def test_a_leader_that_exceeds_the_bound_is_rejected(monkeypatch):
     )
     exploration = search(fault="none", delays=0)
     assert count_copies(exploration) == 2
-    assert find_rejections(exploration) == {"publish.is_no_duplicate"}
+    assert find_rejections("endpoints", exploration) == {"publish.is_no_duplicate"}
 
 
 def test_a_leader_that_keeps_the_duplicate_of_a_former_one_does_not_recover(monkeypatch):

@@ -1,11 +1,9 @@
 """The eviction from lost nodes obeys its specification under each fault, reaches its bound, and fails with a planted bug."""
 
-from dataclasses import replace
 from importlib import import_module
 
 import pytest
 
-from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
@@ -15,24 +13,14 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import is_deleted
 from kubeproof.impl.client.requests import PODS, delete_by_name
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.release import Release
+from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
 
 EVICTOR = import_module("kubeproof.impl.controllers.taint_eviction")
 LIFECYCLE = import_module("kubeproof.impl.controllers.node_lifecycle")
 
 
 def search(**settings):
-    """Explore a cluster without its own properties, which would end the search at a planted bug."""
-    made = model(**{"workload": "replicaset", "fault": "none", "outages": 1, "delays": 0} | settings)
-    exploration = WholeExploration(replace(made, always=(), recoverable=(), eventually=()), Limits())
-    exploration.run()
-    return exploration
-
-
-def find_rejections(exploration):
-    made = exploration.model
-    return {
-        each.why.reason for each in refine(find_refinement_map("taint_eviction", made), made, exploration.taken_steps()).refused
-    }
+    return explore_unchecked(model(**{"workload": "replicaset", "fault": "none", "outages": 1, "delays": 0} | settings))
 
 
 def list_targets(move):
@@ -95,18 +83,18 @@ def test_the_late_requests_of_a_paused_leader_refine_the_specification():
     ],
 )
 def test_each_fault_refines_the_specification(settings, release):
-    assert not find_rejections(search(**settings, delays=1, release=release))
+    assert not find_rejections("taint_eviction", search(**settings, delays=1, release=release))
 
 
 def test_an_eviction_from_an_untainted_node_is_rejected(monkeypatch):
     monkeypatch.setattr(EVICTOR, "tolerance_s", lambda *_: 0)
-    assert find_rejections(search(fault="crash", nodes=1)) == {"evict.is_scheduled"}
+    assert find_rejections("taint_eviction", search(fault="crash", nodes=1)) == {"evict.is_scheduled"}
 
 
 def test_a_taint_for_a_ready_node_is_rejected(monkeypatch):
     swap = LIFECYCLE.Pass._swap
     monkeypatch.setattr(LIFECYCLE.Pass, "_swap", lambda self, _, ready: swap(self, self._nodes[0], ready))
-    assert "taint.is_unready" in find_rejections(search())
+    assert "taint.is_unready" in find_rejections("taint_eviction", search())
 
 
 def test_a_second_deletion_for_one_event_is_rejected(monkeypatch):
@@ -117,7 +105,7 @@ def test_a_second_deletion_for_one_event_is_rejected(monkeypatch):
         yield delete_by_name(PODS.path(*key_of(pod)))
 
     monkeypatch.setattr(EVICTOR, "end_pod", end_twice)
-    assert find_rejections(search()) == {"evict.is_scheduled"}
+    assert find_rejections("taint_eviction", search()) == {"evict.is_scheduled"}
 
 
 def test_a_controller_that_removes_no_taint_does_not_recover(monkeypatch):

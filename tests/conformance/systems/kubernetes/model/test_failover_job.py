@@ -1,17 +1,16 @@
 """The Job controller obeys its specification under each fault, reaches its bound, and fails with a planted bug."""
 
-from dataclasses import replace
 from importlib import import_module
 
 import pytest
 
-from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.goals import check_theorems
-from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
+from kubeproof.conformance.scenarios.refine import find_refinement_map
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, model
 from kubeproof.impl.release import Release
 from tests.conformance.systems.kubernetes.model.lagging_managers import count_pods
+from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
 
 OLD, NEW = Release.V1_34, Release.V1_36
 CONTROLLER = import_module("kubeproof.impl.controllers.job")
@@ -19,16 +18,7 @@ SCALING = import_module("kubeproof.impl.controllers.job_scaling")
 
 
 def search(**settings):
-    """Explore a cluster without its own properties, which would end the search at a planted bug."""
-    made = model(**{"workload": "job", "fault": "pause", "nodes": 1} | settings)
-    exploration = WholeExploration(replace(made, always=(), recoverable=(), eventually=()), Limits())
-    exploration.run()
-    return exploration
-
-
-def find_rejections(exploration):
-    made = exploration.model
-    return {each.why.reason for each in refine(find_refinement_map("job", made), made, exploration.taken_steps()).refused}
+    return explore_unchecked(model(**{"workload": "job", "fault": "pause", "nodes": 1} | settings))
 
 
 def count_most_pods(exploration):
@@ -46,7 +36,7 @@ def count_most_pods(exploration):
 )
 def test_the_search_refines_the_specification_and_reaches_its_bound(settings, leaders, lapses):
     exploration = search(**settings)
-    assert not find_rejections(exploration)
+    assert not find_rejections("job", exploration)
     assert count_most_pods(exploration) == leaders + lapses
 
 
@@ -63,7 +53,7 @@ def test_the_search_refines_the_specification_and_reaches_its_bound(settings, le
     ],
 )
 def test_each_fault_refines_the_specification(settings, release):
-    assert not find_rejections(search(**settings, release=release))
+    assert not find_rejections("job", search(**settings, release=release))
 
 
 def test_a_deleted_pod_that_counts_as_a_success_is_rejected(monkeypatch):
@@ -73,12 +63,12 @@ def test_a_deleted_pod_that_counts_as_a_success_is_rejected(monkeypatch):
         return count(progress, status, [pod | {"status": {"phase": "Succeeded"}} for pod in leaving], verdict)
 
     monkeypatch.setattr(CONTROLLER, "_with_uncounted", count_as_successes)
-    assert "list_success.has_succeeded" in find_rejections(search(fault="none", delays=0, deletions=1))
+    assert "list_success.has_succeeded" in find_rejections("job", search(fault="none", delays=0, deletions=1))
 
 
 def test_a_success_that_is_never_listed_is_rejected(monkeypatch):
     monkeypatch.setattr(CONTROLLER, "_with_uncounted", lambda _progress, status, *_: status)
-    assert "untrack.is_listed" in find_rejections(search(fault="none", delays=0))
+    assert "untrack.is_listed" in find_rejections("job", search(fault="none", delays=0))
 
 
 def test_a_leader_that_exceeds_the_bound_is_rejected(monkeypatch):
@@ -86,7 +76,7 @@ def test_a_leader_that_exceeds_the_bound_is_rejected(monkeypatch):
     monkeypatch.setattr(SCALING, "_wanted", lambda progress: 2 * wanted(progress))
     exploration = search(fault="none", delays=0)
     assert count_most_pods(exploration) == 2
-    assert "create.below_parallelism" in find_rejections(exploration)
+    assert "create.below_parallelism" in find_rejections("job", exploration)
 
 
 def test_a_job_that_replaces_no_pod_does_not_recover(monkeypatch):

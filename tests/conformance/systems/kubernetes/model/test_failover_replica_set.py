@@ -1,32 +1,23 @@
 """The ReplicaSet controller obeys its specification under each fault, reaches its bounds, and fails with a planted bug."""
 
-from dataclasses import replace
 from importlib import import_module
 
 import pytest
 
-from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, model
 from kubeproof.impl.release import Release
 from tests.conformance.systems.kubernetes.model.lagging_managers import count_pods
+from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
 
 OLD, NEW = Release.V1_34, Release.V1_36
 CONTROLLER = import_module("kubeproof.impl.controllers.replica_set")
 
 
 def search(**settings):
-    """Explore a cluster without its own properties, which would end the search at a planted bug."""
-    made = model(**{"workload": "replicaset", "fault": "pause", "nodes": 1} | settings)
-    exploration = WholeExploration(replace(made, always=(), recoverable=(), eventually=()), Limits())
-    exploration.run()
-    return exploration
-
-
-def find_rejections(made, steps):
-    return {each.why.reason for each in refine(find_refinement_map("replica_set", made), made, steps).refused}
+    return explore_unchecked(model(**{"workload": "replicaset", "fault": "pause", "nodes": 1} | settings))
 
 
 @pytest.mark.parametrize(
@@ -41,9 +32,8 @@ def find_rejections(made, steps):
 )
 def test_the_search_refines_the_specification_and_reaches_its_bound(settings, leaders, lapses):
     exploration = search(**settings)
-    steps = [*exploration.taken_steps()]
-    assert not find_rejections(exploration.model, steps)
-    assert max(count_pods(step.state.items) for *_, step in steps) == leaders + lapses
+    assert not find_rejections("replica_set", exploration)
+    assert max(count_pods(step.state.items) for *_, step in exploration.taken_steps()) == leaders + lapses
 
 
 @pytest.mark.slow
@@ -59,7 +49,7 @@ def test_the_search_refines_the_specification_and_reaches_its_bound(settings, le
 )
 def test_each_fault_refines_the_specification(settings, release):
     exploration = search(**settings, release=release)
-    assert not find_rejections(exploration.model, exploration.taken_steps())
+    assert not find_rejections("replica_set", exploration)
 
 
 def test_a_stale_list_is_a_step_of_the_specification():
@@ -81,15 +71,14 @@ def miscount(monkeypatch, count):
 def test_the_deletion_of_the_only_pod_is_rejected(monkeypatch):
     miscount(monkeypatch, lambda pods: 2 * pods)
     exploration = search(delays=0)
-    assert find_rejections(exploration.model, exploration.taken_steps()) == {"delete_surplus.too_many_pods"}
+    assert find_rejections("replica_set", exploration) == {"delete_surplus.too_many_pods"}
 
 
 def test_a_leader_that_exceeds_the_bound_is_rejected(monkeypatch):
     miscount(monkeypatch, lambda pods: pods - 1)
     exploration = search(fault="none", delays=0)
-    steps = [*exploration.taken_steps()]
-    assert max(count_pods(step.state.items) for *_, step in steps) == 2
-    assert find_rejections(exploration.model, steps) == {"create.too_few_pods"}
+    assert max(count_pods(step.state.items) for *_, step in exploration.taken_steps()) == 2
+    assert find_rejections("replica_set", exploration) == {"create.too_few_pods"}
 
 
 def test_a_leader_that_keeps_the_surplus_of_a_former_one_does_not_recover(monkeypatch):

@@ -6,21 +6,18 @@ import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.goals import check_theorems
-from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
-from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.scenarios.refine import find_refinement_map
+from kubeproof.conformance.systems.kubernetes.model.failover import faults, model
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import StatefulSet, select_collection
-from tests.conformance.systems.kubernetes.model.test_failover_replica_set import NEW, OLD, search
+from kubeproof.impl.release import Release
+from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
 
+OLD, NEW = Release.V1_34, Release.V1_36
 CONTROLLER = import_module("kubeproof.impl.controllers.stateful_set")
 
 
-def search_set(**settings):
-    return search(workload="statefulset", **settings)
-
-
-def find_rejections(exploration):
-    mapping = find_refinement_map("stateful_set", exploration.model)
-    return {each.why.reason for each in refine(mapping, exploration.model, exploration.taken_steps()).refused}
+def search(**settings):
+    return explore_unchecked(model(**{"workload": "statefulset", "fault": "pause", "nodes": 1} | settings))
 
 
 def count_most_pods(exploration):
@@ -29,8 +26,8 @@ def count_most_pods(exploration):
 
 @pytest.mark.parametrize("settings", [{"release": OLD}, {"fault": "partition,apiserver"}])
 def test_the_search_refines_the_specification_and_reaches_its_bound(settings):
-    exploration = search_set(**settings)
-    assert not find_rejections(exploration)
+    exploration = search(**settings)
+    assert not find_rejections("stateful_set", exploration)
     assert count_most_pods(exploration) == 1
 
 
@@ -45,30 +42,30 @@ def test_the_search_refines_the_specification_and_reaches_its_bound(settings):
     ],
 )
 def test_each_fault_refines_the_specification(settings, release):
-    assert not find_rejections(search_set(**settings, release=release))
+    assert not find_rejections("stateful_set", search(**settings, release=release))
 
 
 def test_the_uid_of_a_deletion_is_checked_if_the_controller_sends_it():
     settings = {"fault": "partition", "fixes": "deletes_with_uid"}
-    assert not find_rejections(search_set(**settings))
-    assert find_rejections(search_set(**settings, bugs=["uid_of_deletion_ignored"])) == {"delete.uid_precondition"}
+    assert not find_rejections("stateful_set", search(**settings))
+    assert find_rejections("stateful_set", search(**settings, bugs=["uid_of_deletion_ignored"])) == {"delete.uid_precondition"}
 
 
 def test_the_deletion_of_an_undisturbed_pod_is_rejected(monkeypatch):
     monkeypatch.setattr(CONTROLLER.Situation, "is_outdated", CONTROLLER.Situation.is_healthy)
     monkeypatch.setattr(StatefulSet, "is_running", False)  # With this bug, a setup that waits for rest would never end.
-    assert find_rejections(search_set(delays=0)) == {"condemn.has_failed_or_is_displaced"}
+    assert find_rejections("stateful_set", search(delays=0)) == {"condemn.has_failed_or_is_displaced"}
 
 
 def test_a_leader_that_exceeds_the_bound_is_rejected(monkeypatch):
     monkeypatch.setattr(CONTROLLER.Situation, "ordinals", range(2))
-    exploration = search_set(fault="none", nodes=2, delays=0)
+    exploration = search(fault="none", nodes=2, delays=0)
     assert count_most_pods(exploration) == 2
-    assert find_rejections(exploration) == {"request_pod.is_missing"}
+    assert find_rejections("stateful_set", exploration) == {"request_pod.is_missing"}
 
 
 def test_a_leader_that_keeps_an_outdated_pod_does_not_recover(monkeypatch):
     monkeypatch.setattr(CONTROLLER, "_next_outdated", lambda _: [])
-    exploration = search_set()
+    exploration = search()
     outcomes = check_theorems([find_refinement_map("stateful_set", exploration.model)], exploration, Limits())
     assert outcomes["stateful_set.pods_recover"].lasso

@@ -2,7 +2,6 @@
 
 import gzip
 import json
-from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
 
@@ -11,34 +10,26 @@ import pytest
 import kubeproof
 from kubeproof.conformance.catalogue import load_model_factory
 from kubeproof.conformance.explore.explorer import Broken, Exploration
-from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.goals import check_theorems
-from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
+from kubeproof.conformance.scenarios.refine import find_refinement_map
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.impl.client.controller import sent_unless_gone
 from kubeproof.impl.client.requests import delete
 from kubeproof.impl.release import Release
 from kubeproof.models.ownership.state import owner, removed
+from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
 
 TWO_LEADERS = Path(__file__).parents[5] / "traces/specifications/audit/two-leaders-owners.log.gz"
 COLLECTOR = import_module("kubeproof.impl.controllers.garbage_collector")
 
 
 def search(system, **settings):
-    """Explore a cluster without its own properties, which would end the search at a planted bug."""
-    model = replace(load_model_factory(system)(**settings), always=(), recoverable=(), eventually=())
-    exploration = (WholeExploration if model.is_whole else Exploration)(model, Limits())
-    exploration.run()
-    return exploration
+    return explore_unchecked(load_model_factory(system)(**settings))
 
 
 def find_mapping(exploration):
     return find_refinement_map("ownership", exploration.model)
-
-
-def find_rejections(exploration):
-    return {each.why.reason for each in refine(find_mapping(exploration), exploration.model, exploration.taken_steps()).refused}
 
 
 @pytest.mark.slow
@@ -55,7 +46,9 @@ def find_rejections(exploration):
     ],
 )
 def test_each_fault_refines_the_specification(settings, workload, release):
-    assert not find_rejections(search("failover", **settings, nodes=1, replicas=1, workload=workload, release=release))
+    assert not find_rejections(
+        "ownership", search("failover", **settings, nodes=1, replicas=1, workload=workload, release=release)
+    )
 
 
 def test_only_a_repeated_deletion_hits_an_object_with_a_live_owner():
@@ -72,7 +65,7 @@ def test_only_a_repeated_deletion_hits_an_object_with_a_live_owner():
 
 def test_the_deletion_of_an_object_that_was_never_abandoned_is_rejected():
     exploration = search("control-plane", cluster="owner-and-child", bugs=["unseen_owners_missing"])
-    assert find_rejections(exploration) == {"look_up.not_found"}
+    assert find_rejections("ownership", exploration) == {"look_up.not_found"}
 
 
 def test_a_loss_without_a_conflict_is_rejected(monkeypatch):
@@ -82,8 +75,8 @@ def test_a_loss_without_a_conflict_is_rejected(monkeypatch):
     monkeypatch.setattr(COLLECTOR, "_delete", delete_by_uid)
     with pytest.raises(Broken, match="no_live_owner"):
         Exploration(load_model_factory("control-plane")(cluster="rescued-object"), Limits()).run()
-    assert find_rejections(search("control-plane", cluster="late-collector")) == {"repeat_collection.same_owners"}
-    assert find_rejections(search("failover", workload="foreground-deletion", fault="none", nodes=1)) == {
+    assert find_rejections("ownership", search("control-plane", cluster="late-collector")) == {"repeat_collection.same_owners"}
+    assert find_rejections("ownership", search("failover", workload="foreground-deletion", fault="none", nodes=1)) == {
         "request_collection.has_owner",
         "collect.resource_version",
     }
@@ -92,7 +85,7 @@ def test_a_loss_without_a_conflict_is_rejected(monkeypatch):
 def test_an_orphaning_that_ignores_the_graph_is_rejected(monkeypatch):
     monkeypatch.setattr(COLLECTOR, "_disown", lambda *_: ())
     exploration = search("failover", workload="orphan-deletion", fault="none", nodes=1)
-    assert find_rejections(exploration) == {"end_orphaning.no_references"}
+    assert find_rejections("ownership", exploration) == {"end_orphaning.no_references"}
 
 
 def test_a_leader_that_waits_for_removals_does_not_recover():
