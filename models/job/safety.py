@@ -275,5 +275,5 @@ def completions_not_exceeded() -> Formula:
     return is_kept
 
 
-for name in job.properties:
+for name in (*job.properties, *job.lemmas):
     job.leaves_epr(name, "each pod has a maker, and each process has a number of pods")

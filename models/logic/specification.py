@@ -601,8 +601,8 @@ class Specification:
         return found
 
     def leaves_epr(self, name: str, because: str) -> None:
-        """List a property as outside EPR, so that Z3 may not decide it."""
-        if name not in self.properties:
+        """List a property or a lemma as outside EPR, so that Z3 may not decide it."""
+        if name not in self.properties and name not in self.lemmas:
             raise LanguageError(f"{self.name} has no property {name}")
         self.outside_epr[name] = because
 

@@ -11,7 +11,7 @@ from kubeproof.models.logic import hints
 from kubeproof.models.logic.alternation import cycle
 from kubeproof.models.logic.lassos import find_lasso
 from kubeproof.models.logic.necessity import list_labels, list_unjustified
-from kubeproof.models.logic.obligations import FINITENESS, all_names, names_below, obligation
+from kubeproof.models.logic.obligations import FINITENESS, LEMMA, all_names, names_below, obligation
 from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.logic.satisfiable import violation
 from kubeproof.models.logic.specification import Kind, Specification
@@ -38,7 +38,7 @@ def test_each_unmet_hypothesis_is_a_mechanism_that_its_properties_need(spec: Spe
 
 @every
 def test_only_what_is_declared_leaves_epr(spec: Specification) -> None:
-    outside = {name.partition(": ")[2] for name in all_names(spec) if cycle(obligation(spec, name))}
+    outside = {name.partition(": ")[2].removeprefix(LEMMA) for name in all_names(spec) if cycle(obligation(spec, name))}
     assert outside - {*spec.theorems, FINITENESS} == set(spec.outside_epr)
 
 
