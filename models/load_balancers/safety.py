@@ -111,7 +111,8 @@ def lapses_are_counted(c: Controller) -> Formula:
 def wrong_balancers_are_bounded(c: Controller) -> Formula:
     """While a leader is idle with current caches, at most one load balancer is leaked, missing or has wrong backends for each
     lapse since its start. A lapse is an applied call that is another leader's or has timed out, a call that overlaps another
-    for its Service, or a sync that a load balancer misses for a lacking finalizer, or a node's taint or deletionTimestamp."""
+    for its Service, or a sync that a load balancer misses for a lacking finalizer, or a node's taint or deletionTimestamp.
+    A leak from before its start counts as such a missed sync."""
     return is_at_rest(c) >> (wrong_balancers() <= lapses(c))
 
 
