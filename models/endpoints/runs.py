@@ -164,6 +164,39 @@ endpoints.never(
     without=["publish.is_no_duplicate"],
     script=Script((*published, *written), two),
 )
+
+first = {"c": 0, "e": 0, "p": 0}
+second = {**first, "e": 1}
+unrelated = {**first, "c": 1}, {**first, "e": 2}, {**first, "p": 1}
+listed_twice: Steps = ("publish", first), "apply", ("publish", second), "apply"
+
+endpoints.never(
+    "duplicate_with_unrelated_faults",
+    "One leader lists a pod twice. Lost responses and stale lists concern only another leader, slice or pod.",
+    breaks="duplicates_are_bounded",
+    without=["publish.is_no_duplicate"],
+    script=Script(
+        ("start", "start", *listed_twice, *((fault, place) for fault in ("time_out", "deliver_slice") for place in unrelated)),
+        {**two, "slice": 3, "pod": 2},
+    ),
+)
+endpoints.never(
+    "duplicate_with_current_lists",
+    "One leader lists a pod twice, although its cache gets only current slices.",
+    breaks="duplicates_are_bounded",
+    without=["publish.is_no_duplicate"],
+    script=Script(
+        (
+            "start",
+            ("deliver_slice", {**first, "is_listed": False}),
+            *listed_twice,
+            ("deliver_slice", {**first, "is_listed": True}),
+            ("observe_slice", first),
+            ("deliver_slice", {**first, "is_listed": True}),
+        ),
+        two,
+    ),
+)
 for theorem in ("slices_recover", "no_restart_is_needed"):
     endpoints.never(
         f"{theorem}_without_resync",
@@ -215,6 +248,15 @@ endpoints.never(
     breaks="selected_pods_stay_listed",
     without=["withdraw.is_surplus"],
     script=Script((*at_rest, "withdraw"), one),
+)
+endpoints.never(
+    "both_duplicates_are_dropped",
+    "One leader lists a pod in two of three slices, and withdraws it from both at once.",
+    breaks="selected_pods_stay_listed",
+    without=["publish.is_no_duplicate", "withdraw.is_surplus"],
+    script=Script(
+        ("start", *listed_twice, "observe_slice", "observe_slice", ("withdraw", first), ("withdraw", second)), {**two, "slice": 3}
+    ),
 )
 endpoints.never(
     "pod_event_is_ignored",
