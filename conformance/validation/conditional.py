@@ -15,8 +15,21 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.events import Log
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
+from kubeproof.models import catalogue
+from kubeproof.models.environment.processes import is_on_environment
 from kubeproof.models.logic.formulas import FALSE
 from kubeproof.models.logic.specification import Property, Specification
+
+
+def relax_for_traces(spec: Specification) -> Specification:
+    """Return what a recorded or simulated run obeys. It may break each unmet hypothesis that lists no `guards`.
+
+    Of the shipped specifications, only those on the shared environment allow that. The others are protocols, such as an
+    election, whose implementers want to know of each broken guard.
+    """
+    if spec.name in catalogue.NAMES and spec.release and not is_on_environment(spec):
+        return spec
+    return spec.relax(each for each in spec.mechanisms if each.unmet and not each.guards)
 
 
 def check_as_released(spec: Specification, logs: Sequence[Log], limits: Limits, properties: Sequence[Property]) -> CheckedTrace:
@@ -24,7 +37,7 @@ def check_as_released(spec: Specification, logs: Sequence[Log], limits: Limits, 
     if not spec.mechanisms:
         return check_logs(spec, logs, limits, properties, suggests_header=True)
     logs = [[*log] for log in logs]
-    released = spec.relax_for_traces()
+    released = relax_for_traces(spec)
     judged = {claim.name: claim for claim in properties}
     excused: dict[str, str] = {}
     while True:

@@ -8,6 +8,7 @@ from operator import itemgetter
 from typing import Any
 
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.validation.conditional import relax_for_traces
 from kubeproof.conformance.validation.evaluation.initial import list_starts
 from kubeproof.conformance.validation.evaluation.majorities import AllMajorities
 from kubeproof.conformance.validation.evaluation.matching import Matcher
@@ -45,7 +46,7 @@ class Interpreter:
     ) -> None:
         self._declared = spec
         if is_released:
-            spec = spec.relax_for_traces()
+            spec = relax_for_traces(spec)
         if properties is None:
             properties = [*spec.properties.values()]
         trace = resolve_trace(spec, [[header]], takes_any_action=True)

@@ -194,6 +194,11 @@ class Environment:
         return live.the(name, self._process, self.leads)
 
 
+def is_on_environment(spec: Specification) -> bool:
+    """Whether a specification has the processes of this environment."""
+    return HAS_LED in spec.initially
+
+
 def _forget(action: Action, symbol: Relation | Function, process: Variable) -> None:
     place = process, *[ANY] * (len(symbol.sorts) - 1)
     if isinstance(symbol, Relation):

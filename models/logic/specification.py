@@ -856,10 +856,6 @@ class Specification:
         """Like `without`, but it keeps all claims, which may then be false."""
         return self._variants.erase(frozenset(hypotheses))
 
-    def relax_for_traces(self) -> Specification:
-        """Return what a recorded or simulated run obeys. It may break each unmet hypothesis that lists no `guards`."""
-        return self.relax(each for each in self.mechanisms if each.unmet and not each.guards)
-
     def under(self, hypotheses: Iterable[Hypothesis]) -> Specification:
         """Return the variant in which these hypotheses and the met ones hold, and all others are off."""
         every = frozenset(self.list_own_hypotheses())

@@ -11,13 +11,13 @@ from kubeproof.conformance.commands.verify.shipped import read_selection
 from kubeproof.conformance.proofs.chain import list_hypotheses
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.models import catalogue
-from kubeproof.models.environment.processes import HAS_LED
+from kubeproof.models.environment.processes import is_on_environment
 
 ROWS = dict(re.findall(r"^\| \[[\w ]+\]\(specifications/(\w+)\.md\) \|(.*)", read_page("during-a-failover.md"), re.MULTILINE))
 
 
 def test_each_specification_on_the_environment_has_a_row():
-    assert ROWS.keys() == {name for name in catalogue.NAMES if HAS_LED in catalogue.load(name).initially}
+    assert ROWS.keys() == {name for name in catalogue.NAMES if is_on_environment(catalogue.load(name))}
 
 
 @pytest.mark.parametrize("name", ROWS)

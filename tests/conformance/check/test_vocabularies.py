@@ -56,9 +56,22 @@ def test_one_newer_name_selects_the_current_vocabulary():
     assert NOTICE not in result.message
 
 
-@pytest.mark.parametrize(("newer", "verdict"), [({}, "violated"), ({"by_namespace": [["b", "a"]]}, "holds")])
-def test_a_newer_relation_excuses_no_step_of_an_earlier_trace(newer, verdict):
+@pytest.mark.parametrize(
+    ("newer", "guard"), [({}, "own_anti_affinity"), ({"by_namespace": [["b", "a"]]}, "namespaces_are_known")]
+)
+def test_a_newer_relation_excuses_no_step_of_an_earlier_trace(newer, guard):
     header = {"sorts": {"taint": ["t"]}, "initial": {"repels": [["b", "a", "zone"]], "near": [["n", "n", "zone"]], **newer}}
     result = check("filters", [header, *({"action": "assume", "args": {"p": pod, "n": "n"}} for pod in "ab")])
-    assert result.verdict == verdict
+    assert result.verdict == "violated"
+    assert guard in result.message
     assert NOTICE not in result.message
+
+
+def test_a_trace_of_a_protocol_must_obey_the_guards_of_its_hypotheses(tmp_path):
+    trace = tmp_path / "trace.ndjson"
+    trace.write_text(
+        "".join(f'{{"action": "{action}", "args": {{"n": 1}}}}\n' for action in ("start", "grant", "renew", "release"))
+    )
+    result = check_against("coordinated_election", [str(trace)], None, Limits())
+    assert result.verdict == "violated"
+    assert "work_has_stopped" in result.message

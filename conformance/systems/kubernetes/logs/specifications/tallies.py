@@ -39,7 +39,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision, make_step_checker
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker
 from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Check, Mismatch, Rule
-from kubeproof.models.environment.processes import HAS_LED
+from kubeproof.models.environment.processes import is_on_environment
 
 OVERTAKEN = "another request has changed the object during its deletion"
 UNFENCED = "its sender had not observed a write of another leader; the properties that assume fencing do not apply"
@@ -202,8 +202,8 @@ class Writers(Controllers):
 
     def _allows_for_rivals(self, score: Score, suspect: Suspect) -> bool:
         """Whether a rejection has taken all into account that another leader can cause, so that none excuses it."""
-        is_on_environment = any(symbol.name == HAS_LED for symbol in score.specification.symbols)
-        return is_on_environment and self._has_any_lag and bool(self.processes.name_candidate(suspect.sender))
+        is_told_apart = bool(self.processes.name_candidate(suspect.sender))
+        return is_on_environment(score.specification) and self._has_any_lag and is_told_apart
 
     def _conclude(self) -> None:
         for name, tally in self._summary.tallies.items():
