@@ -442,7 +442,7 @@ def test_a_result_lists_its_hypotheses_and_the_report_draws_them(tmp_path: Path)
     assert "without a proof:\n  atomic_writes: " in done.stdout
     assert "Assumed of the system and its users:\n" in done.stdout
     assert done.stdout.count("no_stale_proposals: ") == 1
-    assert "the assumption no_stale_proposals, which real clusters can break (see above)" in done.stdout
+    assert "the assumption confirmed_keepalives, which real clusters can break (see above)" in done.stdout
     assert "<p>Unproven links: atomic_writes</p>" in (tmp_path / "proof.html").read_text()
     assert "+-- unproven link atomic_writes: " in (tmp_path / "proof.html").read_text()
 
@@ -451,7 +451,8 @@ def test_a_specification_of_objects_rests_on_the_whole_chain() -> None:
     kubelets = catalogue.load("kubelets")
     names = ["end_to_end_on_membership", "end_to_end_on_mvcc", "api_on_end_to_end", "kubelets_on_api"]
     assert [link.name for link in chain.list_links(kubelets)] == names
-    assert {"durable_log", "undisturbed_removals"} <= {hypothesis.name for hypothesis in chain.list_hypotheses(kubelets)}
+    assumed = chain.list_hypotheses(kubelets, kubelets.properties["one_running_pod_per_identity"])
+    assert {"durable_log", "undisturbed_removals"} <= {hypothesis.name for hypothesis in assumed}
     assert "+-- hypothesis no_forced_deletion (real clusters can break it)" in "".join(chain.draw_graph(kubelets))
     assumes_it = [name for name in catalogue.NAMES if ATOMIC_WRITES in catalogue.load(name).hypotheses]
     assert assumes_it == [
@@ -479,7 +480,9 @@ def test_only_one_object_is_written_atomically(mistake, refuted):
     @upper.action
     def claim(do: Action, d: Desk, e: Desk) -> None:
         do.require(~taken(e if mistake == "reads another object" else d), "is_free")
-        do.add(taken, e if mistake == "writes another object" else d)
+        do.add(taken, d)
+        if mistake == "writes another object":
+            do.add(taken, e)
         do.remove(unchanged, e if mistake == "misses a write" else d)
 
     upper.assume_guards("claim.is_free")

@@ -84,5 +84,5 @@ def test_an_obligation_outside_epr_is_told_with_its_reason() -> None:
 def test_what_has_no_real_trace_is_shown_as_open():
     spec = replace(catalogue.load("availability"), name="untraced")
     [row] = list_evidence_rows([spec])
-    assert row[-2:] == ("0 of 4 (4 open)", "0 of 2 (2 open)")
+    assert row[-2:] == ("0 of 10 (10 open)", "0 of 3 (3 open)")
     assert [*list_reason_rows([spec])] == [("`untraced`", "all", "**Not covered, and no reason is known.**")]

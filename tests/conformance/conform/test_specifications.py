@@ -213,7 +213,7 @@ PLANTED = [
     (delete_current_stateful_pod, "stateful_set", "has_failed_or_is_displaced"),
     (start_to_delete_current_stateful_pod, "stateful_set", "has_failed_or_is_displaced"),
     (create_ordinal_under_another_name, "stateful_set", "named_after_ordinal"),
-    (count_success_twice, "job", "counted"),
+    (count_success_twice, "job", "recounts"),
     (untrack_before_listing, "job", "is_listed"),
     (exceed_parallelism, "job", "below_parallelism"),
     (allow_too_many_disruptions, "disruption", "is_healthy"),

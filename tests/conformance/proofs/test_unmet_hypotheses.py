@@ -75,8 +75,10 @@ def test_verify_warns(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
         ("help conditional_binding", True),
         ("help orphans_survive", True),
         ("help garbage_is_collected", True),
-        ("help bookmarkable", True),
-        ("help append_only", True),
+        ("help keepalive_is_honest", True),
+        ("help bookmarkable", False),
+        ("prove --list watch", False),
+        ("prove --list watch --release 3.5.2", True),
         ("help pod_is_bound_at_most_once", False),
         ("spec end_to_end", False),
     ],
@@ -90,8 +92,8 @@ def test_other_commands_warn(command: str, is_marked: bool) -> None:
 
 def test_a_list_explains_each_assumption_that_it_names_once() -> None:
     done = run(["prove", "--list", "lease"])
-    assert done.stdout.count("the assumption no_stale_proposals") > 1
-    assert done.stderr.count("  no_stale_proposals: what an etcd leader proposes") == 1
+    assert done.stdout.count("the assumption confirmed_keepalives") > 1
+    assert done.stderr.count("  confirmed_keepalives: for each keepalive") == 1
 
 
 def test_a_specification_opens_with_its_claims_and_their_warnings() -> None:

@@ -71,6 +71,6 @@ def test_what_is_made_of_an_object_is_made_once() -> None:
 
 
 def test_actions_look_at_what_they_read_and_change() -> None:
-    scope = Scope.from_actions([election.election.actions["work_write"]])
-    assert {each.name for each in scope.symbols} == {"working", "fencing_token", "write_sent", "write_of"}
+    scope = Scope.from_actions([election.election.actions["resource_write"]])
+    assert {each.name for each in scope.symbols} == {"highest_token", "wrote", "write_sent", "write_of"}
     assert election.Request not in scope.sorts
