@@ -12,7 +12,7 @@ A scheduler may try any pod, but has to try only those in its queue. A pod that 
 or until the periodic flush. There is no preemption.
 """
 
-from kubeproof.models.scheduling import runs
+from kubeproof.models.scheduling import recovery, runs
 from kubeproof.models.scheduling.actions import delete
 from kubeproof.models.scheduling.recovery import UNCONSTRAINED
 from kubeproof.models.scheduling.state import (
@@ -79,6 +79,7 @@ __all__ = [
     "parked",
     "pod_cache",
     "queued",
+    "recovery",
     "rejected",
     "repels",
     "runs",

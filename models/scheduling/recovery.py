@@ -20,7 +20,7 @@ from kubeproof.models.logic import (
     those,
 )
 from kubeproof.models.scheduling.actions import ALL_DELETIONS
-from kubeproof.models.scheduling.safety import COMPARED, COUNTS_ALL, scheduling
+from kubeproof.models.scheduling.safety import COMPARED, COUNTS_ALL
 from kubeproof.models.scheduling.state import (
     Division,
     Node,
@@ -45,6 +45,7 @@ from kubeproof.models.scheduling.state import (
     pod_cache,
     queued,
     rejected,
+    scheduling,
     sees_node,
     sees_pod,
     suits,

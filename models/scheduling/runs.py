@@ -14,7 +14,6 @@ from kubeproof.models.logic import (
 )
 from kubeproof.models.logic.specification import Script, Steps
 from kubeproof.models.scheduling.actions import ALL_DELETIONS, CURRENT_STANDBYS
-from kubeproof.models.scheduling.recovery import scheduling
 from kubeproof.models.scheduling.safety import may_take
 from kubeproof.models.scheduling.state import (
     Node,
@@ -33,6 +32,7 @@ from kubeproof.models.scheduling.state import (
     node,
     parked,
     repels,
+    scheduling,
     sees_pod,
 )
 

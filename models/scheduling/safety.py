@@ -21,7 +21,7 @@ from kubeproof.models.logic import (
     exists,
 )
 from kubeproof.models.logic.specification import Strength
-from kubeproof.models.scheduling.actions import CURRENT_STANDBYS, scheduling
+from kubeproof.models.scheduling.actions import CURRENT_STANDBYS
 from kubeproof.models.scheduling.state import (
     Division,
     Node,
@@ -43,6 +43,7 @@ from kubeproof.models.scheduling.state import (
     occupies,
     plan,
     repels,
+    scheduling,
     sees_node,
     sees_pod,
     starts_behind,

@@ -69,7 +69,7 @@ class _Snapshot(NamedTuple):
 
 def _take_snapshot(state: State, delays: Iterable[Delay]) -> _Snapshot:
     own = [delay for delay in delays if delay.task.kind == KIND]
-    stored_pods = select_collection(state.items, "pods")
+    stored_pods = tuple(select_collection(state.items, "pods"))
     caches = {delay.collection: delay.items for delay in own}
     (replica_set,) = caches.get(KIND) or select_collection(state.items, KIND)
     requests = [request for delay in own if delay.is_in_flight for request in delay.items]
