@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from msgspec import UNSET, Struct, UnsetType
 
-from kubeproof.conformance.run.details.evidence import PropertyViolation, RejectionDetails
+from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation, RejectionDetails
 from kubeproof.conformance.run.details.proof import SpecificationState
 
 
@@ -209,6 +209,8 @@ class CheckDetails(RejectionDetails):
     """In `verify`, the time of the check in UTC, if the result comes from the cache."""
     violations: Sequence[PropertyViolation] | UnsetType = UNSET
     """The violations, the main one first. For a Run of `manifests`, each is a ManifestViolation."""
+    warnings: list[Evidence] | UnsetType = UNSET
+    """What looks like a mistake in the input and could change a verdict, such as a key that was not read."""
     skipped_files: list[str] | UnsetType = UNSET
     """The files, subfolders and sections of a bundle in which nothing was recognised."""
     core: list[ClientOperation] | UnsetType = UNSET

@@ -1,0 +1,148 @@
+"""Collects the keys of a trace that its reader ignores, and tells which of them could change a verdict.
+
+Loggers add keys of their own, so most readers cannot reject an unknown key. But a recorder that writes `voted_for` in place of
+`vote` would then lose its vote in silence. An unread key matters if it may stand for a field: the two never occur together, and
+the key resembles the field or has a value of its type.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Container, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass
+from difflib import SequenceMatcher
+from typing import Any, NamedTuple
+
+import msgspec
+
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.verdict import InvalidInput
+
+LOGGER_KEYS = frozenset(
+    {"ts", "time", "timestamp", "level", "lvl", "severity", "msg", "message", "logger", "caller", "pid", "thread", "host"}
+)
+"""These stand only for a field that they resemble."""
+MOST_KEYS = 1000
+"""Keys beyond this number are data rather than names of fields."""
+LONGEST_KEY = 60
+_LEAST_SIMILARITY = 0.75
+_WORD = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+")
+
+
+class Shape(NamedTuple):
+    """What a reader knows about one kind of record."""
+
+    name: str
+    """The kind, as messages call it."""
+    fields: Mapping[str, Any]
+    """The keys whose omission could change a verdict, each with its type, or with `Any`."""
+    others: Container[str] = ()
+    """The other keys that the format has, whether or not they are read."""
+    synonyms: Mapping[str, str] = {}
+    """Common names that do not resemble their field, such as `command` for `data`."""
+
+
+@dataclass(slots=True)
+class UnreadKey:
+    """An unknown key in one kind of record, with the place where it first occurs."""
+
+    file: str
+    line: int | None
+    kind: str
+    key: str
+    nearest: str | None
+    """The omitted field that it resembles, or of which it is a synonym."""
+    fields: list[str]
+    """All fields that it may stand for."""
+    count: int = 0
+
+    def describe(self) -> str:
+        """Return a sentence that names the key and what it may stand for, but never its value."""
+        times = f" ({self.count:,} times)" if self.count > 1 else ""
+        unread = f"the key {self.key!r} of {self.kind} was not read{times}"
+        if self.nearest:
+            return f"{unread}: rename it if it means {self.nearest!r}, which is omitted"
+        return f"{unread}: rename it if it means the omitted {' or '.join(map(repr, self.fields))}"
+
+    def make_gap(self, properties: tuple[str, ...] | None = None) -> Gap:
+        """Return the gap that the key leaves in these properties, or in all."""
+        return Gap(GapKind.UNREAD, self.describe(), properties, (self.file, self.line))
+
+
+class UnreadKeys:
+    """The unread keys of one input, which may have several files."""
+
+    def __init__(self) -> None:
+        self._keys: dict[tuple[str, str], UnreadKey] = {}
+
+    def note(self, file: str, line: int | None, record: Mapping[Any, Any], shape: Shape) -> None:
+        """Note the unknown keys of a record. Records within it need calls of their own."""
+        for key, value in record.items():
+            if key in shape.fields or key in shape.others:
+                continue
+            name = str(key)[:LONGEST_KEY]
+            unread = self._keys.get((shape.name, name))
+            if unread is None:
+                if len(self._keys) >= MOST_KEYS:
+                    continue
+                unread = UnreadKey(file, line, shape.name, name, *_match_fields(name, value, record, shape))
+                self._keys[shape.name, name] = unread
+            unread.count += 1
+            unread.fields = [field for field in unread.fields if field not in record]
+            if unread.nearest in record:
+                unread.nearest = None
+
+    def list_suspects(self) -> list[UnreadKey]:
+        """Return the keys that could change a verdict, first those that resemble a field."""
+        # What stands for nothing in several kinds of record is context, such as the name of a cluster on every line.
+        harmless = Counter(unread.key for unread in self._keys.values() if not unread.fields)
+        suspects = [unread for unread in self._keys.values() if unread.nearest or (unread.fields and harmless[unread.key] < 2)]
+        return sorted(suspects, key=lambda unread: unread.nearest is None)
+
+    def list_warnings(self) -> list[Evidence]:
+        """Return the suspects as the `warnings` of a result."""
+        return [Evidence(unread.file, unread.line, unread.describe()) for unread in self.list_suspects()]
+
+    @contextmanager
+    def annotate_errors(self) -> Iterator[None]:
+        """Add the main suspect to an InvalidInput, whose cause it may be."""
+        try:
+            yield
+        except InvalidInput as error:
+            if suspects := self.list_suspects():
+                main = min(suspects, key=lambda unread: unread.line != error.line)
+                place = "" if (main.file, main.line) == error.args[:2] else f"{main.file}:{main.line}: "
+                error.add_note(place + main.describe())
+            raise
+
+
+def _match_fields(key: str, value: object, record: Container[str], shape: Shape) -> tuple[str | None, list[str]]:
+    """Return the omitted field that a key resembles, if any, and all omitted fields that it may stand for."""
+    omitted = [field for field in shape.fields if field not in record]
+    fitting = [field for field in omitted if _has_type(value, shape.fields[field])]
+    similar = [field for field in omitted if _measure_similarity(key, field) >= _LEAST_SIMILARITY]
+    nearest = max(similar, key=lambda field: (field in fitting, _measure_similarity(key, field)), default=None)
+    if shape.synonyms.get(key.lower()) in omitted:
+        nearest = shape.synonyms[key.lower()]
+    if nearest:
+        return nearest, [nearest]
+    return None, [] if key.lower().lstrip("@") in LOGGER_KEYS else fitting
+
+
+def _measure_similarity(key: str, field: str) -> float:
+    """Return a number up to 1, regardless of case and separators. A field may be one word of the key, as in `votedFor`."""
+    words = [word.lower() for word in _WORD.findall(key)]
+    wanted = "".join(_WORD.findall(field)).lower()
+    whole = SequenceMatcher(None, "".join(words), wanted).ratio()
+    return max([whole, *(0.9 * SequenceMatcher(None, word, wanted).ratio() for word in words)])
+
+
+def _has_type(value: object, type_: Any) -> bool:
+    try:
+        msgspec.convert(value, type_)
+    except (ValueError, RecursionError):
+        return value is None
+    return True
