@@ -1,14 +1,14 @@
 """The loop that all checking commands share: check each input, print its result, and return one exit code.
 
-A Report holds the user's choices of output and limits. It prints each result as text or JSON as soon as it is ready, applies
-`--require`, and finally writes the files for CI.
+A Report holds the user's choices of output and limits. It applies `--require`, and prints JSON as soon as a result is ready.
+The text waits for the last one, since several may have one cause and the worst comes first. Then follow the files for CI.
 """
 
 from __future__ import annotations
 
 import json
 import sys
-from collections import Counter
+import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
@@ -23,20 +23,26 @@ from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.commands.table import present
-from kubeproof.conformance.report.headings import format_verdict
-from kubeproof.conformance.report.lines import detail, drop_repetitions, format_omitted, indent, make_printable, select_brief
-from kubeproof.conformance.report.presenter import AnyPresenter, Present
-from kubeproof.conformance.run.gaps import GapKind, Limit, name_reached_limits
+from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, merge
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.lines import make_printable
+from kubeproof.conformance.report.presenter import AnyPresenter, Present, Presenter
+from kubeproof.conformance.report.problems import make_fixes
+from kubeproof.conformance.report.screen import format_screen
+from kubeproof.conformance.report.together import describe_as_json, diagnose_all, format_time
+from kubeproof.conformance.run.gaps import GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_position
 from kubeproof.conformance.run.properties import list_checked
-from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
+from kubeproof.conformance.run.verdict import Details, Result, Verdict, exit_code
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
 INTERNAL_ERROR = 4
 Input = TypeVar("Input")
+Diagnose = Callable[[Sequence[AnyPresenter]], Diagnosis]
+_INTERRUPTED = Diagnosis((Problem(Heading.UNKNOWN, "the command was interrupted before its last check"),))
 
 
 def print_note(text: str) -> None:
@@ -59,16 +65,26 @@ def _may_be_wrong_file(result: Result) -> bool:
     return result.verdict is Verdict.INVALID
 
 
-def _format_foreign_file(result: Result) -> list[str]:
-    """Return the text for a file that is meant for another command. Where this one has stumbled in it matters little."""
+@dataclass
+class _ForeignFile(Presenter[Details]):
+    """A file that is meant for another command. Where this one has stumbled in it matters little."""
+
+    explanation: Sequence[str] = ()
+    """What the file is, and then what to do with it."""
+
+    def diagnose(self) -> Diagnosis:
+        sentence, *advice = self.explanation
+        error = Note("why reading failed", (self.result.message,))
+        return Diagnosis(
+            (Problem(self.heading, f"{self.result.subject}: {sentence}", fixes=make_fixes(*advice)),), notes=(error,)
+        )
+
+
+def _present_foreign_file(result: Result) -> AnyPresenter | None:
     is_about_other_file = result.input_error and result.input_error.where not in (result.subject, "--model")
-    if not _may_be_wrong_file(result) or is_about_other_file:
-        return []
-    lines = explain_foreign_file(result.subject)
-    if not lines:
-        return []
-    error = detail([f"reading it failed with: {result.message}"], "why reading failed")
-    return [f"{format_verdict(result.verdict)}  {make_printable(result.subject)}", *indent([*lines, *error])]
+    if _may_be_wrong_file(result) and not is_about_other_file and (lines := explain_foreign_file(result.subject)):
+        return _ForeignFile(result, lines)
+    return None
 
 
 ResultFile = tuple[Callable[[BinaryIO, Sequence[AnyPresenter]], None], BinaryIO]
@@ -77,10 +93,7 @@ ResultFile = tuple[Callable[[BinaryIO, Sequence[AnyPresenter]], None], BinaryIO]
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """The requested output of results (text or JSON, and files for other tools) and the limits for each input.
-
-    `annotate` is called with each result immediately, but at the end with all those that share causes.
-    """
+    """The requested output of results (text or JSON, and files for other tools) and the limits for each input."""
 
     as_json: bool
     files: tuple[ResultFile, ...] = ()
@@ -89,12 +102,7 @@ class Report:
     memory_limit: float | None = None
     required: Requirements = field(default_factory=Requirements)
     verbose: bool = False
-    omitted: Counter[str] = field(default_factory=Counter)
-    """What the text has lacked so far without `verbose`. Copies of a report share it."""
-    said: set[str] = field(default_factory=set)
-    """The lines that are printed only once. Copies share them, too."""
-    advised: list[Result] = field(default_factory=list)
-    """The results whose own text has said which limit to raise. Copies share it, too."""
+    started: float = field(default_factory=time.perf_counter)
 
     def make_limits(self) -> Limits:
         """Return the limits of the command line, which start now."""
@@ -106,63 +114,43 @@ class Report:
         return Execution(self.make_limits, resources, jobs, cluster, out, print_note)
 
     def run_all(self, *jobs: Job) -> int:
-        """Run one job after the other, print each result immediately, and return the exit code of them all."""
+        """Run one job after the other, print their results, and return the exit code of them all."""
         report = replace(self, required=self.required._replace(is_single=len(jobs) == 1))
-        return report.end([report.print(job.run(self.make_limits()), job.present) for job in count_inputs(jobs)])
+        return report.end(report.take(job.run(self.make_limits()), job.present) for job in count_inputs(jobs))
 
-    def print(self, result: Result, present: Present = present) -> AnyPresenter:
-        """Print a result, and return it as printed."""
-        presenter = present(self.required.apply(result))
-        self.show(presenter)
+    def take(self, result: Result, present: Present = present) -> AnyPresenter:
+        """Return the presenter of a result to which the requirements are applied. JSON is printed immediately."""
+        result = self.required.apply(result)
+        presenter = _present_foreign_file(result) or present(result)
+        limits = {Limit.TIME: self.time_limit, Limit.MEMORY: self.memory_limit}
+        presenter.given_limits = [limit for limit, value in limits.items() if value is not None]
+        if self.as_json:
+            print(json.dumps(describe_as_json(presenter)), flush=True)
         return presenter
 
-    def show(self, presenter: AnyPresenter) -> None:
-        """Print a result to which the requirements have been applied."""
-        if self.as_json:
-            print(json.dumps(presenter.result.as_json()), flush=True)
-        else:
-            self.print_lines(_format_foreign_file(presenter.result) or presenter.format_text())
-            if presenter.advise_on_size():
-                self.advised.append(presenter.result)
-        if not presenter.shares_causes:
-            self.annotate(presenter)
-
-    def print_together(
-        self, results: Iterable[Result], format_all: Callable[[list[Result]], Iterable[str]]
-    ) -> list[AnyPresenter]:
-        """Print results that share one table, and return them as printed. JSON has each by itself."""
-        if self.as_json:
-            return [*map(self.print, results)]
-        reported = [*map(self.required.apply, results)]
-        self.print_lines(format_all(reported))
-        presenters = [*map(present, reported)]
-        self.annotate(*presenters)
-        return presenters
-
-    def print_lines(self, lines: Iterable[str]) -> None:
-        """Print text for people: all of it if `verbose`, and nothing with JSON."""
-        if not self.as_json:
-            lines = drop_repetitions(lines, self.said)
-            print_text(lines if self.verbose else select_brief(lines, self.omitted))
-
-    def end(self, presenters: Sequence[AnyPresenter], appendix: Iterable[str] = ()) -> int:
-        """Finish the output after all results, and return the exit code. The `appendix` is code to copy, so it comes last."""
-        unmatched = self.required.report_unmatched([presenter.result for presenter in presenters])
-        presenters = [*presenters, *map(self.print, unmatched)]
+    def end(self, taken: Iterable[AnyPresenter], diagnose: Diagnose = diagnose_all) -> int:
+        """Wait for all results, print their diagnosis, write the files, and return the exit code."""
+        presenters: list[AnyPresenter] = []
+        try:
+            presenters.extend(taken)
+        except KeyboardInterrupt:
+            if presenters and not self.as_json:  # What was found until then is not lost.
+                self._print(merge([diagnose(presenters), _INTERRUPTED]), presenters, has_failed=True)
+            raise
+        presenters += map(self.take, self.required.report_unmatched([presenter.result for presenter in presenters]))
         results = [presenter.result for presenter in presenters]
-        self.print_lines([*self._advise_on_limits(results), *format_omitted(self.omitted), *appendix])
+        has_internal_error = any(gap.kind is GapKind.INTERNAL_ERROR for result in results for gap in result.gaps)
+        code = INTERNAL_ERROR if has_internal_error else exit_code(presenter.ci_verdict for presenter in presenters)
+        if not self.as_json:
+            self._print(diagnose(presenters), presenters, has_failed=code != 0)
         show_position("writing the results")
-        self.annotate(*[presenter for presenter in presenters if presenter.shares_causes])
+        self.annotate(*presenters)
         if any(map(_may_be_wrong_file, results)):
             note_rejection()
         for write, file in self.files:
             write(file, presenters)
-        has_internal_error = any(gap.kind is GapKind.INTERNAL_ERROR for result in results for gap in result.gaps)
-        return INTERNAL_ERROR if has_internal_error else exit_code(presenter.ci_verdict for presenter in presenters)
+        return code
 
-    def _advise_on_limits(self, results: Sequence[Result]) -> Iterator[str]:
-        values = {Limit.TIME: self.time_limit, Limit.MEMORY: self.memory_limit}
-        given = [limit for limit, value in values.items() if value is not None]
-        gaps = [gap for result in results if result not in self.advised for gap in result.gaps]
-        if given and (limits := name_reached_limits(gaps, given)):
-            yield f"next: the check is incomplete; run it again with a higher {limits}"
+    def _print(self, diagnosis: Diagnosis, presenters: Sequence[AnyPresenter], *, has_failed: bool) -> None:
+        spent = format_time(presenters, time.perf_counter() - self.started)
+        print_text(format_screen(diagnosis, has_failed=has_failed, time=spent, is_verbose=self.verbose))

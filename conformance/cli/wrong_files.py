@@ -126,7 +126,7 @@ class Misfit(NamedTuple):
         flags = [reader.removeprefix(self.reader) for reader in self.kind.readers if reader.startswith(f"{self.reader} --")]
         refusal = f"reads only after{flags[0]}" if flags else "does not read"
         what = f"this looks like {self.kind.noun}, which `kubeproof {self.reader}` {refusal}"
-        return [what, f"next: {_fill_in(self.kind.advice, self.path)}"]
+        return [what, _fill_in(self.kind.advice, self.path)]
 
 
 def find_misfits(context: click.Context, is_wanted: Callable[[str], bool], surplus: Sequence[str] = ()) -> Iterator[Misfit]:

@@ -1,4 +1,4 @@
-"""The first word of a result, which tells whether the news is good.
+"""The first word of a problem or a result, which tells whether the news is good, and the colours of a terminal.
 
 Usually that is the verdict. But a search can hold although it has reached a hazard, and a replay holds because the violation
 has occurred again. The exit code and the JSON keep the verdict.
@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import sys
 from enum import Enum
+from typing import Self
 
 import click
 
@@ -16,38 +17,71 @@ from kubeproof.conformance.run.verdict import Verdict
 
 
 class Heading(Enum):
-    """Each has its word, and the name of the verdict whose colour it gets."""
+    """The first words, the worst first."""
 
-    HOLDS = "holds", "holds"
-    VIOLATED = "violated", "violated"
-    UNKNOWN = "unknown", "unknown"
-    INVALID = "invalid", "invalid"
-    HAZARD = "hazard", "unknown"
-    """A bad state that Kubernetes allows has been reached, but fails no check."""
-    FAILING_HAZARD = "hazard", "violated"
-    """Such a state fails the check."""
-    REPRODUCED = "reproduced", "unknown"
-    """A replay has shown the violation or the hazard again."""
-    DIFFERS = "differs", "violated"
+    word: str
+    colour: str
+    """The name of the verdict whose colour it gets."""
+    noun: str
+    """What the last line counts it as."""
+    rank: int
+
+    VIOLATED = "violated", "violated", "problem"
+    FAILING_HAZARD = "failing-hazard", "violated", "hazard", "hazard"
+    """A bad state that Kubernetes allows fails the check."""
+    DIFFERS = "differs", "violated", "difference"
     """A replay has not given what the file says."""
-    CONDITIONAL = "conditional", "unknown"
+    MISSED = "missed", "unknown", "missed bug"
+    """A check has not found the mistake that was injected to test it."""
+    INVALID = "invalid", "invalid", "invalid input"
+    UNKNOWN = "unknown", "unknown", "incomplete check"
+    HAZARD = "hazard", "unknown", "hazard"
+    """A bad state that Kubernetes allows has been reached, but fails no check."""
+    REPRODUCED = "reproduced", "unknown", "reproduced problem"
+    """A replay has shown the violation or the hazard again."""
+    WARNING = "warning", "unknown", "warning"
+    """Something in the input looks like a mistake, but fails no check."""
+    CONDITIONAL = "conditional", "unknown", "conditional proof"
     """A property is proven, but only under an assumption that Kubernetes does not meet."""
-    FOUND = "found", "holds"
+    FOUND = "found", "holds", "found bug"
     """A check has found the mistake that was injected to test it."""
-    MISSED = "missed", "unknown"
-    """It has not."""
+    SKIPPED = "skipped", "unknown", "skipped check"
+    """There was nothing to check."""
+    HOLDS = "holds", "holds", "passed check"
 
-    def __init__(self, word: str, colour: str) -> None:
-        self.word = word
-        self.colour = colour
+    def __new__(cls, value: str, colour: str, noun: str, word: str = "") -> Self:
+        heading = object.__new__(cls)
+        heading._value_ = value
+        heading.word = word or value
+        heading.colour = colour
+        heading.noun = noun
+        heading.rank = len(cls.__members__)
+        return heading
 
 
 _COLOURS = {"holds": "green", "violated": "red", "unknown": "yellow", "invalid": "magenta"}
-COLOURED = {heading: click.style(heading.word.upper().ljust(8), fg=_COLOURS[heading.colour], bold=True) for heading in Heading}
+_LABELS = {"-->": "blue", "why:": "blue", "fix:": "cyan", "ok:": "green", "scope:": "yellow", "FAILED": "red", "passed": "green"}
+COLOURED: dict[Heading | str, str] = {
+    **{heading: click.style(heading.word.upper(), fg=_COLOURS[heading.colour], bold=True) for heading in Heading},
+    **{label: click.style(label, fg=colour, bold=True) for label, colour in _LABELS.items()},
+}
+"""These are the only terminal sequences that the standard streams let pass."""
+
+
+def format_heading(heading: Heading) -> str:
+    """Return the first word of a block, in colour on a terminal."""
+    return COLOURED[heading] if _has_colours() else heading.word.upper()
+
+
+def paint(label: str) -> str:
+    """Return a label, in colour on a terminal."""
+    return COLOURED.get(label, label) if _has_colours() else label
+
+
+def _has_colours() -> bool:
+    return sys.stdout is not None and sys.stdout.isatty() and not os.environ.get("NO_COLOR")
 
 
 def format_verdict(news: Verdict | Heading) -> str:
-    """Return the first word of a result, at least eight characters wide, and in colour on a terminal."""
-    text = COLOURED[Heading[news.name]]
-    is_coloured = sys.stdout is not None and sys.stdout.isatty() and not os.environ.get("NO_COLOR")
-    return text if is_coloured else click.unstyle(text)
+    """OLD."""
+    return format_heading(Heading[news.name]).ljust(8)

@@ -83,6 +83,18 @@ def keep_whole(line: str) -> str:
     return set_layout(text, lambda _: [text])
 
 
+def hang(line: str, margin: str) -> str:
+    """Mark a line whose further rows start with `margin`."""
+
+    def lay_out(width: int) -> list[str]:
+        first, *others = wrap(line, width, len(margin)) or [""]
+        if margin.strip():
+            others = [margin + row.lstrip() for row in others]
+        return [first, *others]
+
+    return set_layout(line, lay_out)
+
+
 def say_once(line: str) -> str:
     """Mark a line that is not repeated below further results."""
     marked = _copy(line, line)

@@ -6,19 +6,21 @@ so no writer has to ask which command has made a result.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, ClassVar, Generic, TypeVar, cast
+from typing import TYPE_CHECKING, ClassVar, Generic, Self, TypeVar, cast
 
 from msgspec import UNSET, structs
 
-from kubeproof.conformance.report import opening, results
+from kubeproof.conformance.report import opening, problems, results
 from kubeproof.conformance.report.annotations import Annotation, locate_evidence
+from kubeproof.conformance.report.diagnosis import Diagnosis, Fix, Note, Problem, Table, merge, name_input
 from kubeproof.conformance.report.fields import get_evidence, get_line, get_rejection
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import indent
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
 from kubeproof.conformance.run.details.manifests import Place
+from kubeproof.conformance.run.gaps import Limit, name_reached_limits
 from kubeproof.conformance.run.properties import format_property_counts, list_unchecked
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
 
@@ -43,6 +45,8 @@ class Presenter(Generic[DetailsT_co]):
     """What people read in place of a terse subject. Files for other tools keep that, since it identifies the result."""
     next_step: str = field(default="", kw_only=True)
     """It replaces the advice on a violation, where the command knows more about the input than the result does."""
+    given_limits: Sequence[Limit] = field(default=(), kw_only=True)
+    """The limits that the user has set. A gap that does not know its limit may have reached any of them."""
 
     template: ClassVar[str] = "section.html"
     """It draws the section of the page. That of a command extends this one, and is named from conformance/."""
@@ -178,7 +182,100 @@ class Presenter(Generic[DetailsT_co]):
             return self.violations[0].advice or ""
         return ""
 
-    # ---- text
+    # ---- the diagnosis
+
+    def diagnose(self) -> Diagnosis:
+        """Return all that people are told about this result."""
+        return Diagnosis(
+            problems=tuple(map(self._quote_places, self.list_problems())),
+            tables=tuple(self.list_tables()),
+            passed=tuple(self.list_passed()),
+            scope=tuple(self.list_scope()),
+            notes=tuple(self.list_notes()),
+            counts=tuple(self.list_counts()),
+        )
+
+    @classmethod
+    def diagnose_together(cls, presenters: Sequence[Self], *, is_named: bool) -> Diagnosis:
+        """Return one diagnosis for several results. If `is_named`, the command has several inputs, so each part names its own."""
+        parts = [presenter.diagnose() for presenter in presenters]
+        if len(parts) == 1 and not is_named:
+            return parts[0]
+        shared = [text for text in parts[0].scope if len(parts) > 1 and all(text in part.scope for part in parts)]
+        named = [Diagnosis(scope=tuple(shared), heading=parts[0].heading)]
+        for presenter, part in zip(presenters, parts, strict=True):
+            scope = tuple(text for text in part.scope if text not in shared)
+            size = Note("sizes", (", ".join(part.counts),) if part.counts else ())
+            named.append(name_input(structs.replace(part, scope=scope, notes=(*part.notes, size)), presenter.page_title))
+        releases = dict.fromkeys(opening.format_release(presenter.result) for presenter in presenters)
+        return structs.replace(merge(named), counts=(count_passed(presenters), *filter(None, releases)))
+
+    def list_problems(self) -> Iterable[Problem]:
+        """Yield each cause of bad news. A result that has not passed has at least one."""
+        if self.result.verdict is Verdict.INVALID:
+            yield problems.describe_invalid_input(self.result)
+        elif self.result.verdict is Verdict.UNKNOWN:
+            yield problems.describe_gaps(self.result, self.list_gap_fixes())
+        elif self.result.verdict is Verdict.VIOLATED:
+            yield from self.describe_violations()
+
+    def describe_violations(self) -> Iterable[Problem]:
+        """Yield the problems of a `violated` result. By default, that is its message with its evidence."""
+        evidence = self.sort_evidence(get_evidence(self.result))
+        guard = get_rejection(self.result).guard
+        yield Problem(
+            self.heading,
+            self.result.message,
+            ids=(self.result.property,) if self.result.property else (),
+            places=problems.list_places(evidence),
+            why=(problems.state_guard(guard),) if guard else (),
+            steps=problems.list_steps(evidence),
+            fixes=problems.make_fixes(self.next_step or self.advise_on_violation()),
+            replay=self.replay or "",
+        )
+
+    def list_gap_fixes(self) -> tuple[Fix, ...]:
+        """Return what to do about `unknown`: raise the limit that has stopped the check, or follow the command's advice."""
+        limits = name_reached_limits(self.result.gaps, self.given_limits)
+        return problems.make_fixes(limits and f"run it again with a higher {limits}", self.advise_on_gaps())
+
+    def list_tables(self) -> Iterable[Table]:
+        """Return the tables that answer the command's question."""
+        return ()
+
+    def list_passed(self) -> Iterable[str]:
+        """Yield what was checked of this input, and is right. A result without problems has at least one such sentence."""
+        if self.result.verdict is Verdict.HOLDS:
+            yield self.result.message or self.state_claim() or self.page_title
+
+    def list_scope(self) -> Iterable[str]:
+        """Yield the most important things that were assumed or not checked. The gaps of `unknown` are its problem."""
+        if self.result.verdict is Verdict.VIOLATED:
+            yield from problems.list_gap_reasons(self.result.gaps)
+
+    def list_notes(self) -> Iterable[Note]:
+        """Yield what only `-v` prints."""
+        if self.result.verdict is Verdict.INVALID:
+            return
+        yield problems.note_unchecked(self.result)
+        counted = {*self.list_work(has_statistics=False)}
+        yield Note("statistics", tuple(text for text in self.list_work(has_statistics=True) if text not in counted))
+
+    def list_counts(self) -> Iterable[str]:
+        """Return the size and the conditions of the work."""
+        if self.result.verdict is Verdict.INVALID:
+            return ()
+        properties = format_property_counts(self.result, has_zero=False)
+        return filter(None, (*self.list_work(has_statistics=False), properties, opening.format_release(self.result)))
+
+    def quote(self, place: Place) -> Place:
+        """Return a place with the text of its line. Only a command knows what is confidential in its input."""
+        return place
+
+    def _quote_places(self, problem: Problem) -> Problem:
+        return structs.replace(problem, places=tuple(map(self.quote, problem.places)))
+
+    # ---- OLD text
 
     def format_text(self) -> list[str]:
         """Return the lines for the terminal, with the marks of lines.py."""
@@ -287,3 +384,9 @@ class Presenter(Generic[DetailsT_co]):
 
 AnyPresenter = Presenter[Details]
 Present = Callable[[Result], AnyPresenter]
+
+
+def count_passed(presenters: Sequence[AnyPresenter]) -> str:
+    """Say how many of the results have passed."""
+    passed = sum(presenter.has_passed for presenter in presenters)
+    return f"{passed:,} of {len(presenters):,} {'check' if len(presenters) == 1 else 'checks'} passed"

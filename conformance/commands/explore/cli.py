@@ -6,7 +6,6 @@ The input is a scenario, which names a system with its size and faults, or a use
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -28,11 +27,11 @@ from kubeproof.conformance.cli.options import (
     release_option,
     set_option,
 )
-from kubeproof.conformance.cli.output import Report, count_inputs, print_note
+from kubeproof.conformance.cli.output import Report, print_note
 from kubeproof.conformance.cli.scenario_help import ExploringCommand, print_scenarios
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.explore.inputs import FAILOVER, allow_all_faults, load_input, split_arguments
-from kubeproof.conformance.commands.explore.job import collect_inputs, make_jobs, make_table, resolve_options
+from kubeproof.conformance.commands.explore.job import collect_inputs, make_jobs, resolve_options
 from kubeproof.conformance.commands.explore.options import DEFAULTS, ExploreOptions
 from kubeproof.conformance.commands.options import list_assignments
 
@@ -131,14 +130,7 @@ def run_exploration(options: ExploreOptions, execution: Execution, report: Repor
     options = resolve_options(options, execution)
     if is_interactive:
         return _serve(options)
-    planned = make_jobs(options, execution)
-    if report.as_json or not options.all:
-        return report.run_all(*planned)
-    from kubeproof.conformance.commands.explore.overview import format_overview
-
-    results = [job.run(report.make_limits()) for job in count_inputs(planned)]
-    format_all = partial(format_overview, make_table(options), unmatched=report.required.report_unmatched(results))
-    return report.end(report.print_together(results, format_all))
+    return report.run_all(*make_jobs(options, execution))
 
 
 def take_settings(options: ExploreOptions, faults: Sequence[str] = ()) -> ExploreOptions:

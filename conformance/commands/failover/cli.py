@@ -31,7 +31,7 @@ from kubeproof.conformance.cli.scenario_help import ExploringCommand
 from kubeproof.conformance.cli.timers import make_timer_options
 from kubeproof.conformance.commands.failover.job import describe_cluster, list_clusters
 from kubeproof.conformance.commands.failover.options import DEFAULTS, FailoverOptions
-from kubeproof.conformance.commands.failover.outages import format_cluster, list_rows, tabulate_outages
+from kubeproof.conformance.commands.failover.outages import tabulate_outages
 from kubeproof.conformance.commands.job import split_job
 from kubeproof.conformance.commands.options import list_assignments
 from kubeproof.conformance.report.presenter import AnyPresenter
@@ -164,7 +164,7 @@ def _print_outages(options: FailoverOptions, report: Report) -> int:
         limits = report.make_limits()
         with previews:
             own = [job.run(limits) for job in split_job(options.kind, subject, check)]
-        presenters += report.print_together(own, format_cluster) if list_rows(own) else map(report.print, own)
+        presenters += map(report.take, own)
     return report.end(presenters)
 
 
@@ -174,5 +174,5 @@ def _describe(options: FailoverOptions, report: Report) -> int:
     try:
         click.echo("\n".join(describe_cluster(options, report.make_limits())))
     except LimitReached as limit:
-        return report.end([report.print(report_gap(" ".join(options.files), "failover", limit.make_gap()))])
+        return report.end([report.take(report_gap(" ".join(options.files), "failover", limit.make_gap()))])
     return 0

@@ -21,7 +21,6 @@ from kubeproof.conformance.commands.configuration import HERE, read_project
 from kubeproof.conformance.commands.expectations import read_expectations
 from kubeproof.conformance.commands.manifests.job import check_manifests, collect_results, generate_event_jobs
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
-from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_patches
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 
@@ -107,7 +106,4 @@ def manifests(out: Path | None, jobs: int | None, cluster: Cluster | None, repor
         return check_manifests(options, execution, invariants, accepted, limits)
 
     found = collect_results(options.subject, explore_events, report.make_limits())
-    presenters = [report.print(job.run(Limits()), job.present) for job in generate_event_jobs(found, options.subject)]
-    results = [presenter.result for presenter in presenters]
-    report.print_lines(format_closing_notes(results))
-    return report.end(presenters, format_patches(results))
+    return report.end(report.take(job.run(Limits()), job.present) for job in generate_event_jobs(found, options.subject))

@@ -26,12 +26,10 @@ from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.prove.job import prove_specifications
 from kubeproof.conformance.commands.prove.options import ProveOptions
 from kubeproof.conformance.commands.prove.presenter import ProofPresenter
-from kubeproof.conformance.commands.prove.text import format_strengthenings, summarize_proofs
 from kubeproof.impl.release import DEFAULT_RELEASE
 
 if TYPE_CHECKING:
     from kubeproof.conformance.proofs.releases import Releases
-    from kubeproof.conformance.run.verdict import Result
     from kubeproof.conformance.workers.cluster import Cluster
 
 
@@ -85,13 +83,7 @@ def prove(list_: bool, jobs: int | None, cluster: Cluster | None, report: Report
         return 0
     pending = prove_specifications(options, report.make_execution(jobs, cluster), report.make_limits(), resumes=True)
     present = partial(ProofPresenter, explain=options.explain, named=[*options.specs, options.property or ""])
-    presenters = []
-    results: list[Result] = []
-    for result in pending:
-        presenters.append(report.print(result, partial(present, earlier=(*results,))))
-        results.append(presenters[-1].result)
-    report.print_lines(summarize_proofs(results, options.explain))
-    return report.end(presenters, format_strengthenings(results))
+    return report.end(report.take(result, present) for result in pending)
 
 
 @click.command(cls=Command, manual="proofs.md")

@@ -18,6 +18,21 @@ class Evidence(Struct, frozen=True, order=True):
     """What happened there."""
 
 
+class Place(Struct, frozen=True):
+    """Where an object, an invariant or an event is written."""
+
+    what: str
+    """What is written there; empty where the quoted line tells that."""
+    file: str
+    """The file; `-` for standard input."""
+    line: int | None
+    """The line, if it is known."""
+    source: str | None = None
+    """The template from which Helm has rendered it."""
+    quote: str | UnsetType = UNSET
+    """The text of the line, without confidential values. A long one is cut."""
+
+
 class FailedGuard(Struct, frozen=True):
     """The precondition in a specification that forbids what happened."""
 

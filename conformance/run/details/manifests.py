@@ -7,20 +7,8 @@ from collections.abc import Iterable
 from msgspec import UNSET, Struct, UnsetType, field
 
 from kubeproof.conformance.run.details.evidence import EvidenceDetails, PropertyViolation
+from kubeproof.conformance.run.details.evidence import Place as Place
 from kubeproof.conformance.run.verdict import Details
-
-
-class Place(Struct, frozen=True):
-    """Where an object or an invariant is written."""
-
-    what: str
-    """The object or the invariant."""
-    file: str
-    """The file; `-` for standard input."""
-    line: int | None
-    """The line, if it is known."""
-    source: str | None = None
-    """The template from which Helm has rendered it."""
 
 
 class NodeState(Struct):
