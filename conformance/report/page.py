@@ -1,33 +1,33 @@
 """Writes results as one self-contained HTML page, for `--report` and `kubeproof report`.
 
-Styles, scripts and data are inlined, so the page works as a CI artifact and without a network. Each result becomes a section,
-the failures first: one sentence, a picture or table, and a block for each finding. The markup is in page.html and section.html,
-which the templates of single commands extend with the parts in blocks.html.
+Styles, scripts and data are inlined, so the page works as a CI artifact and without a network. It starts with the diagnosis
+of all results (diagnosis.html). Then each gets a section for its pictures, the failures first. The templates of single commands
+extend section.html with the parts in blocks.html.
 """
 
 from __future__ import annotations
 
 import json
-from collections import Counter
 from collections.abc import Sequence
 from functools import cache
 from pathlib import Path
-from shlex import quote
 from typing import Any, BinaryIO, NamedTuple
 
+import click
 import msgspec
 
 from kubeproof.conformance.interactive.page import ASSETS
-from kubeproof.conformance.report.lines import list_brief
+from kubeproof.conformance.report.diagnosis import Diagnosis
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import get_field_label
 from kubeproof.conformance.report.pictures import Picture
 from kubeproof.conformance.report.presenter import AnyPresenter
-from kubeproof.conformance.report.results import format_guard
-from kubeproof.conformance.report.sentences import Opening, compose_opening, end_sentence, has_own_start, title_advice
+from kubeproof.conformance.report.screen import LINES_MAX, format_last_line, name_place, state_fix
 from kubeproof.conformance.report.templates import build_environment
+from kubeproof.conformance.report.together import diagnose_all, has_failed
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.manifests import ManifestViolation
-from kubeproof.conformance.run.properties import format_property_counts, list_unchecked
+from kubeproof.conformance.run.properties import format_property_counts
 from kubeproof.conformance.run.verdict import SEVERITY
 
 FOLDER = Path(__file__).parent
@@ -37,7 +37,6 @@ class Section(NamedTuple):
     """What the template needs to render one result."""
 
     presenter: AnyPresenter
-    opening: Opening
     evidence: Sequence[Evidence]
     picture: Picture
     incidents: Sequence[ManifestViolation] = ()
@@ -48,21 +47,23 @@ def write_page(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
     """Write the page."""
     sections = [_build_section(presenter.complete()) for presenter in presenters if presenter.has_section]
     sections.sort(key=lambda section: -SEVERITY[section.presenter.result.verdict])
+    diagnosis = diagnose_all(presenters)
+    is_failure = has_failed(presenters)
     page = _load_template().render(
         presenters=presenters,
         sections=sections,
-        verdicts=sorted(Counter(presenter.label_verdict() for presenter in presenters).items()),
-        alarming=[colour for presenter in presenters if (colour := presenter.label_verdict()[1]) != "holds"],
-        reachable=[*dict.fromkeys(hazard.id for presenter in presenters for hazard in presenter.hazards)],
+        diagnosis=diagnosis,
+        last_line=click.unstyle(format_last_line(diagnosis, has_failed=is_failure)),
+        colour=_choose_colour(diagnosis, is_failure=is_failure),
     )
     file.write(page.encode("utf-8", "replace"))
 
 
-def _count_checks(verdict: str, count: int) -> str:
-    """Return how many checks have a verdict. Of its words, only "holds" is a verb and needs a subject."""
-    if verdict == "holds":
-        return "1 check passed" if count == 1 else f"{count} checks passed"
-    return f"{count} {verdict}{'s' if verdict == 'exception' and count > 1 else ''}"
+def _choose_colour(diagnosis: Diagnosis, *, is_failure: bool) -> str:
+    """Return the verdict whose colour the header gets. Hazards and warnings are not green, although they pass."""
+    if diagnosis.problems:
+        return diagnosis.problems[0].heading.colour
+    return Heading.VIOLATED.colour if is_failure else diagnosis.heading.colour
 
 
 @cache
@@ -71,28 +72,22 @@ def _load_template() -> Any:
     environment = build_environment([FOLDER, ASSETS, FOLDER.parent])
     environment.globals |= {
         "as_json": _embed_json,
-        "brief": list_brief,
-        "count_checks": _count_checks,
         "counted": format_property_counts,
-        "end_sentence": end_sentence,
         "figure": _format_figure,
-        "format_guard": format_guard,
-        "has_own_start": has_own_start,
         "label_of": get_field_label,
-        "quote": quote,
-        "title_advice": title_advice,
-        "unchecked": list_unchecked,
+        "lines_max": LINES_MAX,
+        "name_place": name_place,
+        "state_fix": state_fix,
     }
     return environment.get_template("page.html")
 
 
 def _build_section(presenter: AnyPresenter) -> Section:
     """Return the section of a result."""
-    opening = compose_opening(presenter)
     if incidents := [violation for violation in presenter.violations if isinstance(violation, ManifestViolation)]:
-        return Section(presenter, opening, (), Picture(), incidents)
+        return Section(presenter, (), Picture(), incidents)
     steps = presenter.list_steps()
-    return Section(presenter, opening, steps, presenter.draw(steps))
+    return Section(presenter, steps, presenter.draw(steps))
 
 
 def _format_figure(value: object) -> str:
