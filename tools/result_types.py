@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, get_args, get_type_hints
 
 from msgspec import UNSET, Struct, json, structs
 
+from kubeproof.conformance.report.diagnosis import Diagnosis
 from kubeproof.conformance.run.details.kinds import KINDS
 from kubeproof.conformance.run.verdict import Details, Result
 
@@ -27,6 +28,12 @@ class Field(NamedTuple):
     type: Any
     is_optional: bool
     meaning: str
+
+
+DIAGNOSIS = Field(
+    "diagnosis", Diagnosis, True, "All that the text says about this result, also with `-v`. Its wording may change."
+)
+"""The command line adds it, since only a presenter knows it."""
 
 
 def _is_optional(type_: type[Struct], field: structs.FieldInfo) -> bool:
@@ -53,13 +60,15 @@ def list_common_fields() -> list[Field]:
     meanings = _read_docstrings(Result)
     types = get_type_hints(Result)
     del types["details"], types["gaps"], types["input_error"]  # `--json` has none of them under this name.
-    return [*(Field(name, type_, False, meanings.get(name, "")) for name, type_ in types.items()), *list_fields(Details)]
+    own = [Field(name, type_, False, meanings.get(name, "")) for name, type_ in types.items()]
+    return [*own, *list_fields(Details), DIAGNOSIS]
 
 
 def list_parts() -> list[type[Struct]]:
-    """Return the types that are nested in details, sorted by name."""
+    """Return the types that are nested in results, sorted by name."""
     parts = set()
     pending = [field.type for type_ in DETAILS for field in list_fields(type_)]
+    pending.append(Diagnosis)
     while pending:
         type_ = pending.pop()
         pending += get_args(type_)
@@ -72,7 +81,7 @@ def list_parts() -> list[type[Struct]]:
 def build_schema() -> dict[str, Any]:
     """Return the schema of one line of `--json`. Details may have further fields, since later releases add some."""
     common = list_common_fields()
-    _, definitions = json.schema_components(DETAILS)
+    _, definitions = json.schema_components([*DETAILS, Diagnosis])
     for type_ in [*DETAILS, *list_parts()]:
         definitions[type_.__name__] |= _describe_object(list_fields(type_))
     definitions["NoDetails"] = {

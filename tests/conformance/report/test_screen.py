@@ -1,0 +1,145 @@
+"""Every diagnosis is drawn in one shape, and no front end lacks a fact of it."""
+
+import json
+from io import BytesIO
+from itertools import count
+
+import pytest
+import yaml
+
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.report import write_report
+from kubeproof.conformance.report.diagnosis import Diagnosis, Fix, Note, Problem, make_table, merge
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.lines import fit
+from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.report.screen import format_screen
+from kubeproof.conformance.report.together import describe_as_json, format_plain_text
+from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.verdict import Result, Verdict
+
+BLOCKED = Problem(
+    Heading.VIOLATED,
+    "a drain never ends",
+    ids=("drain_ends",),
+    places=(Place("", "app.yaml", 32, quote="minAvailable: 2"),),
+    why=("no pod may be evicted",),
+    fixes=(Fix("run 3 replicas", Place("", "app.yaml", 8), ("+ replicas: 3",), is_tested=True), Fix("weaken the budget")),
+)
+PAUSED = Problem(Heading.HAZARD, "two leaders act", steps=("a is paused", "b becomes leader"))
+
+
+def test_the_worst_comes_first_and_each_fact_once():
+    first = Diagnosis((PAUSED, BLOCKED), passed=("rollout",), scope=("6 nodes",), counts=("9 states",))
+    second = Diagnosis((BLOCKED,), scope=("6 nodes",), notes=(Note("assumptions", ("images exist",)), Note("nothing")))
+    assert format_screen(merge([first, second]), has_failed=True, time="1.0 s") == [
+        "VIOLATED  a drain never ends [drain_ends]",
+        "  --> app.yaml:32 | minAvailable: 2",
+        "  why:  no pod may be evicted",
+        "  fix:  run 3 replicas (tested), at app.yaml:8",
+        "        + replicas: 3",
+        "        or weaken the budget",
+        "",
+        "HAZARD  two leaders act",
+        "  why:  1. a is paused",
+        "        2. b becomes leader",
+        "",
+        "ok:     rollout",
+        "scope:  6 nodes",
+        "FAILED: 1 problem, 1 hazard (9 states, 1.0 s). -v: assumptions",
+    ]
+
+
+@pytest.mark.parametrize(("has_failed", "last"), [(False, "passed with 1 hazard"), (True, "FAILED: 1 hazard")])
+def test_the_last_line_tells_whether_a_hazard_fails(has_failed, last):
+    assert format_screen(Diagnosis((PAUSED,)), has_failed=has_failed)[-1] == last
+
+
+def test_only_a_command_that_passes_starts_with_holds():
+    diagnosis = Diagnosis(passed=("rollout",))
+    assert format_screen(diagnosis, has_failed=False) == ["HOLDS  rollout", "", "passed"]
+    assert format_screen(diagnosis, has_failed=True) == ["ok:     rollout", "FAILED"]
+
+
+@pytest.mark.parametrize("width", [20, 200])
+def test_all_from_the_start_of_a_patch_is_that_patch(width):
+    diagnosis = Diagnosis((BLOCKED,), counts=("219 states", "Kubernetes 1.36"), patch=("---", "kind: PodDisruptionBudget"))
+    rows = [*fit(format_screen(diagnosis, has_failed=True), width)]
+    assert yaml.safe_load("\n".join(rows[rows.index("---") :])) == {"kind": "PodDisruptionBudget"}
+    assert rows[rows.index("---") + 3].startswith("# FAILED")
+
+
+def fill_every_text(text):
+    """Return a diagnosis that has a `text()` wherever it can, and more of each than the default output prints."""
+
+    def several():
+        return tuple(text() for _ in range(12))
+
+    def note():
+        return Note(text(), several(), make_table([several(), several()], text()), several())
+
+    steps = several()
+    places = tuple(Place(text(), text(), 1, text(), text()) for _ in range(7))
+    fixes = (Fix(text(), Place("", text(), 1), several()),)
+    problem = Problem(Heading.VIOLATED, text(), several(), places, several(), steps[:2], steps, fixes, text(), (note(),))
+    similar = Problem(Heading.VIOLATED, text(), is_similar=True)
+    table = make_table([several(), several()], text())
+    return Diagnosis((problem, similar), (table,), several(), several(), (note(),), several(), several())
+
+
+def draw_page(presenter):
+    file = BytesIO()
+    write_report(file, [presenter])
+    return file.getvalue().decode()
+
+
+def draw_text(presenter):
+    return format_plain_text([presenter], is_verbose=True)
+
+
+def draw_json(presenter):
+    return json.dumps(describe_as_json(presenter))
+
+
+@pytest.mark.parametrize(("draw", "markup"), [(draw_text, "\x1b"), (draw_json, "\x1b"), (draw_page, "<hostile>")])
+def test_a_front_end_has_every_text_as_text(draw, markup):
+    numbers = count()
+    diagnosis = fill_every_text(lambda: f"fact{next(numbers)}x{markup}")
+
+    class Filled(Presenter):
+        def diagnose(self):
+            return diagnosis
+
+    drawn = draw(Filled(Result("a", "check", Verdict.VIOLATED)))
+    assert [number for number in range(next(numbers)) if f"fact{number}x" not in drawn] == []
+    assert markup not in drawn
+
+
+def test_the_last_line_names_what_the_default_output_lacks():
+    last = format_screen(fill_every_text(lambda: "notes"), has_failed=True)[-1]
+    assert last.endswith("-v: all steps, all cited lines, notes, similar problems")
+
+
+def test_several_inputs_are_told_apart():
+    results = Result("a", "check", Verdict.HOLDS, message="3 votes"), Result("b", "check", Verdict.VIOLATED, "kept", "a loss")
+    assert format_plain_text([*map(Presenter, results)]).splitlines() == [
+        "VIOLATED  a loss [kept]",
+        "  --> b",
+        "",
+        "ok:     a: 3 votes",
+        "FAILED: 1 problem (1 of 2 checks passed, 0.0 s)",
+    ]
+
+
+def test_an_interrupted_command_prints_what_it_has_found(capsys):
+    report = Report(as_json=False)
+
+    def take():
+        yield report.take(Result("b", "check", Verdict.VIOLATED, "kept", "a loss"))
+        raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        report.end(take())
+    first, *_, last = capsys.readouterr().out.splitlines()
+    assert first == "VIOLATED  a loss [kept]"
+    assert last.startswith("FAILED: 1 problem, 1 incomplete check")
