@@ -43,6 +43,7 @@ from kubeproof.conformance.run.format import (
     Rejected,
     WholeFormat,
     cite_finding,
+    stop_at_rejection,
 )
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
@@ -57,6 +58,7 @@ from kubeproof.conformance.run.ndjson import (
     read_chunks,
 )
 from kubeproof.conformance.run.run import Event, RunReader
+from kubeproof.conformance.run.unread import UnreadKeys
 from kubeproof.conformance.run.verdict import InvalidInput, Result, shortened
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
@@ -68,9 +70,12 @@ _BEFORE_FALLBACK = 1 << 20
 """A trace may begin after so many bytes of an ordinary log."""
 _JSON_ARRAY = re.compile(rb"\[\s*[\[{\]]")
 """Many loggers start a line with a bracket, too."""
+_PYTHON_DICT = re.compile(rb"^[^{\n]*\{'\w+': ", re.MULTILINE)
+NOT_AN_ARRAY = "expected one JSON object a line, got an array: convert it with `jq -c '.[]'`"
 NEEDS_RESPONSES = "expected recorded responses of an API server, a scheduler or controllers with --release"
 READABLE = "a log of Kubernetes or etcd, a trace of Raft, a history of clients, or a file that kubeproof has saved"
 OF_CLUSTER = "audit events of requests for objects, events of a watch, or lines about leaders or errors"
+_CONTENTS = {"kubernetes": OF_CLUSTER, "raft-facts": 'lines of JSON, in double quotes, with the keys "node" and "fact"'}
 SHOWN_BYTES = 60
 """The part of an unknown file's first line that a message shows."""
 
@@ -263,6 +268,18 @@ def check_input(
     all_violations: bool = False,
 ) -> Result:
     """Check one input. `detect` returns its format and how to open it, and is called here so that its errors get a verdict."""
+    unread = UnreadKeys()
+    with unread.collect():
+        result = _reach_verdict(subject, format_, detect, limits, all_violations=all_violations)
+    if warnings := unread.list_warnings():
+        warnings += result.get_details(CheckDetails).warnings or ()
+        return replace(result, details=result.details | CheckDetails(warnings=warnings))
+    return result
+
+
+def _reach_verdict(
+    subject: str, format_: str | None, detect: Callable[[], tuple[str, Open]], limits: Limits, *, all_violations: bool
+) -> Result:
     started = time.perf_counter()
     OPEN_ARCHIVES.clear()
     details = CheckDetails(format=format_, events=0, line=None, evidence=[], assumptions=0, properties={})
@@ -301,7 +318,7 @@ def _compose_message(decision: Decision, remarks: Sequence[str]) -> str:
 
 def _require_content(subject: str, trace: CheckedTrace, format_: str) -> None:
     if not trace.events and not trace.account.gaps:
-        expected = OF_CLUSTER if format_ == "kubernetes" else "a history of at least one operation"
+        expected = _CONTENTS.get(format_, "a history of at least one operation")
         raise InvalidInput(subject, None, f"expected {expected}, found none")
     if trace.account == Account():
         raise InvalidInput(subject, None, "expected something that a property is about, found nothing")
@@ -310,7 +327,15 @@ def _require_content(subject: str, trace: CheckedTrace, format_: str) -> None:
 def _describe_whole(subject: str, trace: CheckedTrace) -> CheckDetails:
     """Return the details of a trace that was checked as a whole."""
     violations = [
-        PropertyViolation(each.property, cite_finding(each), [*each.evidence], each.guard or UNSET, each.advice or UNSET)
+        PropertyViolation(
+            each.property,
+            cite_finding(each),
+            [*each.evidence],
+            each.guard or UNSET,
+            each.advice or UNSET,
+            each.cause or UNSET,
+            each.is_hazard or UNSET,
+        )
         for each in trace.violations
     ]
     evidence = violations[0].evidence if violations else []
@@ -358,6 +383,8 @@ def _check_stream(
         account.outside = {name: why for name, why in checker.not_judged().items() if name not in account.checked}
     details = CheckDetails()
     if rejections:
+        if rejections[-1].is_last or not all_violations:
+            stop_at_rejection(account)
         details |= rejections[0].details(subject)
         if all_violations:
             details.violations = [_describe_rejection(subject, each) for each in rejections]
@@ -476,6 +503,8 @@ def _recognise(path: str, format_: str | None, limits: Limits, chunks: Iterator[
             for text, unwrap in list_unwrappings(line):
                 for row in rows:
                     if row.recognises(text):
+                        if _JSON_ARRAY.match(first) and _JSON_ARRAY.match(line.lstrip()) and line.rstrip().endswith(b"]"):
+                            raise InvalidInput(path, 1, NOT_AN_ARRAY)
                         return row, text, unwrap(chain((b"\n" * lines_read + block,), blocks))
         if fallback is None:
             fallback = next((each for each in whole if each.accepts(block)), None)
@@ -496,8 +525,13 @@ def _explain_unknown_format(path: str, rows: list[Format], whole: list[WholeForm
     That is the problem in a Run's header if it looks like one, how files of the chosen format start, or the kinds of
     file that are read.
     """
-    if _JSON_ARRAY.match(first) or first.split(b"\n", 1)[0].rstrip() == b"{":
-        return InvalidInput(path, 1, "expected one JSON object a line, got one on many lines or an array (jq -c writes lines)")
+    if _JSON_ARRAY.match(first):
+        return InvalidInput(path, 1, NOT_AN_ARRAY)
+    if first.split(b"\n", 1)[0].rstrip() == b"{":
+        return InvalidInput(path, 1, "expected one JSON object a line, got one on many lines: convert it with `jq -c .`")
+    if printed := _PYTHON_DICT.search(first):
+        number = 1 + count_newlines(first[: printed.start()])
+        return InvalidInput(path, number, "expected JSON, got a dict as Python prints it: write `print(json.dumps(record))`")
     systems = [row.system for row in rows if row.system is not None]
     if systems and first.startswith((b'{"kubeproof"', b'{"action"')):
         header = RunReader[Event](path, Event, iter((first,))).header

@@ -70,6 +70,10 @@ class Finding(NamedTuple, Generic[ObjectT_co, EvidenceT_co]):
     advice: str = ""
     """What to do about it, for output only."""
     excuse: Excuse[Any] | None = None
+    cause: str = ""
+    """Why it has happened, for output only."""
+    is_hazard: bool = False
+    """Whether its evidence shows a cause that the system allows, such as a second leader. It fails the result even so."""
 
 
 AnyFinding = Finding[Hashable, object]

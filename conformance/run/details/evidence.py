@@ -56,7 +56,11 @@ class PropertyViolation(Struct):
     guard: FailedGuard | UnsetType = UNSET
     """The guard that forbids it, if a specification has one."""
     advice: str | UnsetType = UNSET
-    """Whether the system allows it, and what to do."""
+    """What to do about it."""
+    cause: str | UnsetType = UNSET
+    """Why it has happened."""
+    is_hazard: bool | UnsetType = UNSET
+    """True if the evidence shows a cause that Kubernetes allows, such as a second scheduler."""
 
 
 class EvidenceDetails(Details, kw_only=True):
