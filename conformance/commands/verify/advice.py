@@ -12,7 +12,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.scenario import load, load_in_default_release, select_release
 from kubeproof.impl.release import DEFAULT_RELEASE
 
-FIND_MISTAKE = "this check ships with kubeproof, so look for the mistake in what has changed there"
+FIND_MISTAKE = "look for the mistake in what has changed in kubeproof, since this check ships with it"
 
 
 def present_shipped(result: Result) -> AnyPresenter:
@@ -21,9 +21,9 @@ def present_shipped(result: Result) -> AnyPresenter:
     if result.verdict is not Verdict.VIOLATED:
         return presenter
     if isinstance(result.details, ExplorationDetails):
-        presenter.next_step = f"next: `{format_explore_command(result.subject)}` repeats this search, and says what to do"
+        presenter.next_step = f"run `{format_explore_command(result.subject)}`, which repeats this search and says what to do"
     elif result.kind in ("check", "interaction", "simulation"):
-        presenter.next_step = f"next: {FIND_MISTAKE}"
+        presenter.next_step = FIND_MISTAKE
     return presenter
 
 

@@ -1,17 +1,17 @@
 """`kubeproof verify`: the one command for CI, which runs every check that a repository's configuration names.
 
-job.py makes the jobs, and summary.py formats their summary. Without a configuration, it checks kubeproof's own
-proofs, scenarios and traces instead (shipped.py).
+job.py makes the jobs. Without a configuration, it checks kubeproof's own proofs, scenarios and traces instead (shipped.py),
+and overview.py sums them up.
 """
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable, Iterable
+import sys
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from itertools import groupby
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, BinaryIO
 
 import click
 
@@ -25,34 +25,22 @@ from kubeproof.conformance.cli.options import (
     out_option,
     release_option,
 )
-from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.output import Diagnose, Report, print_note
+from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.job import Job
-from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_patches
-from kubeproof.conformance.commands.prove.text import count_conditional
-from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.commands.verify.options import VerifyOptions
-from kubeproof.conformance.commands.verify.parts import format_parts, list_properties
-from kubeproof.conformance.commands.verify.summary import (
-    GROUP_NAMES,
-    format_ending,
-    format_group,
-    format_kept,
-    format_passed,
-    format_total,
-    list_caveats,
-    list_checks,
-    list_single_failures,
-    write_summary,
-)
+from kubeproof.conformance.commands.verify.summary import write_summary
 from kubeproof.conformance.report.presenter import AnyPresenter
+from kubeproof.conformance.report.together import diagnose_all
 from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_position
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
+
+UNCONFIGURED = "found no configuration, so this checks kubeproof itself, not your repository; run `kubeproof init`"
 
 
 @click.command(cls=Command, manual="ci.md")
@@ -88,92 +76,51 @@ def verify(
     from kubeproof.conformance.commands.verify.job import Verification, check_shipped, choose_project
 
     options = fill_options(VerifyOptions, values | {"time_limit": report.time_limit, "memory_limit": report.memory_limit})
-    if summary:
-        file = click.get_current_context().with_resource(write_atomically(summary, "--summary"))
-        report = replace(report, files=(*report.files, (write_summary, file)))
+    file = click.get_current_context().with_resource(write_atomically(summary, "--summary")) if summary else None
     execution = report.make_execution(jobs, cluster, out)
     project = choose_project(options)
     if project is None:
-        return print_groups(check_shipped(options, execution), report)
+        if not options.shipped:
+            print_text([UNCONFIGURED], sys.stderr if report.as_json else sys.stdout)
+        skipped: list[str] = []
+        if not report.as_json:  # The text has these remarks in its scope.
+            execution = execution._replace(tell=skipped.append)
+        groups = check_shipped(options, execution)
+        return print_groups(groups, report, file, skipped, is_requested=options.shipped)
     verification = Verification(project, options, execution)
     report = replace(report, time_limit=verification.time_limit, memory_limit=verification.memory_limit)
-    # Requirements are applied when a result is printed, so also to one that an interrupted run has left.
+    # Requirements are applied when a result is taken, so also to one that an interrupted run has left.
     report = replace(report, required=verification.make_requirements(report.required.properties))
-    print_jobs = _print_each if report.as_json or report.verbose else _print_summary
-    code = print_jobs(report, verification.generate_jobs(), verification.limits)
+    code = _end(report, _run_jobs(report, verification.generate_jobs(), verification.limits), diagnose_all, file)
     verification.end(code)
     return code
 
 
-def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report) -> int:
-    """Print a line for each group of what ships, the table of parts, and the failures. JSON and `-v` have each result."""
+def print_groups(
+    groups: Iterable[tuple[str, Iterable[Result]]],
+    report: Report,
+    summary: BinaryIO | None = None,
+    skipped: Sequence[str] = (),
+    *,
+    is_requested: bool = True,
+) -> int:
+    """Wait for each group of what ships, print their overview, and return the exit code."""
     from kubeproof.conformance.commands.verify.advice import present_shipped
+    from kubeproof.conformance.commands.verify.overview import Overview
 
-    presenters: list[AnyPresenter] = []
-    if report.as_json or report.verbose:
-        presenters = [report.print(result, present_shipped) for _, group in groups for result in group]
-        report.print_lines(format_parts([presenter.result for presenter in presenters]))
-    else:
-        for name, group in groups:
-            pending = (present_shipped(report.required.apply(result)) for result in group)
-            presenters += _print_group(name, pending, report, time.perf_counter(), has_caveats=False)
-        report.print_lines(format_parts([presenter.result for presenter in presenters]))
-        has_limit = report.time_limit is not None or report.memory_limit is not None  # Then the last lines name it.
-        for presenter in presenters:
-            if has_limit and _is_only_stopped(presenter.result):
-                report.omitted["stopped check"] += 1
-                report.annotate(presenter)
-            elif not presenter.has_passed:
-                report.show(presenter)
-    report.print_lines([format_total([presenter.result for presenter in presenters])])
-    return report.end(presenters)
+    overview = Overview(None if report.as_json else print_note, is_requested, skipped)
+    take = partial(report.take, present=present_shipped)
+    taken = (presenter for name, results in groups for presenter in overview.follow_group(name, map(take, results)))
+    return _end(report, taken, overview.diagnose, summary)
 
 
-def _is_only_stopped(result: Result) -> bool:
-    """Whether a limit is all that a result has to tell. Once the time is up, hundreds are like that."""
-    causes = {gap.kind for gap in result.gaps} - {GapKind.STOPPED}  # A search also lists what the limit has left open.
-    return result.verdict is Verdict.UNKNOWN and causes == {GapKind.LIMIT}
+def _run_jobs(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]) -> Iterator[AnyPresenter]:
+    for number, job in enumerate(jobs, 1):
+        show_position(f"check {number:,}")
+        yield report.take(job.run(limits()), job.present)
 
 
-def _print_each(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]) -> int:
-    presenters = [report.print(job.run(limits()), job.present) for job in jobs]
-    results = [presenter.result for presenter in presenters]
-    report.print_lines([*format_closing_notes(results, is_configured=True), *format_patches(results)])
-    return report.end(presenters)
-
-
-def _print_summary(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]) -> int:
-    """Run the jobs of a user's repository, with a group for each kind, and return the exit code."""
-    presenters: list[AnyPresenter] = []
-    started = time.perf_counter()  # Manifests are explored when their first job is requested.
-    for kind, group in groupby(jobs, lambda job: job.kind):
-        pending = (job.present(report.required.apply(job.run(limits()))) for job in group)
-        presenters += _print_group(GROUP_NAMES.get(kind, kind), pending, report, started, has_caveats=True)
-        started = time.perf_counter()
-    for presenter in list_single_failures(presenters):
-        report.show(presenter)
-    results = [presenter.result for presenter in presenters]
-    report.omitted["passed check"] += sum(present(result).has_passed for result in list_checks(results))
-    report.annotate(*[presenter for presenter in presenters if presenter.result.kind == "failover"])
-    report.print_lines(format_ending(results))
-    return report.end(presenters, format_patches(results))
-
-
-def _print_group(
-    name: str, pending: Iterable[AnyPresenter], report: Report, started: float, *, has_caveats: bool
-) -> list[AnyPresenter]:
-    """Wait for the results of a group, print its line, and return them."""
-    presenters = []
-    show_position(name)
-    for presenter in pending:
-        presenters.append(presenter)
-        show_position(f"{name}, part {len(presenters) + 1}")
-    results = [presenter.result for presenter in presenters]
-    if has_caveats:
-        remarks = filter(None, [count_conditional(results), *list_caveats(results)])
-    else:
-        remarks = filter(None, [format_kept(results), count_conditional(list_properties(results))])
-    report.print_lines([format_group(name, results, time.perf_counter() - started, remarks, shows_hazards=has_caveats)])
-    if has_caveats:
-        report.print_lines(format_passed(presenters))
-    return presenters
+def _end(report: Report, taken: Iterable[AnyPresenter], diagnose: Diagnose, summary: BinaryIO | None) -> int:
+    if summary:
+        report = replace(report, files=(*report.files, (partial(write_summary, diagnose=diagnose), summary)))
+    return report.end(taken, diagnose)

@@ -63,10 +63,6 @@ def check_shipped(options: VerifyOptions, execution: Execution) -> Iterator[tupl
     from kubeproof.conformance.commands.verify.shipped import describe_skipped, run_groups
 
     execution.keep_runs()
-    if not options.shipped:
-        execution.tell(
-            f"found no {OWN_FILE} or {TABLE}, so this checks kubeproof itself; for your files, run `kubeproof init` first"
-        )
     if line := describe_skipped(is_quick=options.quick):
         execution.tell(line)
     limits = Limits(options.time_limit, options.memory_limit, is_for_all=True)

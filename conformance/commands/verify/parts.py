@@ -6,18 +6,17 @@ one of the part's specifications. Its real traces were checked against one of th
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from fnmatch import fnmatch
 from typing import NamedTuple
 
-from kubeproof.conformance.commands.prove.text import list_unmet
-from kubeproof.conformance.commands.verify.summary import format_kept
-from kubeproof.conformance.report.tables import tabulate
+from kubeproof.conformance.report.diagnosis import Note, Table, make_table
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 
 class Part(NamedTuple):
@@ -108,47 +107,59 @@ PAUSED_LEADERS = (
     "scripted-paused-balancers",
 )
 """For each component of docs/during-a-failover.md, a scenario with a paused leader. `--quick` always explores these, too."""
-HEADS = ("part", "proofs about", "proven", "conditional", "states", "real traces", "explored failure")
-LEGEND = (
-    "proven: properties that Z3 has proven for any size; conditional: those of them whose assumptions real clusters can break",
-    "states: of the reference, with each step checked against these specifications",
-    "real traces: of etcd and Kubernetes, checked against these specifications or the reference",
-    "for what is proven without fencing, run `kubeproof help during-a-failover.md`",
-)
+HEADS = ("part", "proven", "conditional", "states", "real traces", "explored failure")
 
 
-def format_parts(results: Sequence[Result]) -> list[str]:
-    """Return the lines of the table and of its legend."""
-    rows = [_make_row(part, results) for part in PARTS]
-    heads = [*HEADS]
-    if any(len(row) > len(HEADS) for row in rows):
-        heads.append("proofs")
-    return ["", *tabulate([heads, *rows], heads=1, right=range(2, 6), narrowest=12), *LEGEND, ""]
+def tabulate_parts(results: Sequence[Result]) -> Table:
+    """Return a row for each part."""
+    return make_table([HEADS, *[_make_row(part, results) for part in PARTS]], right=range(1, 5))
+
+
+def note_topics() -> Note:
+    """Return what the proofs of each part are about."""
+    return Note("topics", tuple(f"{part.name}: {part.topics}" for part in PARTS))
+
+
+def list_totals(results: Sequence[Result]) -> Iterator[str]:
+    """Yield what the columns mean, with their totals. A search or a trace that is about several parts counts once."""
+    passed = [*filter(None, results)]
+    if proven := len(_list_properties(passed)):
+        yield f"Z3 has proven {proven:,} {'property' if proven == 1 else 'properties'} of the specifications, for any size"
+    if states := sum(max(_count_states(part, result) for part in PARTS) for result in passed):
+        yield f"the specifications allow each step of the reference, in {format_count(states, 'state')} of small clusters"
+    if traces := {file for result in passed for part in PARTS for file in _list_traces(part, result)}:
+        yield f"the specifications or the reference agree with {format_count(len(traces), 'real trace')} of etcd and Kubernetes"
+
+
+def list_conditions(results: Sequence[Result]) -> Iterator[str]:
+    """Yield how many of the proven properties are no guarantee of a release."""
+    if count := sum(map(_is_conditional, _list_properties(results))):
+        yield f"real clusters can break the assumptions of {format_count(count, 'conditional proof')}"
+        yield "`kubeproof help during-a-failover.md` says what is proven without fencing"
 
 
 def _make_row(part: Part, results: Sequence[Result]) -> list[str]:
     proofs = [result for result in results if _is_property_of(part, result)]
-    conditional = [result for result in proofs if list_unmet(result)]
     passed = [*filter(None, results)]
     states = {result.subject: _count_states(part, result) for result in passed}
     traces = {file for result in passed for file in _list_traces(part, result)}
-    row = [
+    return [
         part.name,
-        part.topics,
         f"{sum(map(bool, proofs))} of {len(proofs)}",
-        f"{len(conditional)}",
+        f"{sum(map(_is_conditional, proofs))}",
         f"{sum(states.values()):,}",
         f"{len(traces)}",
-        part.failure if states.get(part.scenario) else f"{part.scenario} has not passed",
+        part.failure if states.get(part.scenario) else "its search has not passed",
     ]
-    if kept := format_kept(proofs):
-        row.append(kept)
-    return row
 
 
-def list_properties(results: Sequence[Result]) -> list[Result]:
+def _list_properties(results: Sequence[Result]) -> list[Result]:
     """Return the results that the table counts as properties, without those of links and controls."""
     return [result for result in results if any(_is_property_of(part, result) for part in PARTS)]
+
+
+def _is_conditional(proof: Result) -> bool:
+    return bool(proof) and any(hypothesis.unmet for hypothesis in proof.get_details(ProofDetails).hypotheses or ())
 
 
 def _is_property_of(part: Part, result: Result) -> bool:

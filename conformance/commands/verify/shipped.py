@@ -91,7 +91,7 @@ def describe_skipped(*, is_quick: bool = False) -> str | None:
     """Say in one line what is not checked; None if all is."""
     if is_quick:
         share = f"{len(read_selection())} of {len(checks.list_all())}"
-        return f"--quick runs all proofs without their controls, and {share} replays, explorations and simulations"
+        return f"--quick runs all proofs without their controls, and {share} other checks"
     missing = {name: str(scenario.node) for name in NODE_SCENARIOS if find_skip_reason(scenario := load(name))}
     if not missing:
         return None

@@ -1,0 +1,117 @@
+"""Tells the hundreds of results of `kubeproof verify --shipped` on one screen.
+
+Only a failure is diagnosed by its presenter. What has passed is counted, mainly in the table of parts.py.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+
+from kubeproof.conformance.commands.verify import parts
+from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, make_table, merge, name_input
+from kubeproof.conformance.report.fields import get_kept_time
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.presenter import AnyPresenter, count_passed
+from kubeproof.conformance.report.problems import list_gap_reasons, make_fixes
+from kubeproof.conformance.report.together import diagnose_all, format_time, has_failed
+from kubeproof.conformance.run.gaps import GapKind, name_reached_limits
+from kubeproof.conformance.run.progress import is_progress_shown, show_position
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+
+
+@dataclass
+class Overview:
+    """One run of the checks that ship."""
+
+    tell: Callable[[str], None] | None
+    """It reports each finished group to a log, which has no progress line."""
+    is_requested: bool = True
+    """Otherwise the configuration is missing, and the user may believe that the repository was checked."""
+    skipped: Sequence[str] = ()
+    """What the run omits."""
+    _groups: list[tuple[str, str, str]] = field(default_factory=list, init=False)
+
+    def follow_group(self, name: str, pending: Iterable[AnyPresenter]) -> Iterator[AnyPresenter]:
+        """Yield the results of a group, and show how far it is."""
+        started = time.perf_counter()
+        presenters = []
+        show_position(name)
+        for presenter in pending:
+            presenters.append(presenter)
+            yield presenter
+            show_position(f"{name}, part {len(presenters) + 1}")
+        passed = count_passed(presenters)
+        spent = format_time(presenters, time.perf_counter() - started)
+        self._groups.append((name, passed, spent))
+        if self.tell and not is_progress_shown():
+            self.tell(f"{name}: {passed} ({spent})")
+
+    def diagnose(self, presenters: Sequence[AnyPresenter]) -> Diagnosis:
+        """Return the failures, and the evidence for each part of the control plane."""
+        results = [presenter.result for presenter in presenters]
+        stopped = [*filter(_is_only_stopped, presenters)]
+        failed = [presenter for presenter in presenters if not presenter.has_passed and not _is_only_stopped(presenter)]
+        groups = Note("groups", table=make_table(self._groups, heads=0))
+        overview = Diagnosis(
+            problems=(_describe_stopped(stopped),) if stopped else (),
+            tables=(parts.tabulate_parts(results),),
+            passed=tuple(parts.list_totals(results)),
+            scope=(*parts.list_conditions(results), *self.skipped, _state_kept(results)),
+            notes=(parts.note_topics(), groups, Note("checks", tuple(map(_state_check, presenters)))),
+            counts=(self._count_checks(presenters),),
+        )
+        return merge([_diagnose_failures(failed), overview])
+
+    def _count_checks(self, presenters: Sequence[AnyPresenter]) -> str:
+        if not self.is_requested:
+            return "kubeproof itself; your repository was not checked"
+        if has_failed(presenters):
+            return count_passed(presenters)
+        return format_count(len(presenters), "check")
+
+
+def _diagnose_failures(failed: Sequence[AnyPresenter]) -> Diagnosis:
+    diagnosis = diagnose_all(failed)
+    subjects = {presenter.result.subject for presenter in failed}
+    if len(subjects) == 1:  # A presenter does not name the only input, but here the user has not chosen it.
+        diagnosis = name_input(diagnosis, subjects.pop())
+    return Diagnosis(diagnosis.problems, notes=diagnosis.notes)
+
+
+def _is_only_stopped(presenter: AnyPresenter) -> bool:
+    """Return whether the user's limit is all that a result has to tell. Once the time is up, hundreds are like that."""
+    result = presenter.result
+    causes = {gap.kind for gap in result.gaps} - {GapKind.STOPPED}  # A search also lists what the limit has left open.
+    return bool(presenter.given_limits) and result.verdict is Verdict.UNKNOWN and causes == {GapKind.LIMIT}
+
+
+def _describe_stopped(stopped: Sequence[AnyPresenter]) -> Problem:
+    gaps = [gap for presenter in stopped for gap in presenter.result.gaps]
+    limits = name_reached_limits(gaps, stopped[0].given_limits)
+    return Problem(
+        Heading.UNKNOWN,
+        f"a limit has stopped {format_count(len(stopped), 'check')}",
+        why=(list_gap_reasons(gaps)[0],),
+        fixes=make_fixes(limits and f"run it again with a higher {limits}"),
+    )
+
+
+def _state_kept(results: Sequence[Result]) -> str:
+    """Say how many results come from the cache. If all do, the last line tells that."""
+    times = [*filter(None, map(get_kept_time, results))]
+    if len(times) in (0, len(results)):
+        return ""
+    oldest = datetime.fromisoformat(min(times))
+    return f"the cache has supplied {len(times):,} of {len(results):,} results, the oldest of {oldest:%Y-%m-%d %H:%M} UTC"
+
+
+def _state_check(presenter: AnyPresenter) -> str:
+    result = presenter.result
+    text = f"{result.subject}: {result.message or presenter.heading.word}"
+    if counts := ", ".join(presenter.list_counts()):
+        text += f" ({counts})"
+    return text
