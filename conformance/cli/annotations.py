@@ -6,9 +6,9 @@ true, on stderr, where they do not mix with `--json`.
 
 from __future__ import annotations
 
-from kubeproof.conformance.cli.repository import locate_finding, relate_to_root
-from kubeproof.conformance.cli.sarif import LEVELS
-from kubeproof.conformance.report.annotations import collect_annotations, collect_warnings
+from kubeproof.conformance.cli.alerts import list_alerts
+from kubeproof.conformance.cli.repository import relate_to_root
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.run.terminal import escape, get_unescaped_stderr
 
@@ -17,15 +17,11 @@ ESCAPED_IN_PROPERTIES = {**ESCAPED, ":": "%3A", ",": "%2C"}
 
 
 def annotate(*presenters: AnyPresenter) -> None:
-    """Print an annotation for each finding of the results that do not hold, and for each warning."""
-    for presenter, place, story, events in collect_annotations(presenters):
-        finding = presenter.result
-        title = ": ".join(text for text in (finding.verdict.value, finding.property) if text)
-        event = f" on {', '.join(events)}" if events else ""
-        text = "\n".join([finding.message or finding.subject, *story])
-        _print_command(LEVELS[presenter.ci_verdict], *locate_finding(presenter, place), title + event, text)
-    for place, presenter in collect_warnings(presenters).items():
-        _print_command("warning", *locate_finding(presenter, place), "warning", place.what)
+    """Print an annotation for each cause of a failure, and for each warning. A hazard would mark every pull request."""
+    for alert in list_alerts(presenters):
+        if alert.problem.heading is not Heading.HAZARD:
+            title = ": ".join(filter(None, (alert.category, ", ".join(alert.problem.ids))))
+            _print_command(alert.level, *alert.locate(), title, alert.format_message())
 
 
 def _print_command(level: str, path: str, line: int, title: str, text: str) -> None:

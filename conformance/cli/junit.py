@@ -1,6 +1,6 @@
 """Writes results as JUnit XML for `--junit`, which most CI systems display as a test report.
 
-Each result is a test case, with the text that the terminal would print. `violated` is a failure; `invalid` and `unknown` are
+Each result is a test case, with the text that `-v` would print for it. `violated` is a failure; `invalid` and `unknown` are
 errors. A mutant that is refuted as expected passes, and a missing expected violation fails.
 """
 
@@ -10,11 +10,11 @@ from collections.abc import Sequence
 from typing import BinaryIO
 from xml.etree import ElementTree
 
-import click
-
-from kubeproof.conformance.cli.repository import locate_finding, relate_to_root
+from kubeproof.conformance.cli.alerts import list_alerts
+from kubeproof.conformance.cli.repository import relate_to_root
+from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.report.presenter import AnyPresenter
-from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.terminal import escape
 from kubeproof.conformance.run.verdict import Verdict
 
@@ -27,19 +27,24 @@ def write_junit(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
     outcomes = [OUTCOMES.get(presenter.ci_verdict) for presenter in presenters]
     counts = {f"{outcome}s": str(outcomes.count(outcome)) for outcome in ("failure", "error")}
     suite = ElementTree.Element("testsuite", {"name": "kubeproof", "tests": str(len(presenters)), "time": seconds, **counts})
-    for presenter, outcome in zip(presenters, outcomes, strict=True):
-        result = presenter.result
-        name = make_printable(presenter.title)
-        time = f"{result.seconds:.3f}"
-        case = ElementTree.SubElement(suite, "testcase", classname=f"kubeproof.{result.kind}", name=name, time=time)
-        text = escape("\n".join(map(click.unstyle, presenter.format_alone())))
-        first = presenter.list_annotations()[0]
-        if first.place is not None:
-            path, line = locate_finding(first.presenter, first.place)
-            case.attrib |= {"file": make_printable(relate_to_root(path)), "line": str(line)}
-        if outcome is None:
-            ElementTree.SubElement(case, "system-out").text = text
-        else:
-            what = ": ".join(make_printable(text) for text in (result.property, result.message) if text)
-            ElementTree.SubElement(case, outcome, type=result.verdict.value, message=what).text = text
+    suite.extend(map(_make_case, presenters))
     ElementTree.ElementTree(suite).write(file, encoding="utf-8", xml_declaration=True)
+
+
+def _make_case(presenter: AnyPresenter) -> ElementTree.Element:
+    result = presenter.result
+    name = make_printable(presenter.title)
+    case = ElementTree.Element("testcase", classname=f"kubeproof.{result.kind}", name=name, time=f"{result.seconds:.3f}")
+    text = escape(format_plain_text([presenter], is_verbose=True))
+    if presenter.has_passed:
+        ElementTree.SubElement(case, "system-out").text = text
+        return case
+    failure = ElementTree.SubElement(case, OUTCOMES[presenter.ci_verdict], type=result.verdict.value)
+    failure.text = text
+    if alerts := list_alerts([presenter]):
+        worst = alerts[0]
+        failure.set("message", make_printable(": ".join([*worst.problem.ids[:1], worst.problem.sentence])))
+        if worst.problem.places:
+            path, line = worst.locate()
+            case.attrib |= {"file": make_printable(relate_to_root(path)), "line": str(line)}
+    return case
