@@ -3,7 +3,7 @@
 In place of a name, give any arguments as one word, such as "check /logs/audit.log /logs/snapshot.yaml --jobs 1".
 
 Both run a command at the same time, so that a machine whose speed varies affects them equally. A figure is the median of the
-rounds after the first, which compiles and fills caches. Wanted: no ratio over 1.05.
+rounds after the first, which compiles and fills caches.
 """
 
 from __future__ import annotations

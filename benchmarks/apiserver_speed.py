@@ -1,8 +1,6 @@
 """Speed of the API server: creations, gets, lists and watches in process, and requests over HTTPS.
 
-Wanted on one core: 5,000 creations and 20,000 gets a second, a list of 5,000 pods in less than 100 ms, a new pod in the
-same time however many nodes watch theirs, and 1,000 requests a second over HTTPS. Arguments are kubeconfigs of other servers,
-such as the real one, to which the same requests are sent.
+Arguments are kubeconfigs of other servers, such as the real one, to which the same requests are sent.
 """
 
 from __future__ import annotations

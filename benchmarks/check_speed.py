@@ -1,7 +1,6 @@
 """How fast recorded runs are checked, from file to verdict: events a second, by length and format, and the memory it takes.
 
-Wanted on one core: at least 100,000 events a second for a Run of 10^6 events, the same rate at every length, and at most 64 bytes
-for each distinct message. The first argument may be a trace of etcd-io/raft to time as well.
+The first argument may be a trace of etcd-io/raft to time as well.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """What the default run of `kubeproof conform apiserver` costs, on the kube-apiserver and etcd of the PATH.
 
-Wanted: under five minutes by the clock on two cores, and less processor time in this process (clients, proxies and checker)
-than in its children (the API servers and etcd). The exit code is 1 if the result does not hold.
+It prints the time by the clock, and the processor time of this process (clients, proxies and checker) and of its children (the
+API servers and etcd). The exit code is 1 if the result does not hold.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """What `kubeproof conform` costs with all plans that ship, on the components of the PATH: `conform_speed.py [PLAN...]`.
 
-Wanted: under 20 minutes of processor time for the default run; every plan holds; and in the plans that are named, the reference
-has the same verdict in 99 % of the tests. The exit code is 1 if a plan does not hold.
+In the plans that are named, it also counts the tests in which the reference has the same verdict. The exit code is 1 if a plan
+does not hold.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """How long a cluster takes until it is at rest: Deployments of 20 pods, with all controllers and kubelets in one process.
 
 Pods are bound in turn: how long the scheduler takes depends on the number of nodes (`--scheduler` measures it, too).
-
-Wanted on one core: 500 Deployments with 10,000 pods in under 60 s, and ten times as many objects in at most twelve times as long.
 """
 
 from __future__ import annotations

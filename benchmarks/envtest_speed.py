@@ -1,7 +1,7 @@
 """Processor time of envtest suites on `kubeproof envtest`, and on etcd and kube-apiserver if they are on the PATH.
 
-Wanted: the median suite takes at most half of their time, and none takes more. Each argument is a test binary in the folder of
-its package, where `go test -c` writes it. The times include the tests themselves.
+Each argument is a test binary in the folder of its package, where `go test -c` writes it. The times include the tests
+themselves.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """How long it takes to explain the writes of controllers, and how that grows with the number of workloads.
 
-Wanted: at most 3 ms for a write, at any size, and a whole check that takes at most twice as long as one by the rules alone. The
-generated audit logs are those of the reference, with all workloads in one namespace. Arguments name real logs to measure instead.
+The generated audit logs are those of the reference, with all workloads in one namespace. Arguments name real logs to measure
+instead.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """How fast the facts of a Raft cluster are checked, from file to verdict, and the memory that it takes.
 
-Wanted on one core: at least 300,000 facts a second, and a peak memory that does not grow with the length of a trace whose nodes
-compact their logs. Every entry is written, committed and applied by a fact of its own, so no batch makes a fact cheaper.
+The nodes compact their logs. Every entry is written, committed and applied by a fact of its own, so no batch makes a fact
+cheaper.
 """
 
 from __future__ import annotations

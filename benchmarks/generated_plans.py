@@ -1,7 +1,10 @@
 """How fast generated plans run, and when they find each bug: `generated_plans.py [COMPONENT [PLANS [SEED [FAMILY...]]]]`.
 
-It tests the components of the PATH. Each group of failures and each known bug is printed when it first occurs, with the processor
-time of the campaign so far. That includes replays, but nothing is shrunk. Wanted: 100 plans of ten steps in a processor-minute.
+It tests the components of the PATH. Each group of failures and each known bug is printed when it first occurs, with the
+processor time of the campaign so far. That includes replays, but nothing is shrunk.
+
+README.md counts false alarms with `COMPONENT 500 301282`. Its bugs of 1.29.4 are found with the families `deployment`,
+`stateful-set` and `daemon-set`.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """How fast client histories are judged: those of Jepsen and porcupine without reading them, those of etcd from file to verdict.
 
-Wanted: all logs of Jepsen's etcd test in under 0.05 s, none above 10 ms; each report of etcd's robustness tests in under 2 s; a
-history of etcd with 10^6 operations, 1 % of the writes without an answer, and a watch on all keys in under 3 s and 2 GiB, or in
-under 10 s if an answer or the watch is wrong.
+The generated history of etcd has 10^6 operations, 1 % of the writes without a response, and a watch on all keys.
 
 Arguments are folders with histories, such as test_data/jepsen and test_data/kv of porcupine, and reports. `--porcupine` names a
 program that prints the seconds of porcupine for each file of a folder, to compare with. `--mistakes` plants each mistake of

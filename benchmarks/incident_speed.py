@@ -1,8 +1,7 @@
 """How fast the logs that people have are checked: ordinary logs, and audit logs in the envelopes of clouds.
 
-Wanted on one core: 200,000 ordinary lines a second, exports at half the rate of a plain audit log, and under 500 MB of memory
-for an export of 5 GB. The argument is the size in GB of the export whose memory is measured, or `terms` to measure only
-that the time grows linearly with the number of etcd's terms.
+The argument is the size in GB of the export whose memory is measured, or `terms` to measure only that the time grows linearly
+with the number of etcd's terms.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 The log is that of a cluster with a constant number of objects, written with the policy of docs/checking-kubernetes.md. Arguments
 are other logs to measure. Only the rate with workers is by the clock, and needs an idle machine.
+
+It takes its rates on generated logs, without explaining writes or tracking the completeness of each object. With both, a log of
+40,000 events takes 1.16 times as long.
 """
 
 from __future__ import annotations

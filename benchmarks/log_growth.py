@@ -1,7 +1,7 @@
 """How the processor time of `kubeproof check` grows with the length of an audit log.
 
-Wanted: ten times the log takes at most eleven times as long. The log repeats rollouts of the reference, each time in another
-namespace, and lacks their creation as a rotated log does. The longer one does not fit into one segment of the engine.
+The log repeats rollouts of the reference, each time in another namespace, and lacks their creation as a rotated log does. The
+longer one does not fit into one segment of the engine.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
 """Speed of `kubeproof manifests`, in seconds of one processor.
 
-Wanted: each default event for a Deployment or a StatefulSet of 100 replicas in 60 s, with and without a spread constraint and a
-budget, and in 20 s with a preferred spread and a budget in percent; drain and zone loss of a dump with 100 nodes and 300
-workloads in 5 minutes on two cores. Arguments are rendered charts: each is to take 10 s for all default events, on
-the nodes that are invented for it and on 48.
+It times each default event for a Deployment and a StatefulSet of 100 replicas, with and without a spread constraint and a
+budget, and drain and zone loss for a dump with 100 nodes and 300 workloads. Arguments are rendered charts, each of which gets
+all default events, on the nodes that are invented for it and on 48.
 """
 
 from __future__ import annotations

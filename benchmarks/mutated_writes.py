@@ -1,7 +1,7 @@
 """How many wrong writes of controllers `kubeproof check` notices in a real audit log: mutated_writes LOG [COUNT [SEED]].
 
 It prints a table for the log's own levels and for those of EKS, with `--snapshot` also with that file. `--from-line` drops the
-start of the log. Wanted in a log that lacks the creation of nodes and workloads: 75 % `violated` with a snapshot, 45 % without.
+start of the log.
 
 Each mutation alters a value that an accepted write has set, or aims a deletion at an object that stayed. It is flagged if the
 result names its line as a violation, as unconfirmed or as unexplained, and does not for the unedited log. To save time, mutations

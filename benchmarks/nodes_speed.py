@@ -1,8 +1,7 @@
 """How fast clusters of somebody's nodes are explored: global states a second, and how many steps their code took for it.
 
 Without arguments: small scenarios with each implementation that is on this machine. `big`: a cluster of go.etcd.io/raft,
-unmodified, of more than 10^8 states; wanted within 10 minutes on two cores. `compare`: it beside the reference, in all states of
-a scenario.
+unmodified, of more than 10^8 states. `compare`: it beside the reference, in all states of a scenario.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """What the tests of an operator cost, and whether their results are stable: `operator_speed.py PLAN [OPTIONS] -- COMMAND...`.
 
-Wanted: at most 0.3 processor seconds for a test of a tiny operator, and 1.5 for RabbitMQ's; the same groups in ten campaigns; and
-no alarm in 1,000 runs without a fault, also with `--busy`. Against a `--baseline`, a run may cost as much and a campaign 1.5
-times as much, and two minutes must suffice to try each kind of fault.
+It times single tests, compares the groups of failures of ten campaigns, and counts the alarms in 1,000 runs without a fault.
+`--busy` loads the processors meanwhile, and `--baseline` compares the costs with those of another installation.
 The exit code is 1 if groups differ, or if there is an alarm.
 """
 

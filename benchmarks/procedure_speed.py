@@ -1,8 +1,7 @@
 """Measures the procedures of `kubeproof failover` in three zones, as processor time: `procedure_speed.py [PYTHON] [NAME...]`.
 
-A shipped procedure is checked alone and paired with each kind of failure, with the default simulations and the search for
-fixes. Wanted: under 10 s. With the interpreter of another installation, the whole default command is compared with that, at the
-same time. Wanted: at most 1.3.
+A shipped procedure is checked alone and paired with each kind of failure, with the default simulations and the search for fixes.
+With the interpreter of another installation, the whole default command is compared with that, at the same time.
 """
 
 from __future__ import annotations

@@ -1,9 +1,6 @@
 """How long proofs take: with hints, from scratch, mutants and guards; and refinement beside the exploration that it judges.
 
-Wanted on two quiet cores, for Raft, membership changes, reads and leader election together: 12 s with hints, 60 s from scratch,
-3 minutes for mutants; and refinement that takes no longer than the exploration.
-
-With the argument `totals` it measures only the processor time of all proofs and links in one process (wanted: 90 s), and that of
+With the argument `totals` it measures only the processor time of all proofs and links in one process, and that of
 `prove` for each of protocols.py, whose invariants it has to find.
 """
 

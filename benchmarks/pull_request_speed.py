@@ -1,10 +1,9 @@
-"""Speed of `kubeproof verify --base` for a pull request that changes one of 300 applications. Wanted: 20 s beyond rendering.
+"""Speed of `kubeproof verify --base` for a pull request that changes one of 300 applications.
 
 Each application has a Deployment, a Service and a budget. The change makes one budget block drains, so all default events and
-the search for a fix run. The figure is the processor time of kubeproof in one process; that of git and Helm is printed beside it.
-Arguments select the layouts: `plain` (one folder, and so one application with 300 workloads), `argo` (an ApplicationSet over
+the search for a fix run. The figure is the processor time of kubeproof in one process; that of git and Helm is printed beside
+it. Arguments select the layouts: `plain` (one folder, and so one application with 300 workloads), `argo` (an ApplicationSet over
 plain folders) and `helm` (the same over charts). In `invariant`, the change instead adds a static invariant to `argo`.
-Wanted: 5 s.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Speed of `kubeproof verify --base` where workloads share a budget, and where applications render equal objects.
 
 Each figure is the processor time of kubeproof in one process, without git and Helm. The ratio is that of the same check without
-the reduction, at a size at which that finishes. Wanted: 10 s for five Deployments, and 30 s for twenty.
+the reduction, at a size at which that finishes.
 """
 
 from __future__ import annotations

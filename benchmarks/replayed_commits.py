@@ -1,9 +1,12 @@
-"""Speed of `kubeproof verify --base` for random commits of real repositories. Wanted: a median of 10 s beyond rendering.
+"""Speed of `kubeproof verify --base` for random commits of real repositories.
 
     python -m benchmarks.replayed_commits COUNT REPOSITORY...
 
 From each local git repository it draws so many of the latest 300 commits that change YAML, and checks each against its parent in
 a temporary clone. The figure is the processor time of a new process of kubeproof. That of git, Helm and kustomize is beside it.
+
+The figure of README.md has nine commits each of zimmertr/Kubernetes-Manifests, stefanprodan/gitops-istio and
+stefanprodan/podinfo, without remote charts.
 """
 
 from __future__ import annotations

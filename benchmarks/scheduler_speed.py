@@ -1,8 +1,8 @@
 """How fast the scheduler places pods, one after the other with the default profile, and how well it fills a cluster.
 
-Wanted on one core: Alibaba's openb workload in less than 60 s, and a time per pod that grows at most linearly with the number of
-nodes. The argument is the folder with two files of the workload, from github.com/alibaba/clusterdata (cluster-trace-gpu-v2023).
-The shapes on 5,000 nodes are those of kube-scheduler's own benchmark (kubernetes, test/integration/scheduler_perf).
+It places Alibaba's openb workload. The argument is the folder with two files of the workload, from
+github.com/alibaba/clusterdata (cluster-trace-gpu-v2023). The shapes on 5,000 nodes are those of kube-scheduler's own benchmark
+(kubernetes, test/integration/scheduler_perf).
 """
 
 from __future__ import annotations

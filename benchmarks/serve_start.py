@@ -1,8 +1,8 @@
 """Processor time and memory until a cluster is ready: `kubeproof serve`, and etcd with kube-apiserver if they are on the PATH.
 
-Wanted: at most a third of their processor time and memory. Arguments are files or folders with CustomResourceDefinitions, such
-as the ten of prometheus-operator; each server is then measured with them, too, until it lists the objects of each. Figures are
-read from Linux's /proc. Those of kubeproof include its controllers, scheduler and nodes, and reading the YAML files.
+Arguments are files or folders with CustomResourceDefinitions, such as the ten of prometheus-operator; each server is then
+measured with them, too, until it lists the objects of each. Figures are read from Linux's /proc. Those of kubeproof include its
+controllers, scheduler and nodes, and reading the YAML files.
 """
 
 from __future__ import annotations

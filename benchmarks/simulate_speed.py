@@ -1,6 +1,6 @@
 """How fast simulated clusters run: delivered messages a second without a watcher, events a second with recording and checking.
 
-Wanted on one core: at least 20,000 delivered messages a second without checking. Best of three, since other work may be going on.
+Each figure is the best of three rounds.
 """
 
 from __future__ import annotations

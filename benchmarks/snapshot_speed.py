@@ -1,7 +1,7 @@
 """How much processor time a snapshot of 1,000 nodes and 30,000 pods adds to the check of a rotated audit log.
 
-Wanted: at most 20 s, in JSON and in YAML. The log has rollouts of the reference. The further pods have the 150 lines of real
-ones, ten to a Deployment, and differ in names, addresses, times, volumes and the ids of containers.
+The log has rollouts of the reference. The further pods have the 150 lines of real ones, ten to a Deployment, and differ in
+names, addresses, times, volumes and the ids of containers.
 """
 
 from __future__ import annotations

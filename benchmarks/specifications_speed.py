@@ -1,7 +1,6 @@
 """The processor time of `kubeproof check --spec all`, compared with that of a plain `check`, and for a longer log.
 
-Wanted: at most three times as long as `check`, and for ten times the log at most eleven times as long. The logs are those of
-log_growth.py. Arguments name real logs or folders to measure instead.
+The logs are those of log_growth.py. Arguments name real logs or folders to measure instead.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Processor time of each `--help`, of `help ID` and of completions, with the start and the exit of Python.
 
-Wanted: under 0.3 s each. Each figure is the best of some rounds. Python with only click is the floor on this machine.
+Each figure is the best of some rounds. Python with only click is the floor on this machine.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import click
 from kubeproof.conformance.cli.main import cli
 
 ROUNDS = 3
-WANTED_S = 0.3
+NOTICEABLE_S = 0.3
 PROGRAM = str(Path(sys.executable).with_name("kubeproof"))
 COMPLETED = ("", "check tra", "check --format e", "check --require b", "explore fail", "explore failover --set fau", "help dur")
 
@@ -46,7 +46,7 @@ def main() -> None:
         seconds[f"{line}<Tab>"] = measure(PROGRAM, _KUBEPROOF_COMPLETE="bash_complete", **variables)
     for line in sorted(seconds, key=seconds.__getitem__):
         print(f"{seconds[line]:.2f} s  {line}")
-    print(f"{sum(time >= WANTED_S for time in seconds.values())} of {len(seconds) - 1} take {WANTED_S} s or more")
+    print(f"{sum(time >= NOTICEABLE_S for time in seconds.values())} of {len(seconds) - 1} take {NOTICEABLE_S} s or more")
 
 
 if __name__ == "__main__":

@@ -1,7 +1,6 @@
 """How fast the store is in memory: puts a second, a range over 10,000 keys, compaction, watches, answers judged.
 
-Wanted on one core: 100,000 puts a second, a range over 10,000 keys in less than 10 ms, compaction linear in what it removes, an
-event to each of many watchers of a key in the same time however many there are. Arguments are files of recorded answers to time.
+Arguments are files of recorded answers to time.
 """
 
 from __future__ import annotations

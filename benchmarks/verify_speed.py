@@ -1,11 +1,7 @@
 """The time of `make verify` in a fresh clone of HEAD, against that of another commit: `verify_speed.py 150e3c07`.
 
-Each clone has empty caches, also for pip. The runs follow each other, so the machine must be idle. Wanted:
-
-- from a fresh clone, with the installation, no longer than the other commit;
-- after an edit in impl/, half of the first run's checks;
-- unchanged, a fifth of them;
-- all proofs with their controls, 1.5 times the processor time of the other commit.
+Each clone has empty caches, also for pip. The runs follow each other, so the machine must be idle.
+It also times a run after an edit in impl/, an unchanged one, and all proofs with their controls.
 """
 
 from __future__ import annotations

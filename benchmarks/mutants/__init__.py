@@ -1,1 +1,23 @@
-"""Mutation testing of impl/ against the checks of `kubeproof verify --shipped` (`make mutants`)."""
+"""Mutation testing of impl/ against the checks of `kubeproof verify --shipped` (`make mutants`).
+
+Only the checks that execute the mutated line run. A mistake is found if a property, a refinement or a recording fails, or a
+check crashes. Another number of states or another Run of a seed is listed as `changed`, and does not count.
+
+Most generated mutants are harmless. So unsafe.tsv has 101 that are model-labelled as breaking safety, 78 from a generated sample
+and 23 written ones, all chosen from impl/ alone. Their score in README.md is taken on the mix of releases (docs/releases.md),
+and omits the checks that were written for four of them.
+
+    make mutants MUTANTS='--table benchmarks/mutants/unsafe.tsv --seconds 100'
+
+drawn.tsv scores `make verify`, and with `--own-tests` the tests. It is drawn with seed 1825429881, in turn from the 13 packages,
+without six mutants that are model-labelled as changing nothing. Its scores omit the checks that were written for two of them.
+
+    python -m benchmarks.mutants.coverage --quick
+    python -m benchmarks.mutants --table benchmarks/mutants/drawn.tsv --seconds 200
+
+Lost wake-ups measure the checks of liveness. lost_wakeups.tsv has twenty chosen ones, and fresh_wakeups.tsv a seeded sample of
+the other 107. Its score omits the check that was written for one of them.
+
+    python -m benchmarks.mutants.coverage explore/scripted
+    python -m benchmarks.mutants --table benchmarks/mutants/fresh_wakeups.tsv --seconds 25
+"""
