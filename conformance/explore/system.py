@@ -217,7 +217,7 @@ class Narrated(NamedTuple):
 
     `conflict` names the objects that contradict each other after the step, if any. It follows the message of a violation.
     `args` describe the step for tools, and are added to its event in a Run. `headline` is a shorter sentence, for the list of
-    next steps.
+    next steps. If a model knows which steps explain a path, these have a short `gist`, and a step that is a `fault` has its kind.
     """
 
     actor: str
@@ -225,6 +225,8 @@ class Narrated(NamedTuple):
     conflict: str = ""
     args: Mapping[str, object] | None = None
     headline: str = ""
+    gist: str = ""
+    fault: str = ""
 
 
 class Label(NamedTuple):

@@ -9,7 +9,7 @@ from msgspec import structs
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 from kubeproof.impl.release import MIXED, MIXED_RANGE
 
-AFTER_RANDOM_WALKS = "next: random steps can only find violations; for `holds`, search a small size exhaustively"
+AFTER_RANDOM_WALKS = "search a small size exhaustively, since random steps can only find violations"
 
 _NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed", "step", "cache_lag_s", "local_steps"})
 """Integers in the details of a result that are not amounts, or only measure the engine's cache."""

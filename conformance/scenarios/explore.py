@@ -38,7 +38,14 @@ from kubeproof.conformance.refinement.maps import RefinementMap
 from kubeproof.conformance.refinement.whole import StateMapping, compare
 from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, LastStep, RefinementCounts
+from kubeproof.conformance.run.details.exploration import (
+    ExplorationDetails,
+    ExploredHazard,
+    ExploredViolation,
+    LastStep,
+    PathSummary,
+    RefinementCounts,
+)
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
@@ -381,6 +388,7 @@ def _report_hazards(name: str, scenario: Scenario, exploration: Search, limits: 
 def _attach_run(hazard: ExploredHazard, name: str, scenario: Scenario, model: Model, way: Way, path: Path) -> None:
     """Mark a hazard as reached by these steps, whose Run is at `path`."""
     hazard.steps = recorded.describe_steps(model, way)
+    hazard.summary = _summarize_path(model, way)
     hazard.run = str(path)
     hazard.replay = _format_replay_command(name, scenario, path)
     if last := _locate_last_step(model, way):
@@ -610,16 +618,28 @@ def save_counterexample(name: str, scenario: Scenario, model: Model, violation: 
         assert checked.verdict is expected, (
             f"the trace checker says {checked.verdict} of the counterexample {path}: {checked.message}"
         )
+    steps = recorded.describe_steps(model, way)
+    prevention = model.preventions.get(violation.property)
+    summary = _summarize_path(model, violation.way)
+    explored = ExploredViolation(violation.property, violation.sentence, len(violation.way), steps, summary, prevention)
     return ExplorationDetails(
         steps=len(violation.way),
         loop=len(violation.loop) or UNSET,
         needs_all_steps=violation.needs_all_steps or UNSET,
         counterexample=str(path),
         replay=_format_replay_command(name, scenario, path),
-        evidence=[Evidence(str(path), None, sentence) for sentence in recorded.describe_steps(model, way)],
+        evidence=[Evidence(str(path), None, sentence) for sentence in steps],
         at=_locate_last_step(model, violation.way) or UNSET,
-        prevention=model.preventions.get(violation.property, UNSET),
+        prevention=prevention or UNSET,
+        violation=UNSET if violation.property == NOT_REFINED else explored,
     )
+
+
+def _summarize_path(model: Model, way: Way) -> PathSummary:
+    narration = recorded.narrate_path(model, way)
+    key_steps = [step.gist for step in narration if step.gist]
+    faults = [step.fault for step in narration if step.fault]
+    return PathSummary(faults if key_steps else None, key_steps, narration[-1].conflict if narration else "")
 
 
 def _write_run(name: str, suffix: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = ()) -> Path:

@@ -92,7 +92,7 @@ def find_violation_on_path(model: Model, way: Way, expected: Sequence[str]) -> A
 def _make_finding(model: Model, way: Way, id_: str, sentence: str) -> AnyFinding:
     steps = format_step_count(len(way))
     if prevention := model.preventions.get(id_):  # Only a hazard has one.
-        return Finding(id_, f"{sentence} This happens after {steps}.", advice=f"prevented by: {prevention}")
+        return Finding(id_, f"{sentence} This happens after {steps}.", advice=f"it is prevented by {prevention}")
     return Finding(id_, f"{sentence} Violated after {steps}.")
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -31,6 +31,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import GivenRelease, read_named_release, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut, StandIn
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
@@ -54,7 +55,7 @@ class ClusterFiles:
     """What was not understood of the control plane, with the names under which the description could ignore it."""
     objects: Sequence[Json] = ()
     """The nodes, the workloads and all that belongs to them. Without a workload there are none."""
-    written: Collection[Ref] = ()
+    written: Mapping[Ref, Origin] = field(default_factory=dict)
     """The objects that are in the files, and not merely assumed."""
     left_out: Sequence[LeftOut] = ()
     """The owners of pods whose controllers are not modelled, unless the user accepts that."""

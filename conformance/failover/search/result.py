@@ -22,6 +22,7 @@ from kubeproof.conformance.failover.search.reading import ClusterFiles, read_clu
 from kubeproof.conformance.manifests.accepted import Acceptance
 from kubeproof.conformance.run.collector import collect_if_many, exempt_from_collector
 from kubeproof.conformance.run.decision import Account, decide, report_gap
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SearchBound, WorkloadSearch
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -332,6 +333,7 @@ def _merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Searc
         reductions=[*plan.reductions, *_list_reductions(done)],
         assumed=[*OUTSIDE_FAILOVER, *cluster.assumptions, *(ASSUMED if cluster.objects else ())],
         not_modelled=plan.not_modelled,
+        invariants={each.name: Place("", each.file, each.line) for each in cluster.invariants if each.line} or UNSET,
         release=cluster.release.label,
     )
     if not done:
@@ -372,7 +374,16 @@ def _describe(searched: SearchResult, cluster: ClusterFiles) -> WorkloadSearch:
         distinct=searched.details.distinct or 0,
         hazards={hazard.id: str(hazard.run) for hazard in searched.hazards},
         same_as=searched.same_as or None,
+        place=_locate(searched.search, cluster),
+        violation=searched.details.violation or None,
     )
+
+
+def _locate(search: Search, cluster: ClusterFiles) -> Place | None:
+    if search.owner is None or search.owner.ref not in cluster.written:
+        return None
+    origin = cluster.written[search.owner.ref]
+    return Place(search.workload, origin.file, origin.find_line("metadata", "name"), origin.foreign_source)
 
 
 def _list_reductions(done: Sequence[SearchResult]) -> Iterable[str]:

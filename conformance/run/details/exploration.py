@@ -6,7 +6,7 @@ from typing import Literal
 
 from msgspec import UNSET, Struct, UnsetType
 
-from kubeproof.conformance.run.details.evidence import EvidenceDetails
+from kubeproof.conformance.run.details.evidence import EvidenceDetails, Place
 from kubeproof.conformance.run.verdict import Details, Verdict
 
 
@@ -47,6 +47,34 @@ class LastStep(Struct):
     """Its line in the Run."""
 
 
+class PathSummary(Struct):
+    """What explains the path to a hazard or a violation."""
+
+    faults: list[str] | None
+    """The kind of each fault on it; null if the model does not tell that."""
+    key_steps: list[str]
+    """The steps that matter, in short; empty if the model does not tell them."""
+    conflict: str
+    """The objects that contradict each other at its end, if the model names them."""
+
+
+class ExploredViolation(Struct):
+    """The path to a violated property, or to a forbidden hazard."""
+
+    property: str
+    """The id of the property or the hazard."""
+    sentence: str
+    """What the property says, or what the hazard is."""
+    length: int
+    """The number of steps to the violation."""
+    steps: list[str]
+    """These steps, and those of a loop after them."""
+    summary: PathSummary
+    """What explains them."""
+    prevention: str | None
+    """What prevents a hazard; null for a property."""
+
+
 class ExploredHazard(Struct):
     """A hazard that a search has looked for: a harmful situation that the system allows, and so no violation."""
 
@@ -68,6 +96,8 @@ class ExploredHazard(Struct):
     """The line of the last step in the Run."""
     prevention: str | None = None
     """What prevents it; null if that is not known."""
+    summary: PathSummary | UnsetType = UNSET
+    """What explains its steps."""
 
 
 class ExploredScenario(Struct):
@@ -122,6 +152,10 @@ class WorkloadSearch(Struct):
     """The hazards that it has reached, each with the path of its Run."""
     same_as: str | None
     """The workload that differs only in its names, and whose search and Runs stand for this one."""
+    place: Place | None = None
+    """Where the workload is written; null if it is built in."""
+    violation: ExploredViolation | None = None
+    """The path to the property that it violates."""
 
 
 class ExplorationDetails(EvidenceDetails):
@@ -162,6 +196,10 @@ class ExplorationDetails(EvidenceDetails):
     """The step that violates the property, in a control plane."""
     prevention: str | UnsetType = UNSET
     """What prevents the violation, if it is a forbidden hazard."""
+    violation: ExploredViolation | UnsetType = UNSET
+    """The violated property with its path."""
+    invariants: dict[str, Place] | UnsetType = UNSET
+    """With files, where the user's invariants are written."""
     walks: int | UnsetType = UNSET
     """With `--walks`, the number of walks until the violation was found."""
     observable: list[ExploredHazard] | UnsetType = UNSET

@@ -78,9 +78,41 @@ def narrate(
         assert isinstance(state, State)
         assert isinstance(event, Event)
         move = get_move(state, event)
-        narrated.append(narrate_move(names, state, move)._replace(args=transcribe_move(names, state, move, not narrated)))
+        step = narrate_move(names, state, move)._replace(args=transcribe_move(names, state, move, not narrated))
+        if _is_key_move(state, move) or len(narrated) == len(path) - 1:
+            step = step._replace(gist=step.conflict or _shorten_move(names, state, move) or step.sentence)
+        narrated.append(step._replace(fault=faults.NODE if move.name == steps.DISCONNECT else move.fault or ""))
         names = names.follow(state, move)
     return narrated
+
+
+def _is_key_move(state: State, move: Move) -> bool:
+    """Whether a move is a fault, a user's action, a delay, or a step of a component that has one."""
+    if move.fault or move.name == steps.DISCONNECT or move.task.process == USER:
+        return True
+    if move.begun is not None and move.begun.holder != BACKUP:
+        return True
+    return any(delay.task.kind == move.task.kind and delay.holder != BACKUP for delay in state.delays)
+
+
+def _shorten_move(names: Names, state: State, move: Move) -> str:
+    """Return the sentence of a move without what the kind of its fault implies, or nothing if all of it is needed."""
+    if move.effect is None or move.observed or move.after.past.idle or (move.begun and move.begun.is_in_flight):
+        return ""
+    names = names.include(state, move)
+    writes = list_clauses(move.task.kind, move.effect)
+    text = ""
+    if move.name == faults.RESTORE and (undone := _list_rollbacks(move.effect.outside)):
+        text = compose_sentence("the restore", undone)
+        if move.fault == faults.MACHINE:
+            text = f"{describe_quorum_loss(names, state, move)}; {text}"
+    elif move.name == faults.PAUSE and not writes:
+        text = f"{names.name_process(move.task)} is paused until {names.name_successor(move)} takes over; nothing fences it"
+    elif move.name in (faults.API_SERVER, faults.ETCD_LEADER) and writes:
+        text = compose_sentence(name_role(move.task), writes)
+    elif move.name == steps.STALE and writes and not state.past.former:
+        text = compose_sentence(f"{name_role(move.task)}, with a stale cache,", writes)
+    return names.replace_tokens(text)
 
 
 def narrate_move(names: Names, state: State, move: Move) -> Narrated:
@@ -329,7 +361,7 @@ def describe_unsent(requests: Items) -> str:
     )
 
 
-def _describe_restore(changes: Iterable[Change]) -> str:
+def _list_rollbacks(changes: Iterable[Change]) -> list[Clause]:
     old: dict[str, Object] = {}
     new: dict[str, Object] = {}
     for before, after in changes:
@@ -337,7 +369,11 @@ def _describe_restore(changes: Iterable[Change]) -> str:
             old[before.key] = before.value
         if after:
             new[after.key] = after.value
-    undone = [_describe_rollback(old.get(key), new.get(key)) for key in old | new]
+    return [_describe_rollback(old.get(key), new.get(key)) for key in old | new]
+
+
+def _describe_restore(changes: Iterable[Change]) -> str:
+    undone = _list_rollbacks(changes)
     effect = compose_sentence("which", undone) if undone else "which has all writes"
     return f"an administrator restores the backup, {effect}; all components restart"
 
