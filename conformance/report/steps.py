@@ -1,23 +1,34 @@
-"""Shortens the numbered steps of a counterexample, in which a clock may tick many times in a row."""
+"""Makes the steps of a problem from the numbered lines of a counterexample, in which a clock may tick many times in a row."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from itertools import groupby
 
-from kubeproof.conformance.report.lines import abridge
-
 REPEATS_MIN = 3
-_NUMBER = re.compile(r"^\d+\. ")
 
 
-def merge_repeated_steps(lines: Iterable[str]) -> Iterator[str]:
-    """Yield the lines. By default, steps that differ only in their numbers are printed as one."""
-    for sentence, group in groupby(lines, lambda line: _NUMBER.sub("", line)):
-        steps = [*group]
-        if len(steps) < REPEATS_MIN or sentence in steps:
-            yield from steps
+def strip_numbers(lines: Iterable[str]) -> tuple[str, ...]:
+    """Return the steps without their numbers. A line without one, which marks a loop, joins the step after it."""
+    steps: list[str] = []
+    marks: list[str] = []
+    for line in lines:
+        number = f"{len(steps) + 1}. "
+        if line.startswith(number):
+            steps.append(" ".join([*marks, line.removeprefix(number)]))
+            marks = []
         else:
-            first, last = (step.partition(".")[0] for step in (steps[0], steps[-1]))
-            yield from abridge(steps, [f"{first}-{last}. {sentence} ({len(steps)} times)"])
+            marks.append(line)
+    return *steps, *marks
+
+
+def merge_repeated_steps(steps: Iterable[str]) -> tuple[str, ...]:
+    """Return the steps with one for each run of equal ones."""
+    merged = []
+    for step, group in groupby(steps):
+        count = len([*group])
+        if count < REPEATS_MIN:
+            merged += [step] * count
+        else:
+            merged.append(f"{step} ({count} times)")
+    return tuple(merged)

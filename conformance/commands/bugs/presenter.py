@@ -4,16 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from typing import Self
+
+from msgspec import structs
 
 from kubeproof.conformance.commands.bugs.references import spell_out
-from kubeproof.conformance.report.annotations import Annotation
+from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, make_table, merge
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.lines import detail, indent, keep_whole, make_printable
-from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.report.results import format_verdict
-from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.report.presenter import Presenter, count_passed
+from kubeproof.conformance.report.problems import make_fixes
+from kubeproof.conformance.report.steps import strip_numbers
+from kubeproof.conformance.run.details.evidence import Evidence, Place
 from kubeproof.conformance.run.details.exploration import BugDetails
 from kubeproof.conformance.run.verdict import Verdict, format_step_count
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+
+AFTER_FAILURE = "tell kubeproof's maintainers, since its self-test has failed; that says nothing about your cluster"
 
 
 @dataclass
@@ -38,44 +44,61 @@ class BugPresenter(Presenter[BugDetails]):
             return Heading.FOUND
         return super().heading
 
-    def state_outcome(self) -> str:
-        details = self.details
-        if self.result.verdict is not Verdict.HOLDS:
-            return self.result.message
-        effect = details.effect or f"{self.result.property} is violated"
-        if details.steps is None:
-            return f"with the bug, {effect}"
-        return f"with the bug, {effect} after {format_step_count(details.steps)}"
+    @classmethod
+    def diagnose_together(cls, presenters: Sequence[Self], *, is_named: bool) -> Diagnosis:
+        """The bugs that were found, and that the user has not named, are the rows of one table."""
+        listed = [each for each in presenters if each.heading is Heading.FOUND and not each.is_named]
+        others = [each for each in presenters if each.heading is not Heading.FOUND or each.is_named]
+        if not listed:
+            return super().diagnose_together(presenters, is_named=is_named)
+        rows = [(each.result.subject, spell_out(each.details.reference), each._state_effect()) for each in listed]
+        found = Diagnosis(
+            tables=(make_table([("bug", "source", "what happens"), *rows]),),
+            passed=(f"{format_count(len(listed), 'documented bug')}: a property is violated with each, and none without it",),
+            notes=tuple(each._note_counterexample() for each in listed),
+            heading=Heading.FOUND,
+        )
+        whole = merge([found, *[each.diagnose() for each in others]])
+        return structs.replace(whole, counts=(count_passed(presenters),))
 
-    def advise_on_violation(self) -> str:
-        return "next: tell kubeproof's maintainers, since its self-test has failed; that says nothing about your cluster"
-
-    def format_text(self) -> list[str]:
+    def list_problems(self) -> Iterator[Problem]:
         result = self.result
-        details = self.details
-        figures = f"{spell_out(details.reference)}, {details.states:,} states, {result.seconds:.1f} s"
-        row = make_printable(f"{result.subject}  ({figures})  {self.state_outcome()}")
-        lines = [*self._explain()]
-        if self.replay:
-            lines += [*detail(details.story, "step"), keep_whole(f"replay: {self.replay}")]
-        if not self.is_named:
-            lines = detail(lines, "counterexample", 1)
-        return [f"{format_verdict(self.heading)}  {row}", *indent([*lines, *filter(None, [self.advise()])])]
+        if result.verdict not in (Verdict.HOLDS, Verdict.VIOLATED):
+            yield from super().list_problems()
+            return
+        is_found = result.verdict is Verdict.HOLDS
+        yield Problem(
+            self.heading,
+            f"{result.subject}: {self._state_effect() if is_found else result.message}",
+            ids=(result.property,) if result.property else (),
+            places=(Place("", self.counterexample or result.subject, None),),
+            why=tuple(self._explain()),
+            all_steps=strip_numbers(self.details.story),
+            fixes=() if is_found else make_fixes(AFTER_FAILURE),
+            replay=self.replay or "",
+        )
+
+    def list_passed(self) -> Iterator[str]:
+        if self.result.verdict is Verdict.HOLDS:
+            yield "the same search finds no violation without the bug"
+
+    def _state_effect(self) -> str:
+        effect = self.details.effect or f"{self.result.property} is violated"
+        if self.details.steps is None:
+            return effect
+        return f"{effect} after {format_step_count(self.details.steps)}"
 
     def _explain(self) -> Iterator[str]:
         details = self.details
         if details.description:
-            yield f"the injected bug: {details.description}"
+            yield f"the injected bug: {details.description.removesuffix('.')}"
         elif details.fault:
             yield f"the bug occurs with {details.fault}"
-        if self.result.verdict is Verdict.HOLDS:
-            yield f"kubeproof detects it as a violation of {self.result.property}, and finds no violation without it"
+        yield f"it is documented in {spell_out(details.reference)}"
 
-    def list_annotations(self) -> list[Annotation]:
-        return [Annotation(self, story=self.details.story)]
-
-    def list_explanations(self) -> list[str]:
-        return [*self._explain(), f"source: {spell_out(self.details.reference)}"]
+    def _note_counterexample(self) -> Note:
+        lines = f"{self.result.subject} violates {self.result.property}", *self._explain(), *self.details.story
+        return Note("counterexample", lines, code=(self.replay,) if self.replay else ())
 
     def list_steps(self) -> Sequence[Evidence]:
         from kubeproof.conformance.report.pictures import cite_steps

@@ -1,4 +1,4 @@
-"""Formats the result of `kubeproof compare`: its differences, grouped by the fields that differ."""
+"""Presents the result of `kubeproof compare`: its differences, grouped by the fields that differ."""
 
 from __future__ import annotations
 
@@ -7,66 +7,73 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.report.lines import detail, indent
+from kubeproof.conformance.report.diagnosis import Problem
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import AFTER_RANDOM_WALKS
 from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.report.problems import make_fixes
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup
 from kubeproof.conformance.run.verdict import format_step_count
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 CAUSES_SHOWN = 10
 TEXT_MAX = 400
 ADDRESS = ("from", "to", "type")
+AFTER_DIFFERENCE = "for each difference, decide whether the library or kubeproof's reference is wrong; Raft may allow both"
 
 
 class ComparisonPresenter(Presenter[ComparisonDetails]):
     """The comparison of a Raft library with the reference."""
 
-    template = "commands/compare/section.html"
-
-    def format_text(self) -> list[str]:
-        lines = super().format_text()
+    def describe_violations(self) -> Iterator[Problem]:
         for number, cause in enumerate(self.details.differences):
-            group = indent(format_differences(cause))
-            lines += group if number < CAUSES_SHOWN else detail(group, "more difference", 1)
-        return lines
+            first = cause.first
+            events = *(first.history or ()), first.event
+            yield Problem(
+                Heading.VIOLATED,
+                _state_difference(cause),
+                ids=(self.result.property,) if self.result.property else (),
+                places=(Place("", self.result.subject, None),),
+                why=tuple(_compare_fields(cause)),
+                steps=tuple(f"member {first.member} {describe_event(event)}" for event in events),
+                fixes=() if number else make_fixes(AFTER_DIFFERENCE),
+                is_similar=number >= CAUSES_SHOWN,
+            )
 
-    @staticmethod
-    def format_value(value: Any) -> str:
-        """Return an event or the value of a field as JSON of a limited length."""
-        if value in (None, [None]):  # The protocol omits fields that have their defaults.
-            return "no value"
-        if isinstance(value, list) and len(value) == 1 and isinstance(value[0], bool):  # the flag of a step's only message
-            value = value[0]
-        text = msgspec.json.encode(value, order="deterministic").decode()
-        return text if len(text) <= TEXT_MAX else f"{text[:TEXT_MAX]}..."
-
-    @classmethod
-    def list_values(cls, cause: DifferenceGroup) -> Iterator[tuple[str, str, str]]:
-        """Yield each field that differs in the first example, with the values of the reference and of the library."""
-        for field in cause.fields:
-            ours, theirs = (cls.format_value(_get_path(side, field)) for side in (cause.first.ours, cause.first.theirs))
-            yield field, ours, theirs
+    def list_scope(self) -> Iterator[str]:
+        if self.details.differences:
+            yield self.result.message
+        yield from super().list_scope()
 
     def advise_on_gaps(self) -> str:
         return AFTER_RANDOM_WALKS if self.details.walked else ""
 
-    def advise_on_violation(self) -> str:
-        return "next: for each difference, decide whether the library or kubeproof's reference is wrong; Raft may allow both"
+
+def _state_difference(cause: DifferenceGroup) -> str:
+    field, *others = cause.fields
+    if others:
+        field += f" and {format_count(len(others), 'more field')}"
+    if cause.first.state is None:
+        return f"the library differs in {field} at the start of {format_count(cause.count, 'member')}"
+    return f"the library differs in {field} in {format_step_count(cause.count)}"
 
 
-def format_differences(cause: DifferenceGroup) -> Iterator[str]:
-    """Yield the lines of one group of differences."""
-    first = cause.first
-    amount = format_step_count(cause.count)
-    if first.state is None:
-        amount = "1 member starts" if cause.count == 1 else f"{cause.count} members start"
-    fields = "this field" if len(cause.fields) == 1 else f"these {len(cause.fields)} fields"
-    yield f"{amount} with a difference in {fields}{':' if cause.count == 1 else '; for example:'}"
-    for step, event in enumerate(first.history or (), 1):
-        yield f"  {step}. member {first.member} {describe_event(event)}"
-    yield f"  {'then' if first.history else 'when'} member {first.member} {describe_event(first.event)}:"
-    for field, ours, theirs in ComparisonPresenter.list_values(cause):
-        yield f"    {name_field(field)}: the reference has {ours}, the library {theirs}"
+def _compare_fields(cause: DifferenceGroup) -> Iterator[str]:
+    """Yield each field that differs in the first example, with both values."""
+    for field in cause.fields:
+        ours, theirs = (_format_value(_get_path(side, field)) for side in (cause.first.ours, cause.first.theirs))
+        yield f"{name_field(field)}: the reference has {ours}, the library {theirs}"
+
+
+def _format_value(value: Any) -> str:
+    """Return the value of a field as JSON of a limited length."""
+    if value in (None, [None]):  # The protocol omits fields that have their defaults.
+        return "no value"
+    if isinstance(value, list) and len(value) == 1 and isinstance(value[0], bool):  # the flag of a step's only message
+        value = value[0]
+    text = msgspec.json.encode(value, order="deterministic").decode()
+    return text if len(text) <= TEXT_MAX else f"{text[:TEXT_MAX]}..."
 
 
 def name_field(path: str) -> str:
@@ -90,7 +97,7 @@ def describe_event(event: dict[str, Any]) -> str:
         return f"handles the event `{event['name']}`{argument}"
     body = event["body"] if isinstance(event.get("body"), dict) else event
     sender = f" from member {body['from']}" if "from" in body else ""
-    fields = [f"{name} {ComparisonPresenter.format_value(value)}" for name, value in body.items() if name not in ADDRESS]
+    fields = [f"{name} {_format_value(value)}" for name, value in body.items() if name not in ADDRESS]
     return f"receives {event['type']}{sender}" + (f" ({', '.join(fields)})" if fields else "")
 
 

@@ -21,6 +21,7 @@ BOUNDS = {
     "outages": ("worker outage", "worker outages"),
 }
 """What each setting counts, in the singular and the plural."""
+MAIN_BOUNDS = {"delays": "delay", "deletions": "deletion", "scalings": "scaling", "outages": "worker outage"}
 FAULT_NOUNS = {
     "crash": "leader crash",
     "pause": "leader pause",
@@ -44,48 +45,51 @@ def read_settings(text: str) -> dict[str, str]:
     return dict(setting.partition("=")[::2] for setting in text.split())
 
 
-def name_faults(settings: Mapping[str, str]) -> str:
-    """Return how many faults a run may have, and of which kinds."""
-    kinds = _list_kinds(settings)
-    if not kinds:
-        return "no fault"
-    count = int(settings.get("faults", "1"))
-    if len(kinds) == len(FAULT_NOUNS):
-        return "all kinds of fault" if count == 1 else f"{count} faults of all kinds"
-    return f"fault {' or '.join(kinds)}" if count == 1 else f"{count} faults of the kind {' or '.join(kinds)}"
+def summarize_bounds(texts: Sequence[str], *, has_sizes: bool = True) -> str:
+    """Return the main sizes and bounds of some searches in one line."""
+    searches = [_omit_unused_bounds(read_settings(text)) for text in texts if text]
+    if not searches:
+        return ""
+    most = {name: max(_list_values(name, searches), default=0) for name in SIZES | BOUNDS}
+    tried = _list_tried(searches)
+    amounts = [format_count(most[name], noun) for name, noun in MAIN_BOUNDS.items() if most[name]]
+    if tried:
+        kinds = f"{len(tried)} kinds" if len(tried) == len(FAULT_NOUNS) else f"only {' or '.join(tried)}"
+        amounts.insert(0, f"{format_count(most['faults'], 'fault')} ({kinds})")
+    clauses = []
+    if has_sizes:
+        workloads = dict.fromkeys(settings.get("workload") or "replicaset" for settings in searches)
+        sizes = [format_count(most[name], noun) for name, (noun, _) in SIZES.items() if most[name]]
+        clauses.append(f"built-in {', '.join(workloads)}: {', '.join(sizes)}")
+    if not tried:
+        clauses.append("no fault")
+    if amounts:
+        clauses.append(f"at most {', '.join(amounts)}")
+    return "; ".join(clauses)
 
 
 def format_bounds(details: ExplorationDetails) -> Iterator[str]:
     """Yield each bound of the searches, and what they have not tried. With files, a table has their sizes."""
-    yield from format_amounts(_list_settings(details), has_sizes=not details.searches)
+    yield from format_amounts(list_settings(details), has_sizes=not details.searches)
     yield from format_untried(details)
-
-
-def tabulate_bounds(details: ExplorationDetails) -> Iterator[tuple[str, str, str]]:
-    """Yield the same sizes and bounds for the page: what each counts, its values, and the option that changes it."""
-    searches = [_omit_unused_bounds(read_settings(text)) for text in _list_settings(details) if text]
-    for name, (_, plural) in (BOUNDS if details.searches else SIZES | BOUNDS).items():
-        if values := _list_values(name, searches):
-            yield plural, str(values[0]) if len(values) == 1 else f"{values[0]} to {values[-1]}", f"--set {name}=N"
 
 
 def format_untried(details: ExplorationDetails) -> Iterator[str]:
     """Yield the kinds of fault that no search has tried, if there are any."""
-    searches = [read_settings(text) for text in _list_settings(details) if text]
+    searches = [read_settings(text) for text in list_settings(details) if text]
     if searches and (untried := _list_untried(searches)):
         yield f"faults not tried: {', '.join(untried)}; `kubeproof failover --search` tries all by default"
 
 
-def advise_on_limit(details: ExplorationDetails, options: str) -> str:
-    """Return how to finish searches that a limit has stopped, if they have several kinds of fault. `options` raise that limit."""
-    texts = _list_settings(details)
+def advise_on_limit(details: ExplorationDetails) -> str:
+    """Return how to finish searches that a limit has stopped, if they have several kinds of fault."""
+    texts = list_settings(details)
     first = next(filter(None, texts), "")
     faults = read_settings(first).get("fault", "").split(",")
     if details.complete or len(faults) == 1:
         return ""
     example = "pause" if "pause" in faults else faults[0]
-    raising = f"run it again with a higher {options}, or " if options else ""
-    advice = f"next: {raising}search fewer kinds of fault at a time, as with --set fault={example}"
+    advice = f"search fewer kinds of fault at a time, as with --set fault={example}"
     if len(texts) > 1:
         return f"{advice}; the searches share a --time-limit, and --set workload=NAME selects those of one workload"
     return advice
@@ -110,7 +114,7 @@ def format_amounts(texts: Sequence[str], *, has_sizes: bool = True) -> Iterator[
     yield f"bounds (--set changes them): {_state_bounds(nouns, searches)}"
 
 
-def _list_settings(details: ExplorationDetails) -> list[str]:
+def list_settings(details: ExplorationDetails) -> list[str]:
     """Return the settings of each search. Those of an election are empty."""
     return [search.settings for search in details.searches or ()] or [details.settings or ""]
 
@@ -164,14 +168,3 @@ def _list_untried(searches: Sequence[Mapping[str, str]]) -> list[str]:
     if any(_list_values("outages", searches)):
         tried.append("node")
     return [noun for kind, noun in FAULT_NOUNS.items() if kind not in tried]
-
-
-def may_stop_by_lost_nodes(details: ExplorationDetails) -> bool:
-    """Whether the search can lose so many control-plane nodes that no write is accepted. A restore does that at any size."""
-    from kubeproof.conformance.systems.kubernetes.model.failover.faults import MACHINE, stops_cluster
-
-    for text in [details.settings or "", *[search.settings for search in details.searches or ()]]:
-        settings = read_settings(text)
-        if MACHINE in settings.get("fault", "").split(","):
-            return stops_cluster(int(settings["masters"]), int(settings["faults"]), settings["etcd"])
-    return False

@@ -1,61 +1,81 @@
-"""Says in words what a search of a failover has established: the guarantees that hold, and the hazards that cannot happen."""
+"""Says in words what a search of a failover has established: the guarantees that hold, and what faults can and cannot do."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 from kubeproof.conformance.run.details.exploration import ExploredHazard
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+
+
+class Harm(NamedTuple):
+    """A hazard in a few words: what its cause can do, and the main remedy if that is the same for all clusters."""
+
+    effect: str
+    fix: str = ""
+
 
 GUARANTEES = {
     "bound_once": "no pod is bound twice",
-    "no_lost_write": "no write overwrites a newer one",
+    "no_lost_write": "no update is lost",
     "one_pod_per_ordinal": "no ordinal of a StatefulSet runs twice",
-    "no_lost_pod": "the workload can always recover",
+    "no_lost_pod": "the workload can recover",
     "one_leader": "a coordinated election has at most one leader unless a clock is behind",
     "leader_returns": "a coordinated election can always get a leader again",
 }
-HAZARD_NOUNS = {
-    "more_pods": "surplus pods",
-    "two_leaders": "two active leaders",
-    "overcommitted_node": "an overcommitted node",
-    "miscounted_job": "a Job that miscounts its successes",
-    "outage": "an outage that needs an administrator",
-    "lost_write": "lost writes",
-    "duplicate_pod": "a pod that runs twice",
-    "deleted_replacement": "a deletion that hits a pod's replacement",
-    "deleted_claim": "a claim deleted without a scale-down",
-    "missing_pod": "a StatefulSet that stays a pod short",
-    "unexpected_job": "a Job that its CronJob does not list",
-    "concurrent_jobs": "concurrent Jobs despite `Forbid`",
-    "exceeded_budget": "an eviction beyond the disruption budget",
-    "deleted_orphan": "the deletion of an orphaned pod",
-    "remaining_dependent": "a pod that outlasts a foreground deletion",
-    "repeated_work": "a pod after the last completion of its Job",
-    "broken_anti_affinity": "a broken anti-affinity",
-    "leaderless_after_lost_write": "no leader after a lost write",
-    "leaderless_with_preferred_holder": "no leader after a handover",
-    "election_stalled": "a stalled election",
-    "two_leaders_by_clock": "two leaders through clock skew",
-    "deposed_leader": "a healthy leader that has to exit",
+CAUSES = {
+    "crash": "a crashed leader",
+    "pause": "a paused leader",
+    "partition": "a partitioned leader",
+    "apiserver": "a lost API server",
+    "etcd-leader": "a new etcd leader",
+    "machine": "a lost control-plane node",
+    "restore": "an etcd restore",
+    "node": "an unreachable worker",
+}
+_GATE_OFF = "turn the feature gate CoordinatedLeaderElection off"
+OF_ELECTIONS = {
+    "leaderless_after_lost_write": Harm("stay without a leader permanently", _GATE_OFF),
+    "leaderless_with_preferred_holder": Harm("lose its leader permanently", _GATE_OFF),
+    "election_stalled": Harm("stall for five minutes", _GATE_OFF),
+    "two_leaders_by_clock": Harm("have two leaders through clock skew", "keep the clocks of control-plane nodes within 3 s"),
+    "deposed_leader": Harm("make a healthy leader exit", "start no older version unless it is to become leader"),
+}
+HARMS = {
+    "more_pods": Harm("cause surplus pods", "add a ResourceQuota on pods, or use a StatefulSet"),
+    "two_leaders": Harm("overlap with another leader", "none; a lower --leader-elect-renew-deadline shortens the overlap"),
+    "overcommitted_node": Harm("overcommit a node", "give every pod a controller, which replaces it if the kubelet rejects it"),
+    "miscounted_job": Harm("make a Job count too many successes", "set `completionMode: Indexed`"),
+    "outage": Harm("stop the cluster"),
+    "lost_write": Harm("lose writes", "recover from an up-to-date member (--force-new-cluster)"),
+    "duplicate_pod": Harm("run a pod twice", "stop all containers before a restore"),
+    "deleted_replacement": Harm("delete a pod's replacement", "let the application survive one more restart"),
+    "deleted_claim": Harm("delete a claim without a scale-down", "set `whenScaled: Retain`"),
+    "missing_pod": Harm("leave a StatefulSet a pod short", "set `whenScaled: Retain`, or scale up after the claim is deleted"),
+    "unexpected_job": Harm("hide a Job from its CronJob", "monitor the Jobs, not the CronJob's `status.active`"),
+    "concurrent_jobs": Harm("run two Jobs despite `Forbid`", "end each Job before the next is due, with `activeDeadlineSeconds`"),
+    "exceeded_budget": Harm("exceed a disruption budget", "evict one pod at a time, after checking that the others are ready"),
+    "deleted_orphan": Harm("delete an orphaned pod", "remove the pods' `ownerReferences` yourself"),
+    "remaining_dependent": Harm("end a foreground deletion early", "wait for the pods too, with `kubectl wait --for=delete`"),
+    "repeated_work": Harm("start a pod for a complete Job", "make the Job's work idempotent"),
+    "broken_anti_affinity": Harm("break a required anti-affinity", "to keep the pods off one node, give them one `hostPort`"),
+    **OF_ELECTIONS,
 }
 
 
-def state_guarantees(held: Sequence[str], hazards: Sequence[ExploredHazard]) -> str:
-    """Return what holds within the bounds. `hazards` are all that were looked for. Users' properties have only their names."""
+def state_guarantees(held: Sequence[str], hazards: Sequence[ExploredHazard]) -> Iterator[str]:
+    """Yield what holds within the bounds. `hazards` are all that were looked for. Users' properties have only their names."""
     reached = {hazard.id for hazard in hazards if hazard.steps is not None}
     clauses = [clause for name, clause in GUARANTEES.items() if name in held]
     for name in held:
         if name not in GUARANTEES:
-            clauses.append(f"the hazard {name} cannot happen" if name in HAZARD_NOUNS else f"the property {name} holds")
-    claim = join_with_and(clauses) or "no checked property is violated"
+            clauses.append(f"the hazard {name} cannot happen" if name in HARMS else f"the property {name} holds")
+    claim = ", ".join(clauses) or "no checked property is violated"
     if "lost_write" in reached:
-        return f"still true within the bounds below, unless a restore of etcd loses writes: {claim}"
-    if "outage" in reached:
-        return f"still true within the bounds below, if an administrator repairs the outage: {claim}"
-    if reached:
-        return f"still true within the bounds below: {claim}"
-    claim = f"in every order of events within the bounds below, {claim}"
-    if nouns := dict.fromkeys(HAZARD_NOUNS.get(hazard.id, hazard.id) for hazard in hazards):
-        return f"{claim}; these hazards cannot happen: {', '.join(nouns)}"
-    return claim
+        yield f"except after a restore: {claim}"
+    elif "outage" in reached:
+        yield f"if an administrator repairs the outage: {claim}"
+    else:
+        yield claim
+    if hazards and not reached:
+        yield f"no order of events reaches a hazard: {', '.join(dict.fromkeys(hazard.id for hazard in hazards))}"

@@ -7,7 +7,7 @@ Kubernetes allows, such as more pods than replicas. Workloads that have a hazard
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.commands.explore.hazards import list_reachable_hazards
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -46,12 +46,6 @@ def make_pair_rows(cells: Cells) -> list[Sequence[str]]:
             if len(kinds) == 2 and not any(may_have(workload, part, hazard) for part in parts):
                 needed[hazard, workload].append(f"{kinds[0]} twice" if kinds[0] == kinds[1] else " and ".join(kinds))
     return _merge_workloads(needed)
-
-
-def describe_hazards(results: Iterable[Result]) -> list[tuple[str, str]]:
-    """Return the id and the sentence of each hazard that is reachable."""
-    sentences = {hazard.id: hazard.sentence for result in results for hazard in list_reachable_hazards(result)}
-    return [(id_, sentences[id_]) for id_ in HAZARDS if id_ in sentences]
 
 
 def _merge_workloads(causes: Mapping[tuple[str, str], Sequence[str]]) -> list[Sequence[str]]:

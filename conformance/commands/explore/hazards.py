@@ -1,17 +1,15 @@
-"""Selects and counts the hazards in the result of an exploration."""
+"""Selects the hazards in the result of an exploration."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubeproof.conformance.commands.explore.failover_bounds import is_failover, may_stop_by_lost_nodes
-from kubeproof.conformance.commands.explore.failover_claims import HAZARD_NOUNS
+from kubeproof.conformance.commands.explore.causes import Reached
+from kubeproof.conformance.commands.explore.places import locate_finding
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
-from kubeproof.conformance.run.properties import list_checked, list_violated
-from kubeproof.conformance.run.verdict import Result, Verdict
-
-OUTAGE = "outage"
-"""The hazard in which a control plane accepts no more writes. It is too grave to be only a name in a list."""
+from kubeproof.conformance.run.properties import list_violated
+from kubeproof.conformance.run.verdict import Result
 
 
 def list_reachable_hazards(result: Result) -> list[ExploredHazard]:
@@ -32,33 +30,20 @@ def list_forbidden_hazards(result: Result) -> list[str]:
     return violated
 
 
-def summarize_hazards(result: Result) -> str:
-    """Return how many hazards are reachable, and which. It is empty if the result looks for none."""
-    if isinstance(result.details, ExplorationDetails) and result.details.prevention:
-        return f"the forbidden hazard {result.property} is reachable"
-    total = len(_get_all_hazards(result))
-    if not total:
-        return ""
-    names = [hazard.id for hazard in list_reachable_hazards(result)]
-    if result.verdict is Verdict.VIOLATED and not names:  # Beside a violation, that would read as good news.
-        return ""
+def locate_hazards(result: Result) -> list[Reached]:
+    """Return the reachable hazards with their places."""
     details = result.get_details(ExplorationDetails)
-    if result.verdict is Verdict.HOLDS and is_failover(details):  # A forbidden hazard is checked as a property.
-        total += sum(name in HAZARD_NOUNS for name in list_checked(result))
-    count = f"{len(names)} of {total} hazard{'' if total == 1 else 's'}"
-    # Only a complete search shows that the others are not reachable.
-    summary = f"{count} reachable" if result.verdict is Verdict.HOLDS else f"{count} found"
-    if result.verdict is not Verdict.HOLDS and not details.complete:
-        summary += " before the search stopped"
-    if stops_cluster(result):
-        summary = f"lost control-plane nodes stop the cluster; {summary}"
-    return f"{summary}: {', '.join(names)}" if names else summary
+    reached = []
+    for hazard in list_reachable_hazards(result):
+        run = Place(details.workload or "", hazard.run, hazard.line or None) if hazard.run else None
+        searches = [search for search in details.searches or () if hazard.id in search.hazards]
+        reached.append(Reached(hazard, locate_finding(result, hazard.id, searches, run), is_built_in(details)))
+    return reached
 
 
-def stops_cluster(result: Result) -> bool:
-    """Whether a search has found that lost control-plane nodes stop the cluster."""
-    has_outage = any(hazard.id == OUTAGE for hazard in list_reachable_hazards(result))
-    return has_outage and may_stop_by_lost_nodes(result.get_details(ExplorationDetails))
+def is_built_in(details: ExplorationDetails) -> bool:
+    """Whether the model ships with kubeproof."""
+    return not details.scenario or details.scenario.origin != "model"
 
 
 def _get_all_hazards(result: Result) -> Sequence[ExploredHazard]:

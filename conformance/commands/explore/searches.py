@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.report.lines import keep_first, keep_whole
-from kubeproof.conformance.report.tables import tabulate
+from kubeproof.conformance.report.diagnosis import Note, make_table
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, WorkloadSearch
 from kubeproof.conformance.run.verdict import Verdict
 
@@ -13,33 +12,38 @@ NOTES_MAX = 3
 FEWER_REPLICAS = "the search has fewer replicas than your manifests, and misses what needs more; --set replicas=N changes that"
 
 
-def format_searches(details: ExplorationDetails) -> list[str]:
-    """Return a table with a row for each search, and the notes on it. A scenario without files has none."""
+def state_scope(details: ExplorationDetails) -> Iterator[str]:
+    """Yield which workloads were searched, and the most important ways in which the searches differ from the files."""
+    by_workload: dict[str, list[str]] = {}
+    for search in details.searches or ():
+        by_workload.setdefault(search.workload, []).append(_name_activity(search))
+    searched = [f"{workload}: {', '.join(activities)}" for workload, activities in by_workload.items()]
+    yield from _keep_first(searched, "workload")
+    yield from _keep_first([f"not modelled: {text}" for text in details.not_modelled or ()], "omission")
+
+
+def _name_activity(search: WorkloadSearch) -> str:
+    return f"{search.activity or 'a built-in example'} (replicas: {_format_size(search.replicas, search.real_replicas)})"
+
+
+def _keep_first(lines: list[str], noun: str) -> list[str]:
+    if len(lines) <= NOTES_MAX:
+        return lines
+    return [*lines[: NOTES_MAX - 1], f"and {len(lines) - NOTES_MAX + 1:,} more {noun}s"]
+
+
+def note_searches(details: ExplorationDetails) -> Iterator[Note]:
+    """Yield a table with a row for each search, and all that they lack. A scenario without files has none."""
     if not details.control_plane:
-        return []
-    return [f"control plane: {details.control_plane}", *tabulate(list_rows(details), heads=1), *format_notes(details)]
-
-
-def list_rows(details: ExplorationDetails) -> list[tuple[str, ...]]:
-    """Return the heads of the table and a row for each search, or nothing if there are no files."""
-    if not (details.control_plane and details.searches):
-        return []
-    return [("workload", "during", "replicas used", "nodes used", "result"), *map(_format_row, details.searches)]
-
-
-def format_notes(details: ExplorationDetails) -> list[str]:
-    """Return the further replays, and how the searches differ from the files."""
-    if not details.control_plane:
-        return []
-    lines = []
-    if searches := details.searches:
-        others = [search for search in searches if search.replay and search.replay != details.replay]
-        lines += [keep_whole(f"replay for {search.workload}: {search.replay}") for search in others]
-        if any(search.replicas < (search.real_replicas or 0) for search in searches):
-            lines.append(FEWER_REPLICAS)
-    lines += keep_first([f"simplified: {text}" for text in details.reductions or ()], NOTES_MAX, "more simplification")
-    lines += keep_first([f"not modelled: {text}" for text in details.not_modelled or ()], NOTES_MAX, "more omission")
-    return lines
+        return
+    searches = details.searches or ()
+    lines = [f"control plane: {details.control_plane}"]
+    if any(search.replicas < (search.real_replicas or 0) for search in searches):
+        lines.append(FEWER_REPLICAS)
+    lines += [f"simplified: {text}" for text in details.reductions or ()]
+    lines += [f"not modelled: {text}" for text in details.not_modelled or ()]
+    table = make_table([("workload", "during", "replicas used", "nodes used", "result"), *map(_format_row, searches)])
+    yield Note("searches", tuple(lines), table if searches else None)
 
 
 def _format_row(search: WorkloadSearch) -> tuple[str, ...]:

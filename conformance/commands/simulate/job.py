@@ -34,7 +34,7 @@ def make_jobs(options: SimulateOptions, execution: Execution) -> list[Job]:
     def simulate_subject(subject: str, limits: Limits) -> Result:
         return simulate(seeds[subject], limits)
 
-    presenter = partial(SimulationPresenter, is_only_seed=options.seeds == 1, requested_events=options.events)
+    presenter = partial(SimulationPresenter, requested_events=options.events)
     present = prefer(presenter, SimulationDetails)
     jobs = [Job(options.kind, subject, simulate_subject, present) for subject in seeds]
     if len(jobs) == 1:

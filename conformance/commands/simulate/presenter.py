@@ -3,38 +3,32 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from typing import Self
 
 from msgspec import UNSET, structs
 
-from kubeproof.conformance.report.claims import CLAUSES
+from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem
+from kubeproof.conformance.report.fields import get_evidence, get_line
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.lines import detail, keep_first, keep_whole, say_once
 from kubeproof.conformance.report.opening import list_amounts, point_to_help
 from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.report.problems import make_fixes
+from kubeproof.conformance.report.steps import strip_numbers
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 CLAIMS_SHOWN = 3
-MAIN_PROPERTIES = (
-    "election_safety",
-    "leader_completeness",
-    "members_agree",
-    "state_machine_safety",
-    "cas_no_lost_update",
-    "bind_once",
-)
-"""The best known properties of the systems that ship. They stand for the dozens that a run checks."""
 
 
 @dataclass
 class SimulationPresenter(Presenter[SimulationDetails]):
     """The run of one seed."""
 
-    is_only_seed: bool = False
-    """If so, a run without a violation says what to try next. Of many seeds, only the first says what holds."""
     requested_events: int | None = None
     """The value of --events. A run ends only between two steps, so it may have more."""
 
@@ -68,69 +62,105 @@ class SimulationPresenter(Presenter[SimulationDetails]):
         if self.details.elections == 0:
             yield "no leader elected yet"
 
-    def state_outcome(self) -> str:
-        details = self.details
-        if self.result.verdict is Verdict.HOLDS and self.result.message and not details.spec:
-            return f"no violation, but {self.result.message}"
-        if self.result.verdict is Verdict.HOLDS and self.result.message:
-            return f"no property is violated; {self.result.message}"
-        return super().state_outcome()
+    @property
+    def replay(self) -> str | None:
+        if not self.run or self.result.verdict is not Verdict.VIOLATED:
+            return None
+        if self.details.spec:
+            return shlex.join(["kubeproof", "check", self.run, "--spec", self.details.spec])
+        return shlex.join(["kubeproof", "replay", self.run])
 
-    def state_claim(self) -> str:
-        if not self.is_only_seed:
-            return ""
-        if self.details.bugs:
-            return "this run did not expose the injected bug"
-        return "no property is violated in this one random run"
+    @classmethod
+    def diagnose_together(cls, presenters: Sequence[Self], *, is_named: bool) -> Diagnosis:
+        """The first seed with a problem stands for the others, and those without one are counted."""
+        if len(presenters) == 1 and not is_named:
+            return presenters[0].diagnose()
+        diagnosis = super().diagnose_together(presenters, is_named=is_named)
+        if any(presenter.details.seeds for presenter in presenters):  # Each sums up its seeds already.
+            return diagnosis
+        has_violation = any(presenter.result.verdict is Verdict.VIOLATED for presenter in presenters)
+        told = set()
+        problems = []
+        for problem in diagnosis.problems:
+            if not (problem.heading is Heading.MISSED and has_violation):
+                problems.append(structs.replace(problem, is_similar=(problem.heading, problem.ids) in told))
+                told.add((problem.heading, problem.ids))
+        held = sum(presenter.result.verdict is Verdict.HOLDS for presenter in presenters)
+        return structs.replace(
+            diagnosis,
+            problems=tuple(problems),
+            passed=(f"no checked property is violated in {format_count(held, 'random run')}",) if held else (),
+            scope=tuple(dict.fromkeys(text for presenter in presenters for text in presenter.list_scope())),
+            notes=(Note("each run", diagnosis.passed), *diagnosis.notes),
+        )
 
-    def _format_claims(self) -> list[str]:
-        """Return what the properties say that a run has kept."""
-        checked = list_checked(self.result)
-        sentences = self.details.claims
-        if sentences is UNSET:
-            sentences = {id_: f"{CLAUSES[id_][0].upper()}{CLAUSES[id_][1:]}." for id_ in MAIN_PROPERTIES}
-        told = {id_: sentence for id_, sentence in sentences.items() if id_ in checked and sentence}
-        lines = [f"checked: {id_}: {sentence}" for id_, sentence in told.items()]
-        if not self.is_only_seed:
-            meaning = "HOLDS means that the random run of a seed violates no checked property"
-            return [*map(say_once, [meaning, *lines[:CLAIMS_SHOWN]])]
-        lines = keep_first(lines, CLAIMS_SHOWN - 1, "more checked property")
-        if others := [id_ for id_ in checked if id_ not in told]:
-            lines += detail([f"also checked: {', '.join(others)}"], "more checked property", len(others))
-        return lines
+    def list_problems(self) -> Iterator[Problem]:
+        yield from super().list_problems()
+        if self.heading is Heading.MISSED:
+            sentence = f"this run did not expose the injected bug {' and '.join(self.details.bugs or ())}"
+            yield Problem(Heading.MISSED, sentence, fixes=make_fixes("try more runs with --seeds, or other --faults"))
+        elif self.heading is Heading.HAZARD and self.details.hazard:
+            yield Problem(
+                Heading.HAZARD,
+                "a former leader still writes in this run",
+                ids=(self.details.hazard,),
+                why=(self.result.message,),
+                fixes=make_fixes("save the run with --out FILE; `kubeproof check FILE` then lists these writes"),
+            )
 
-    def advise(self) -> str:
-        details = self.details
-        if self.result.verdict is not Verdict.HOLDS or not self.is_only_seed:
-            return super().advise()
-        if details.spec:
-            return "next: try more runs with --seeds 100, or cover all of them with `kubeproof prove`"
-        if details.hazard:
-            return "next: save the run with --out FILE; `kubeproof check FILE` then shows the writes of the former leader"
-        if details.faults:
-            return "next: try more runs with --seeds 100"
-        return "next: inject faults with --faults crash,partition, and try more runs with --seeds 100"
+    def describe_violations(self) -> Iterator[Problem]:
+        for problem in super().describe_violations():
+            why = [*problem.why]
+            if claim := (self.details.claims or {}).get(self.result.property or ""):
+                why.insert(0, f"the property says: {claim.removesuffix('.')}")
+            # Users change no line of a simulated run, so its events are the steps.
+            steps = [item.what for item in get_evidence(self.result)]
+            if self.result.message not in steps:
+                why.insert(0, self.result.message)
+            yield structs.replace(
+                problem,
+                sentence=f"the run of {self.result.subject} violates a property",
+                places=(Place("", self.run, get_line(self.result)),) if self.run else problem.places,
+                why=tuple(why),
+                steps=strip_numbers(steps),
+            )
+
+    def list_passed(self) -> Iterator[str]:
+        if self.details.seeds:
+            yield from super().list_passed()
+        elif self.result.verdict is Verdict.HOLDS:
+            yield f"the random run of {self.result.subject} violates no checked property"
+            yield from self._list_claims()[:CLAIMS_SHOWN]
+
+    def _list_claims(self) -> list[str]:
+        claims = self.details.claims or {}
+        return [f"{claims[id_].removesuffix('.')} [{id_}]" for id_ in list_checked(self.result) if claims.get(id_)]
+
+    def list_scope(self) -> Iterator[str]:
+        yield from super().list_scope()
+        if self.heading is not Heading.HOLDS or self.details.seeds:
+            return
+        if self.result.message:
+            yield self.result.message
+        if self.details.spec:
+            yield "random runs prove nothing: --seeds tries more, and `kubeproof prove` covers all"
+        elif self.details.faults:
+            yield "random runs prove nothing: --seeds tries more"
+        else:
+            yield "random runs prove nothing: --seeds tries more, and --faults crash,partition injects faults"
+
+    def list_notes(self) -> Iterator[Note]:
+        if self.result.verdict is Verdict.HOLDS:
+            yield Note("checked properties", (", ".join(list_checked(self.result)), *self._list_claims()[CLAIMS_SHOWN:]))
+        yield from super().list_notes()
 
     def advise_on_violation(self) -> str:
         if self.details.spec:
             step = "strengthen a guard of the specification, or correct the property"
-            return f"next: {step}; `kubeproof prove` finds a short run"
+            return f"{step}; `kubeproof prove` finds a short run"
         step = "send this command to kubeproof's maintainers, as the simulated system should keep the property"
         if self.details.bugs:
             step = "run the same seed without --bug, to confirm that the injected bug is the cause"
         elif self.details.elections is not UNSET:
             step = f"if you have used --set, try the seed without it; otherwise {step}"
-        return f"next: {step}; {point_to_help(self.result)}"
-
-    def format_evidence(self) -> Iterator[str]:
-        if self.heading is Heading.HOLDS:
-            yield from self._format_claims()
-        elif sentence := (self.details.claims or {}).get(self.result.property or ""):
-            yield f"the property says: {sentence}"
-        yield from super().format_evidence()
-        if not self.run or self.result.verdict is not Verdict.VIOLATED:
-            return
-        words = ["replay", self.run]
-        if self.details.spec:
-            words = ["check", self.run, "--spec", self.details.spec]
-        yield keep_whole(f"replay: kubeproof {shlex.join(words)}")
+        return f"{step}; {point_to_help(self.result)}"

@@ -80,7 +80,8 @@ def narrate(
         move = get_move(state, event)
         step = narrate_move(names, state, move)._replace(args=transcribe_move(names, state, move, not narrated))
         if _is_key_move(state, move) or len(narrated) == len(path) - 1:
-            step = step._replace(gist=step.conflict or _shorten_move(names, state, move) or step.sentence)
+            conflict = step.conflict if move.task.kind == KUBELET else ""
+            step = step._replace(gist=conflict or _shorten_move(names, state, move) or step.sentence)
         narrated.append(step._replace(fault=faults.NODE if move.name == steps.DISCONNECT else move.fault or ""))
         names = names.follow(state, move)
     return narrated

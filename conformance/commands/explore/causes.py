@@ -1,0 +1,120 @@
+"""Tells the hazards that searches have reached by their causes, which are the faults on the shortest path to each."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.commands.explore.failover_claims import CAUSES, HARMS, OF_ELECTIONS
+from kubeproof.conformance.report.diagnosis import Note, Problem
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.problems import make_fixes
+from kubeproof.conformance.report.steps import merge_repeated_steps, strip_numbers
+from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.details.exploration import ExploredHazard
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+
+OUTAGE = "outage"
+OF_FAULTS = ("two_leaders", OUTAGE)
+"""These hazards only restate a pause or a restore."""
+STAGES = (*OF_FAULTS, "lost_write")
+"""A fault does its further harm through these, so they share the block of such a harm."""
+SENTENCE_MAX = 89
+"""With its first word, a sentence of this length fills 100 columns. The id counts as a part of it."""
+
+
+class Reached(NamedTuple):
+    """A hazard that a search has reached, and where CI shows it. A custom model may have any meaning for an id."""
+
+    hazard: ExploredHazard
+    places: tuple[Place, ...]
+    is_built_in: bool
+
+    @property
+    def faults(self) -> list[str] | None:
+        """The faults on its path, if the model tells them."""
+        return self.hazard.summary.faults if self.hazard.summary else None
+
+    @property
+    def has_words(self) -> bool:
+        """Whether its cause and its harm can be told in a few words."""
+        is_explained = self.faults is not None or self.hazard.id in OF_ELECTIONS
+        return self.is_built_in and self.hazard.id in HARMS and is_explained
+
+
+def describe_hazards(reached: Sequence[Reached]) -> Iterator[Problem]:
+    """Yield a problem for each cause."""
+    groups: dict[str, list[Reached]] = {}
+    for each in reached:
+        groups.setdefault(_find_outcome(each, reached).hazard.id, []).append(each)
+    for group in groups.values():
+        yield describe_cause(sorted(group, key=lambda each: each.hazard.id not in STAGES), Heading.HAZARD)
+
+
+def _find_outcome(stage: Reached, reached: Sequence[Reached]) -> Reached:
+    """Return the hazard in whose block one is told."""
+    if stage.hazard.id not in STAGES or not (stage.faults and stage.has_words):
+        return stage
+    alike = [each for each in reached if each.faults == stage.faults and each.has_words]
+    harms = [each for each in alike if each.hazard.id not in STAGES]
+    return (harms or alike)[-1]
+
+
+def describe_cause(group: Sequence[Reached], heading: Heading) -> Problem:
+    """Return the problem of hazards that have the same faults. It has the steps to the last one."""
+    main = group[-1]
+    hazard = main.hazard
+    steps = strip_numbers(hazard.steps or ())
+    key_steps = hazard.summary.key_steps if hazard.summary and main.has_words else ()
+    sentence = hazard.sentence.removesuffix(".")
+    why: tuple[str, ...] = ()
+    fix = state_prevention(hazard.prevention)
+    if main.has_words:
+        sentence, fix = _word_harms(group)
+    elif len(sentence + hazard.id) > SENTENCE_MAX:
+        why = (sentence,)
+        sentence = "a run reaches a harmful state that the system allows"
+    return Problem(
+        heading,
+        sentence,
+        ids=tuple(each.hazard.id for each in reversed(group)),
+        places=main.places,
+        why=why,
+        steps=merge_repeated_steps(key_steps or steps),
+        all_steps=steps,
+        fixes=make_fixes(fix),
+        notes=tuple(_note_hazard(each.hazard, has_steps=each is not main) for each in reversed(group)),
+    )
+
+
+def state_prevention(prevention: str | None) -> str:
+    """Return the fix for a hazard from the words of its model."""
+    return f"it is prevented by {prevention}" if prevention else ""
+
+
+def _word_harms(group: Sequence[Reached]) -> tuple[str, str]:
+    """Return the sentence and the fix."""
+    faults = group[-1].faults
+    hazards = {each.hazard.id: each.hazard for each in group}
+    if OUTAGE in hazards and "restore" not in (faults or ()):  # The size of the cluster is the cause of all that follows.
+        return f"{_name_cause(faults)} can {HARMS[OUTAGE].effect}", f"run {hazards[OUTAGE].prevention}"
+    told = [id_ for id_ in hazards if id_ not in OF_FAULTS] or [*hazards]
+    effects = join_with_and(HARMS[id_].effect for id_ in told)
+    fixes = [HARMS[id_].fix or state_prevention(hazards[id_].prevention) for id_ in told]
+    return f"{_name_cause(faults)} can {effects}", "; ".join(fixes)
+
+
+def _name_cause(faults: Sequence[str] | None) -> str:
+    if faults is None:
+        return "a coordinated election"
+    if not faults:
+        return "without any fault, Kubernetes"
+    return join_with_and(CAUSES[kind] + (f" ({count} times)" if count > 1 else "") for kind, count in Counter(faults).items())
+
+
+def _note_hazard(hazard: ExploredHazard, *, has_steps: bool) -> Note:
+    lines = [f"{hazard.id}: {hazard.sentence.removesuffix('.')}", state_prevention(hazard.prevention)]
+    if has_steps:
+        lines += hazard.steps or ()
+    return Note("details", tuple(filter(None, lines)), code=(hazard.replay,) if hazard.replay else ())

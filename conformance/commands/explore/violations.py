@@ -1,0 +1,117 @@
+"""Makes the problems of a search that has failed: violated properties, forbidden hazards, and rejected steps."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec import UNSET, structs
+
+from kubeproof.conformance.commands.explore.advice import choose_next_step
+from kubeproof.conformance.commands.explore.causes import SENTENCE_MAX, Reached, describe_cause
+from kubeproof.conformance.commands.explore.coverage import state_rejections
+from kubeproof.conformance.commands.explore.hazards import is_built_in
+from kubeproof.conformance.commands.explore.places import locate_finding
+from kubeproof.conformance.report.diagnosis import Problem
+from kubeproof.conformance.report.fields import get_evidence
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.problems import make_fixes
+from kubeproof.conformance.report.steps import merge_repeated_steps, strip_numbers
+from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation
+from kubeproof.conformance.run.properties import list_violated
+from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
+from kubeproof.conformance.scenarios.findings import NOT_REFINED, NOT_WITNESSED
+
+
+def describe_violations(result: Result) -> Iterator[Problem]:
+    """Yield a problem for each violated property. With files, it has the steps of the first search that violates it."""
+    details = result.get_details(ExplorationDetails)
+    found = [(search.violation, search.replay) for search in details.searches or () if search.violation]
+    if details.violation and not found:
+        found.append((details.violation, details.replay or None))
+    if all(violation.property != result.property for violation, _ in found):
+        yield _describe_message(result, details)
+    told = set()
+    for violation, replay in found:
+        problem = _describe_violation(result, details, violation)
+        yield structs.replace(problem, replay=replay or "", is_similar=violation.property in told)
+        told.add(violation.property)
+
+
+def _describe_violation(result: Result, details: ExplorationDetails, violation: ExploredViolation) -> Problem:
+    id_ = violation.property
+    places = _locate(result, details, id_)
+    if violation.prevention:
+        hazard = ExploredHazard(
+            id_, violation.sentence, violation.steps, prevention=violation.prevention, summary=violation.summary
+        )
+        return describe_cause([Reached(hazard, places, is_built_in(details))], Heading.FAILING_HAZARD)
+    claim = violation.sentence.removesuffix(".")
+    failure = f"fails after {format_step_count(violation.length)}"
+    sentence = f'"{claim}" {failure}'
+    why = []
+    if len(sentence + id_) > SENTENCE_MAX:
+        sentence = f"a property {failure}"
+        why.append(f'the run contradicts "{claim}"')
+    if violation.summary.conflict:
+        why.append(violation.summary.conflict)
+    if id_ == result.property:
+        why += _explain_run(details)
+    steps = strip_numbers(violation.steps)
+    return Problem(
+        Heading.VIOLATED,
+        sentence,
+        ids=(id_,),
+        places=places,
+        why=tuple(why),
+        steps=merge_repeated_steps(steps),
+        all_steps=steps,
+        fixes=make_fixes(choose_next_step(result, id_)),
+    )
+
+
+def _explain_run(details: ExplorationDetails) -> Iterator[str]:
+    if details.loop:
+        yield f"the run then repeats {format_step_count(details.loop)} forever"
+    elif details.needs_all_steps:
+        yield "after these steps the system is stuck: it does not get to what the property requires"
+    yield from state_rejections(details)
+    if details.as_expected is False and details.expected is Verdict.VIOLATED:
+        yield f"the scenario expects a violation of {details.expected_property or 'a property'}, so this result is unexpected"
+    if details.steps and details.scenario and not details.scenario.has_sentences:
+        yield "each step reads `component: event -> its new state`"
+
+
+def _describe_message(result: Result, details: ExplorationDetails) -> Problem:
+    """Return the problem of a finding that is no path to a violated property."""
+    id_ = result.property or ""
+    sentence = result.message.removesuffix(".")
+    why = [*state_rejections(details)]
+    evidence = [item.what for item in get_evidence(result) if item.what != result.message]
+    if id_ == NOT_REFINED:
+        rejecting = [spec for spec, counts in (details.refines or {}).items() if counts.refused]
+        why.insert(0, sentence)
+        sentence = f"the model does not refine {' and '.join(rejecting) or 'its specification'}"
+    elif id_ == NOT_WITNESSED and details.scenario:
+        claims = details.scenario.claims
+        why += [f'no run confirms "{claims[name].removesuffix(".")}"' for name in list_violated(result) if name in claims]
+    has_path = bool(details.counterexample) and details.violation is UNSET
+    if not details.counterexample:
+        why += evidence
+    return Problem(
+        Heading.VIOLATED,
+        sentence,
+        ids=(id_,) if id_ else (),
+        places=_locate(result, details, id_),
+        why=tuple(why),
+        steps=strip_numbers(evidence) if has_path else (),
+        fixes=make_fixes(choose_next_step(result, id_)),
+        replay=(details.replay or "") if has_path else "",
+    )
+
+
+def _locate(result: Result, details: ExplorationDetails, id_: str) -> tuple[Place, ...]:
+    run = None
+    if details.counterexample:
+        run = Place(details.workload or "", details.counterexample, details.at.line if details.at else None)
+    return locate_finding(result, id_, [search for search in details.searches or () if search.property == id_], run)
