@@ -445,6 +445,7 @@ class _Proof:
         attempt.details.sentence = target.sentence
         attempt.details.source = target.source
         attempt.details.counterexample = None
+        attempt.details.places = [self._file.cite(f"property {target.name}")]
         return attempt
 
     def _assess_property(self, target: Property, *, is_alone: bool) -> Attempt:
@@ -452,6 +453,7 @@ class _Proof:
         if violation := self._violations.get(target.name):
             lines = narration.narrate_run(self._spec, violation.run)
             self._refute(attempt, narration.summarize(violation), lines, violation.run)
+            narration.add_story(attempt.details, self._spec, violation)
         elif attempt.holds:
             self._add_doubt(attempt, self._doubt_premises(target))
         else:
@@ -483,6 +485,8 @@ class _Proof:
         details.picture = [*lines]
         if run is not None:
             details.states = narration.tabulate(self._spec, run)
+            actions = dict.fromkeys(step.action for step in run.steps)
+            details.places = [*(details.places or ()), *(self._file.cite(f"action {name}") for name in actions)]
 
     def _assess_theorem(self, theorem: Theorem) -> Attempt:
         attempt = self._resume_attempt(theorem)
@@ -582,6 +586,7 @@ class _Proof:
             return attempt
         file, details.line = self._file.locate(f"mutant {mutant.name}")
         details.evidence = [Evidence(file, details.line, mutant.name)]
+        details.places = [self._file.cite(f"mutant {mutant.name}")]
         details.picture = [*outcome.picture]
         if outcome.is_allowed:
             attempt.add_finding(f"{mutant.sentence} {outcome.problem}")

@@ -7,10 +7,13 @@ a file of data.
 
 from __future__ import annotations
 
+import ast
 import signal
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, redirect_stdout
+from functools import lru_cache
+from importlib.util import decode_source
 from pathlib import Path
 from threading import current_thread, main_thread
 from typing import NamedTuple
@@ -19,8 +22,9 @@ from kubeproof.conformance.explore.own_file import File
 from kubeproof.conformance.proofs.discarded import CheckingLoader
 from kubeproof.conformance.proofs.precedence import find_ambiguous_implication
 from kubeproof.conformance.proofs.undecorated import find_undecorated
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.models.logic.deadline import check_time
 from kubeproof.models.logic.hypotheses import select_named
 from kubeproof.models.logic.mistakes import Mistake, require_well_formed
@@ -45,9 +49,28 @@ class SpecificationFile(NamedTuple):
             return self.file.format_path(Path(path)), line
         return self.file.format_path(self.file.path), None
 
+    def cite(self, declaration: str) -> Place:
+        """Return the line of a declaration with its text. Of a function that is the `def`, since a decorator has no name."""
+        file, line = self.locate(declaration)
+        if line is None:
+            return Place("", file, None)
+        try:
+            source = decode_source(Path(file).read_bytes())
+            line = _find_definitions(source).get(line, line)
+            return Place("", file, line, quote=shortened(source.split("\n")[line - 1].strip()))
+        except (OSError, ValueError, SyntaxError, IndexError):  # The file has been edited during the proof.
+            return Place("", file, line)
+
     def explain(self, mistake: Mistake) -> InvalidInput:
         """Return the mistake with its file and line."""
         return InvalidInput(*self.locate(mistake.declaration), str(mistake))
+
+
+@lru_cache(maxsize=8)
+def _find_definitions(source: str) -> dict[int, int]:
+    """Return the line of the `def` for each line of a decorator."""
+    functions = [node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.FunctionDef) and node.decorator_list]
+    return {line: each.lineno for each in functions for line in range(each.decorator_list[0].lineno, each.lineno)}
 
 
 def is_file_name(name: str) -> bool:

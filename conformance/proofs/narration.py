@@ -14,7 +14,7 @@ from typing import Annotated, Any
 
 from msgspec import Meta, Struct, to_builtins
 
-from kubeproof.conformance.run.details.proof import SpecificationState
+from kubeproof.conformance.run.details.proof import ProofDetails, SpecificationState
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.run import SPECIFICATION, Event, Header, write_run
 from kubeproof.conformance.run.verdict import format_step_count
@@ -36,8 +36,18 @@ def summarize(violation: ViolatingRun) -> str:
     if not violation.target.sentence:
         return f"Violated{_write_for(violation.values)} {when}."
     # The sentence does not name the variables of the formula.
-    elements = " and ".join(dict.fromkeys(map(str, violation.values.values())))
+    elements = " and ".join(_list_elements(violation))
     return f"{violation.target.sentence} Violated{f' for {elements}' if elements else ''} {when}."
+
+
+def add_story(details: ProofDetails, spec: Specification, violation: ViolatingRun) -> None:
+    """Set the fields that tell by which steps, and for which elements, a property is violated."""
+    details.story = [*_describe_steps(spec, violation.run)]
+    details.elements = _list_elements(violation)
+
+
+def _list_elements(violation: ViolatingRun) -> list[str]:
+    return [*dict.fromkeys(map(str, violation.values.values()))]
 
 
 def summarize_lasso(theorem: Theorem, lasso: Lasso) -> str:

@@ -33,6 +33,7 @@ def refute_unproven(spec: Specification, attempts: Mapping[str, Attempt], limits
             attempt.failed = None
             attempt.add_finding(narration.summarize(found))
             attempt.details.picture = narration.narrate_run(spec, found.run)
+            narration.add_story(attempt.details, spec, found)
     for attempt in (attempts[name] for name in unsettled):
         if attempt.details.picture:
             attempt.add_gap(GapKind.UNSETTLED, "found no run that violates it, and the state below may be unreachable")

@@ -7,7 +7,7 @@ from typing import Literal
 
 from msgspec import UNSET, Struct, UnsetType
 
-from kubeproof.conformance.run.details.evidence import EvidenceDetails
+from kubeproof.conformance.run.details.evidence import EvidenceDetails, Place
 from kubeproof.conformance.run.verdict import Verdict
 
 
@@ -36,8 +36,12 @@ class NamedHypothesis(Struct):
 
     def describe(self) -> str:
         """Return its name, its sentence and its fixes."""
+        return f"{self.name}: {self.explain()}"
+
+    def explain(self) -> str:
+        """Return its sentence and its fixes."""
         fixes = f" (met since {', '.join(self.fixed_in)})" if self.fixed_in else ""
-        return f"{self.name}: {self.sentence}{fixes}"
+        return self.sentence + fixes
 
 
 class Need(Struct):
@@ -138,6 +142,12 @@ class ProofDetails(SolverDetails):
     """The states of that Run, or of the step for which induction fails."""
     kept: str | UnsetType = UNSET
     """The time of the proof in UTC, if all of it comes from the cache."""
+    story: list[str] | UnsetType = UNSET
+    """The steps that violate a safety property, each with what it changes."""
+    elements: list[str] | UnsetType = UNSET
+    """The elements for which they violate it."""
+    places: list[Place] | UnsetType = UNSET
+    """Where a custom specification declares the property, and the actions of its counterexample."""
 
 
 class MutantDetails(SolverDetails):

@@ -1,0 +1,139 @@
+"""Makes the problems of proofs: a refuted property, a cause that leaves some open, and a hypothesis that no proof needs."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+from kubeproof.conformance.commands.prove.text import is_supporting, split_subject, state_claim, warn_of_logic
+from kubeproof.conformance.report.diagnosis import Note, Problem
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.problems import make_fixes
+from kubeproof.conformance.run.details.proof import ProofDetails
+from kubeproof.conformance.run.gaps import GapKind, Limit, name_reached_limits
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
+
+BRACES = "in a state, the braces list all elements of a type, or those for which a variable is true"
+IDLE_HYPOTHESES = {
+    "needless": ("{} is needless: the property is also proven without it", "remove it from `assumes`"),
+    "label": ("{} is only a label, which no proof uses", "say what it stands for with `do.assume` or `do.violate`"),
+}
+
+
+def list_failures(results: Sequence[Result], named: Collection[str], limits: Sequence[Limit]) -> Iterator[Problem]:
+    """Yield the problems of results with the details of a proof. `limits` are those that the user has set."""
+    causes: dict[tuple[str, str], list[Result]] = {}
+    for result in results:
+        if result.verdict is Verdict.VIOLATED:
+            yield _describe_refutation(result)
+        elif result.verdict is Verdict.UNKNOWN:
+            causes.setdefault(_identify_cause(result), []).append(result)
+        else:
+            yield from _warn_of_idle_hypotheses(result)
+    for group in causes.values():
+        yield _describe_unproven(group, named, limits)
+
+
+def _describe_refutation(result: Result) -> Problem:
+    proof = result.get_details(ProofDetails)
+    spec, name = split_subject(result)
+    claim = state_claim(proof)
+    sentence = f'"{claim}" is false' if claim else f"{name} is false"
+    if proof.elements:
+        sentence += f" for {join_with_and(proof.elements)}"
+    if not proof.places:
+        sentence += f" in {spec}"
+    why = _draw_picture(proof)
+    notes: tuple[Note, ...] = ()
+    if proof.story:
+        why, notes = (), (Note("states", why),)
+    elif not proof.states:
+        why = (result.message, *why)
+    if proof.counterexample:
+        notes += (Note("recording", code=(proof.counterexample,)),)
+    return Problem(
+        Heading.VIOLATED,
+        sentence,
+        ids=(result.property or name,),
+        places=tuple(proof.places or ()),
+        why=why,
+        steps=tuple(step.removesuffix(".") for step in proof.story or ()),
+        fixes=make_fixes(_advise_on_run(proof)),
+        notes=notes,
+    )
+
+
+def _advise_on_run(proof: ProofDetails) -> str:
+    if proof.liveness:
+        return "add an action that leads to the goal, or assume that one is fair, or correct the property"
+    if proof.steps == 0:
+        return "exclude this state in `init`, or correct the property"
+    if proof.picture:
+        return "add a guard (`do.require`) that prevents one of these steps, or correct the property"
+    return "correct the actions, or this claim"
+
+
+def _draw_picture(proof: ProofDetails) -> tuple[str, ...]:
+    if proof.picture and proof.states:
+        return (*proof.picture, BRACES)
+    return tuple(proof.picture or ())
+
+
+def _is_cut_short(result: Result) -> bool:
+    return all(gap.kind is GapKind.LIMIT for gap in result.gaps)
+
+
+def _identify_cause(result: Result) -> tuple[str, str]:
+    """One limit stops all specifications, and one failed obligation all properties whose proofs use it."""
+    if _is_cut_short(result):
+        return "", result.message
+    return split_subject(result)[0], result.property or result.message
+
+
+def _describe_unproven(group: Sequence[Result], named: Collection[str], limits: Sequence[Limit]) -> Problem:
+    def rank(result: Result) -> tuple[bool, bool]:
+        return not result.get_details(ProofDetails).picture, is_supporting(result, named)
+
+    first, *others = sorted(group, key=rank)
+    proof = first.get_details(ProofDetails)
+    spec, name = split_subject(first)
+    why = [first.message, *_draw_picture(proof), *warn_of_logic(proof)]
+    if claim := state_claim(proof):
+        why.insert(0, f"it claims: {claim}")
+    claims = [each.subject.removeprefix(f"{spec} ") for each in others if not is_supporting(each, named)]
+    if supporting := len(others) - len(claims):
+        claims.append(format_count(supporting, "supporting check"))
+    if claims:
+        why.append(f"this also leaves open {join_with_and(claims)}")
+    return Problem(
+        Heading.UNKNOWN,
+        f"{first.subject} is neither proven nor refuted",
+        ids=(first.property or name,) if name else (),
+        places=tuple(proof.places or ()),
+        why=tuple(why),
+        fixes=make_fixes(*_advise_on_gaps(first, limits, has_others=bool(others))),
+        notes=(Note("open checks", tuple(map(_state_open, others))),) if others else (),
+    )
+
+
+def _state_open(result: Result) -> str:
+    return f"{result.subject}: {state_claim(result.get_details(ProofDetails))} ({result.message})"
+
+
+def _advise_on_gaps(result: Result, limits: Sequence[Limit], *, has_others: bool) -> Iterator[str]:
+    if result.get_details(ProofDetails).picture:
+        yield "add an invariant that rules out the state before this step, or strengthen the step's guard"
+    if reached := name_reached_limits(result.gaps, limits):
+        yield f"run it again with a higher {reached}"
+    if has_others and _is_cut_short(result):
+        yield "spend all the time on one property, with --property NAME"
+
+
+def _warn_of_idle_hypotheses(result: Result) -> Iterator[Problem]:
+    proof = result.get_details(ProofDetails)
+    _, name = split_subject(result)
+    for need in proof.needs or ():
+        if need.status in IDLE_HYPOTHESES:
+            sentence, advice = IDLE_HYPOTHESES[need.status]
+            places = tuple(proof.places or ())
+            yield Problem(Heading.WARNING, sentence.format(need.hypothesis), (name,), places, fixes=make_fixes(advice))

@@ -1,0 +1,203 @@
+"""Makes the diagnosis of proofs: first the guarantees, then what further hypotheses would add, and what all of them assume."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+from msgspec import UNSET, structs
+
+from kubeproof.conformance.commands.prove import text
+from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Table, make_table, merge
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.run.details.proof import NamedHypothesis, ProofDetails, group_hypotheses, warn_of_unmet
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
+from kubeproof.models.catalogue import LINKS, NAMES, THEOREM
+
+NAMES_MAX = 8
+NEEDS = {
+    "needed": "without {}, a run violates it",
+    "unknown": "without {}, neither a counterexample nor a proof was found: `needs` declares a run",
+}
+PASTE = "# kubeproof has found and proven these helper invariants. Paste them into {} to skip that search."
+
+
+class Proofs:
+    """Results with the details of a proof, sorted by what they mean. failures.py has their problems."""
+
+    def __init__(self, results: Sequence[Result], named: Collection[str], *, explain: bool) -> None:
+        self._results = results
+        self._named = named
+        self._explain = explain
+        self._proven = [result for result in results if result.verdict is Verdict.HOLDS]
+        self._exceptions: list[Result] = []
+        self._supporting: list[Result] = []
+        self._conditional: list[Result] = []
+        self._guarantees: list[Result] = []
+        for result in self._proven:
+            self._choose_list(result).append(result)
+        self._claims = [*self._guarantees, *self._conditional]
+        self._specs = [*dict.fromkeys(text.split_subject(result)[0] for result in self._claims)]
+        self._is_overview = len(self._specs) > text.SPECS_MAX and not explain
+        self._theorem = text.state_theorem(results)
+
+    def _choose_list(self, result: Result) -> list[Result]:
+        if text.is_exception(result):
+            return self._exceptions
+        if text.is_supporting(result, self._named):
+            return self._supporting
+        return self._conditional if text.list_unmet(result) else self._guarantees
+
+    def diagnose(self) -> Diagnosis:
+        """Return all but the problems."""
+        heading, passed = self._state_passed()
+        main = Diagnosis(
+            passed=tuple(passed),
+            scope=tuple(self._list_scope()),
+            counts=tuple(self._list_counts()),
+            patch=tuple(self._write_patch()),
+        )
+        return structs.replace(merge([main, *self._list_answers(), *self._list_explanations()]), heading=heading)
+
+    def _state_passed(self) -> tuple[Heading, list[str]]:
+        """Return the first word, and the sentences after it. Only guarantees are stated there."""
+        theorem = [f"Theorem. {self._theorem.removesuffix('.')}"] if self._theorem else []
+        if self._guarantees and self._is_overview:
+            count = f"{format_count(len(self._guarantees), 'guarantee')} of {len(self._specs)} specifications"
+            return Heading.HOLDS, [*theorem, f"the solver has proven {count}"]
+        if self._guarantees:
+            return Heading.HOLDS, [*theorem, *(f"{self._name(each)}: {_state_proven(each)}" for each in self._guarantees)]
+        if self._conditional:
+            count = format_count(len(self._conditional), "property")
+            return Heading.CONDITIONAL, [f"the proof of {count} needs assumptions that real clusters can break"]
+        if len(self._proven) < len(self._results):
+            return Heading.HOLDS, []
+        if self._exceptions:
+            return Heading.HAZARD, [f"{each.subject} is an exception of the theorem" for each in self._exceptions]
+        heading = Heading.CONDITIONAL if any(map(text.list_unmet, self._supporting)) else Heading.HOLDS
+        return heading, [f"{each.subject}: {_state_supporting(each)}" for each in self._supporting]
+
+    def _name(self, result: Result) -> str:
+        """Return the property, with its specification unless the command is about that alone."""
+        spec, name = text.split_subject(result)
+        return name if self._specs == [spec] and spec in self._named else result.subject
+
+    def _list_answers(self) -> Iterator[Diagnosis]:
+        if self._is_overview:
+            yield Diagnosis(tables=(self._tabulate_specs(),))
+            yield text.offer_tables("guarantees", [self._tabulate("", self._guarantees)], is_default=False)
+        rows = [(self._name(each), text.state_claim(_get_proof(each))) for each in self._exceptions]
+        yield Diagnosis(tables=(make_table(rows, "the theorem's exceptions, which can happen", heads=0),))
+        groups: dict[tuple[str, ...], list[Result]] = {}
+        for result in self._conditional:
+            groups.setdefault(tuple(sorted(text.list_unmet(result))), []).append(result)
+        tables = [self._tabulate(warn_of_unmet(names), groups[names]) for names in sorted(groups, key=len)]
+        if unmet := [(each.name, each.explain()) for each in _list_hypotheses(self._conditional) if each.unmet]:
+            tables.append(make_table(unmet, "what these assumptions say", heads=0))
+        yield text.offer_tables("conditional proofs", tables, is_default=not self._is_overview)
+
+    def _tabulate(self, title: str, results: Sequence[Result]) -> Table:
+        return text.tabulate_lines(title, [(self._name(each), [_state_proven(each), *_state_needs(each)]) for each in results])
+
+    def _tabulate_specs(self) -> Table:
+        rows = [("specification", "guarantees", "conditional", "on assumptions that real clusters can break")]
+        for spec in self._specs:
+            unmet = [text.list_unmet(each) for each in self._claims if text.split_subject(each)[0] == spec]
+            names = dict.fromkeys(name for each in unmet for name in each)
+            rows.append((spec, str(unmet.count([])), str(sum(map(bool, unmet))), ", ".join(names)))
+        return make_table(rows, right=(1, 2))
+
+    def _list_explanations(self) -> Iterator[Diagnosis]:
+        """Yield what `--explain` adds to the default output, and then what only `-v` does."""
+        proofs = [(self._name(each), _get_proof(each)) for each in self._results]
+        told = {name for each in self._conditional for name in text.list_unmet(each)}
+        groups = group_hypotheses(each for each in _list_hypotheses(self._results) if each.name not in told)
+        assumptions = [make_table([(each.name, each.explain()) for each in groups[title]], title, heads=0) for title in groups]
+        yield text.offer_tables("assumptions", assumptions, is_default=self._explain)
+        outlines = [(name, [*text.outline_proof(proof)]) for name, proof in proofs if proof.source or proof.strength]
+        if self._theorem:
+            outlines.append((THEOREM, next(proof.graph for _, proof in proofs if proof.spec == THEOREM and proof.graph)))
+        yield text.offer_tables("proof outlines", [text.tabulate_lines("", outlines)], is_default=self._explain)
+        if len(self._supporting) < len(self._results):
+            rows = [(self._name(each), _state_supporting(each)) for each in self._supporting]
+            yield text.offer_tables("supporting checks", [make_table(rows, heads=0)], is_default=self._explain)
+        warnings = dict.fromkeys(line for each in self._proven for line in text.warn_of_logic(_get_proof(each)))
+        yield Diagnosis(notes=(Note("solver notes", tuple(warnings)),))
+
+    def _list_scope(self) -> Iterator[str]:
+        if not any(_get_proof(each).strength for each in self._claims):
+            return
+        specs = f"the specification{'s' if self._specs[1:] else ''}"
+        if len(self._specs) <= text.SPECS_MAX:
+            specs += f" {join_with_and(self._specs)}"
+        yield f"proven for systems of any size, but about {specs}, not about any code"
+        met = [each for each in _list_hypotheses(self._claims) if not each.unmet]
+        if names := [each.name for each in met if not each.unproven_link]:
+            yield f"assumes {_shorten(names)}"
+        if names := [each.name for each in met if each.unproven_link]:
+            yield f"assumes of the underlying systems, without a proof: {_shorten(names)}"
+        for result in self._claims:
+            spec, _ = text.split_subject(result)
+            guards = _get_proof(result).ghost_guards
+            if guards and (self._explain or spec not in NAMES):  # Those that ship read ghosts on purpose.
+                yield f"real code cannot check the guards of {spec} that read ghost variables: {'; '.join(guards)}"
+
+    def _list_counts(self) -> Iterator[str]:
+        groups = {
+            "guarantee": [each for each in self._guarantees if _get_proof(each).strength],
+            Heading.CONDITIONAL.noun: self._conditional,
+            "exception": self._exceptions,
+            "supporting check": self._supporting,
+        }
+        yield from (format_count(len(group), noun) for noun, group in groups.items() if group)
+        if len(self._claims) == 1:  # Several share obligations, so that a sum would be too high.
+            yield text.count_obligations(_get_proof(self._claims[0]))
+
+    def _write_patch(self) -> Iterator[str]:
+        sources = dict.fromkeys((text.split_subject(each)[0], _get_proof(each).strengthening) for each in self._results)
+        for spec, source in sources:
+            if source:
+                yield PASTE.format(spec)
+                yield from source.splitlines()
+
+
+def _get_proof(result: Result) -> ProofDetails:
+    return result.get_details(ProofDetails)
+
+
+def _state_proven(result: Result) -> str:
+    proof = _get_proof(result)
+    claim = text.state_claim(proof)
+    if proof.strength is UNSET:
+        claim = f"sanity check of the model: {claim}"
+    remarks = [result.message, *_name_releases(proof)]
+    if proof.confirmed is not UNSET:
+        remarks.append(f"{text.count_obligations(proof)}, {proof.confirmed:,} confirmed by a second solver")
+    return "; ".join(filter(None, (claim, *remarks)))
+
+
+def _name_releases(proof: ProofDetails) -> Iterator[str]:
+    fixed = [each for each in proof.hypotheses or () if not each.unmet]
+    if names := [f"{each.name} (since {', '.join(each.fixed_in)})" for each in fixed if each.fixed_in]:
+        yield f"it needs a release that meets {join_with_and(names)}"
+
+
+def _state_supporting(result: Result) -> str:
+    return "; ".join(filter(None, (_state_proven(result), warn_of_unmet(text.list_unmet(result)))))
+
+
+def _state_needs(result: Result) -> list[str]:
+    return [NEEDS[need.status].format(need.hypothesis) for need in _get_proof(result).needs or () if need.status in NEEDS]
+
+
+def _list_hypotheses(results: Sequence[Result]) -> list[NamedHypothesis]:
+    proofs = [*map(_get_proof, results)]
+    # A link that proves guards a second time has hypotheses on which no property rests.
+    claims = [proof for proof in proofs if proof.spec not in LINKS] or proofs
+    return [*{each.name: each for proof in claims for each in proof.hypotheses or ()}.values()]
+
+
+def _shorten(names: Sequence[str]) -> str:
+    if len(names) <= NAMES_MAX:
+        return ", ".join(names)
+    return f"{', '.join(names[: NAMES_MAX - 1])} and {len(names) - NAMES_MAX + 1} more"
