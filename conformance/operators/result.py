@@ -33,7 +33,7 @@ from kubeproof.conformance.operators.learning import OperatorCampaign
 from kubeproof.conformance.operators.ledger import DECIDED, Entry, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import format_denied_request
-from kubeproof.conformance.operators.plan import read_plan
+from kubeproof.conformance.operators.plan import Plan, read_plan
 from kubeproof.conformance.operators.properties import narrow_id
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.campaign import (
@@ -44,6 +44,7 @@ from kubeproof.conformance.run.details.campaign import (
     FailureGroup,
     PlanViolation,
 )
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import GapKind
@@ -101,7 +102,9 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
     account.extend(campaign.make_account())
     account.gaps += list_gaps(campaign, interruption, len(groups) - len(violated))
     decision = decide(account)
-    covered = _describe_coverage(campaign)
+    slow = f"reactions that take more than {campaign.patience_s:g} s (--patience)"
+    untested = f"other orders of events are not tested, nor are {slow}"
+    covered = f"{_describe_coverage(campaign)}; {untested}"
     if violated:
         message = describe_failure(violated[0]) + (
             f" (and {format_count(len(violated) - 1, 'other failure')})" if violated[1:] else ""
@@ -118,6 +121,7 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
         failed=len(campaign.ledger.list_with_status(Status.FAILED, Status.CONFIRMED)),
         groups=groups,
         covered=covered,
+        untested=untested,
         gaps=[*dict.fromkeys(gap.reason for gap in decision.gaps if gap.kind is not GapKind.STOPPED)],
         coverage=dict(Counter(entry.case.kinds for entry in entries if entry.case.faults)),
         not_reached=[str(entry.case) for entry in campaign.ledger.list_with_status(Status.NOT_REACHED)],
@@ -148,6 +152,7 @@ def _report_group(campaign: Campaign, members: Sequence[Entry]) -> FailureGroup:
             file.write(MARK.encode())
             file.write(escape("\n".join([describe_failure(group), group.replay, "", *events, ""])).encode(errors="replace"))
     group.id = narrow_id(group.id, (member.case.faults for member in members))
+    group.place = _locate_group(campaign.plan, group)
     return group
 
 
@@ -156,17 +161,26 @@ def describe_failure(group: FailureGroup) -> str:
     return f"{group.effect}, " + (f"if {group.fault}" if group.fault else "without any fault")
 
 
+def _locate_group(plan: Plan, group: FailureGroup) -> Place:
+    """Return the line of a group's invariant or step. It is put in words, since it may have the values of a Secret."""
+    for invariant in plan.invariants:
+        if invariant.name == group.property:
+            return Place(f"invariant {invariant.name}", plan.file, invariant.line)
+    step = max(1, group.step or 0)
+    texts = [event.text for event in group.timeline if event.kind == "step" and event.step == step]
+    return Place(", ".join([f"step {step}", *texts[:1]]), plan.file, plan.lines[step - 1])
+
+
 def _locate_violation(campaign: Campaign, group: FailureGroup) -> PlanViolation:
-    """Return a group as a violation at the plan's line that CI systems should mark: that of its invariant or its step."""
-    plan = campaign.plan
-    lines = [invariant.line for invariant in plan.invariants if invariant.name == group.property]
+    """Return a group as a violation at the plan's line that CI systems should mark."""
+    place = _locate_group(campaign.plan, group)
     related = [f"related: {describe_failure(other)} [{other.id}]" for other in group.related or ()]
     explanation = [*group.diff[:DIFF_LINES], f"replay: {group.replay}", *related]
     return PlanViolation(
         property=group.property,
         message=f"{describe_failure(group)} [{group.id}]",
-        file=plan.file,
-        line=lines[0] if lines else plan.lines[max(1, group.step or 0) - 1],
+        file=place.file,
+        line=place.line,
         evidence=[ExplanationLine(None, text) for text in explanation],
     )
 
@@ -202,8 +216,7 @@ def _describe_coverage(campaign: Campaign) -> str:
         text += f", with Kubernetes' own controllers acting in {orders} different orders"
     if parts:
         text += f" ({', '.join(parts)})"
-    slow = f"reactions that take more than {campaign.patience_s:g} s (--patience)"
-    return f"{text}; other orders of events are not tested, nor are {slow}"
+    return text
 
 
 def _list_accepted(entries: Sequence[Entry]) -> list[AcceptedEffect]:

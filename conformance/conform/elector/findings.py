@@ -85,6 +85,7 @@ def summarize_group(code: str, group: Sequence[Occurrence], options: Sequence[st
         report="",
         report_file=None,
         lanes=draw_lanes(_cut_after_evidence(finding, trace)) if finding.evidence else [],
+        line=finding.step,
     )
     summary.report = _compose_report(summary, trace, cause.see if cause else "")
     return summary

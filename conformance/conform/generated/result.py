@@ -40,6 +40,7 @@ from kubeproof.conformance.run.details.campaign import (
     KnownHazard,
     PlanViolation,
 )
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.findings import Excuse
 from kubeproof.conformance.run.gaps import GapKind
@@ -51,6 +52,7 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import format_co
 from kubeproof.conformance.workers.executor import WorkerLost
 
 SUBJECT = "generated plans"
+UNTESTED = "other plans and faults are not tested"
 
 
 def check_generated(subject: ComponentUnderTest, generation: Generation, options: Options, limits: Limits) -> Result:
@@ -116,8 +118,9 @@ def _summarize(campaign: GeneratedCampaign) -> ComponentDetails:
         covered=(
             f"{format_count(len(plans), 'plan')} with {steps} from seed {campaign.generation.seed}, in {families} of "
             f"{len(list_families(campaign.subject))} families, and {format_count(len(trials) - len(plans), 'test')} with a "
-            "fault; other plans and faults are not tested"
+            f"fault; {UNTESTED}"
         ),
+        untested=UNTESTED,
         coverage=dict(Counter(fault.kind for trial in trials for fault in trial.plan.faults)),
         not_reached=[str(trial.plan) for trial in campaign.trials if not trial.is_reached],
         hazards=[*_list_hazards(campaign)],
@@ -172,6 +175,7 @@ def _explain(campaign: GeneratedCampaign, group: Group, group_id: str, file: Pat
     explained.is_hazard = finding.excuse is not None or UNSET
     explained.faults = [*map(str, group.plans)]
     explained.file = str(file.with_suffix(".md"))
+    explained.place = Place("the shrunk plan", str(file), None)
     explained.found_after_seconds = round(group.found_after_s, 1)
     return explained
 

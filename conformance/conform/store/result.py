@@ -89,7 +89,7 @@ def check_store(url: str, options: Options, limits: Limits, announce: Callable[[
         message += f"; keys may be left under {prefix}: {leftover}"
     needs = [*map(_describe, rows)]
     differences = [IgnoredDifference(need.id, need.message) for need in needs if need.verdict == IGNORED]
-    details = StoreDetails(version=version, prefix=prefix, differences=differences, needs=needs)
+    details = StoreDetails(version=version, prefix=prefix, differences=differences, needs=needs, leftover=leftover or UNSET)
     return decision.make_result(url, KIND, details, message=message, seconds=time.monotonic() - started)
 
 

@@ -10,6 +10,7 @@ from typing import Any
 
 from msgspec import UNSET, Struct, UnsetType, field
 
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.verdict import Details, Verdict
 
 
@@ -67,6 +68,8 @@ class FailureGroup(Struct):
     """With `--generate`, the processor time of the campaign until its first test had failed."""
     related: list[FailureGroup] | UnsetType = UNSET
     """Other effects that probably have the same cause. They lack this field."""
+    place: Place | UnsetType = UNSET
+    """The line of the plan that has the violated invariant, or else the step."""
 
 
 class ExplanationLine(Struct):
@@ -153,6 +156,8 @@ class CampaignDetails(Details, kw_only=True):
     """The failures by effect, the confirmed ones first."""
     covered: str = ""
     """What was tried, in words."""
+    untested: str = ""
+    """The end of `covered`, which tells what was not tried."""
     gaps: list[str] = field(default_factory=list)
     """What rules out `holds`, besides violations."""
     coverage: dict[str, int] = field(default_factory=dict)

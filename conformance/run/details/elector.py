@@ -42,6 +42,8 @@ class ElectorFinding(Struct):
     """The path of that text, if it was saved."""
     lanes: list[TimelineLane] = []
     """The example on a time axis: who acts as leader, who holds the lock, and the faults."""
+    line: int | None = None
+    """The line of the example's Run at which it goes wrong."""
 
     def describe_effect(self) -> str:
         """Return for how long the example has two leaders or none, or "" if it has neither."""

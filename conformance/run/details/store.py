@@ -46,3 +46,5 @@ class StoreDetails(Details):
     """The harmless differences from etcd."""
     needs: list[StoreNeed]
     """A row for each checked behaviour."""
+    leftover: str | UnsetType = UNSET
+    """Why the keys under the prefix could not be deleted."""

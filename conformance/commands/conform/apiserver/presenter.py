@@ -1,19 +1,19 @@
-"""Formats the result of `kubeproof conform apiserver`, for the terminal and the HTML page.
+"""Presents the result of `kubeproof conform apiserver`.
 
-A table has a row for each guarantee. Each violation follows as a sequence diagram in text, with a lane for each client and
-server. A known hazard gets only a sentence in the terminal, since every run on Kubernetes has some.
+Each violated guarantee is one problem, which cites the lines of its shrunk Run. A note has it as a sequence diagram in text, with
+a lane for each client and server. A known hazard is brief, since every run on Kubernetes has some.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from functools import partial
 
-from kubeproof.conformance.report.hazards import tabulate_hazards
-from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, set_layout, wrap
+from kubeproof.conformance.report.diagnosis import Note, Problem, make_table
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.report.tables import tabulate
-from kubeproof.conformance.run.details.apiserver import ApiServerDetails, Guarantee, LaneStep, ShrunkViolation
+from kubeproof.conformance.report.problems import make_fixes
+from kubeproof.conformance.run.details.apiserver import ApiServerDetails, LaneStep, ShrunkViolation
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Verdict
 
@@ -35,12 +35,6 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
         violations = self.details.violations
         return bool(violations) and all(violation.effect for violation in violations)
 
-    def format_text(self) -> list[str]:
-        lines = super().format_text()
-        if self.details.requests:
-            lines += format_guarantees(self.details)
-        return lines
-
     @staticmethod
     def select_steps(example: ShrunkViolation) -> list[LaneStep]:
         """Return the steps of an example that are drawn."""
@@ -54,64 +48,114 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
         """Return the clients, and then the servers."""
         return [*dict.fromkeys(step.client for step in steps if step.client), *sorted({step.server for step in steps})]
 
-    def advise_on_violation(self) -> str:
-        if self.has_only_forbidden_hazards:
-            return "next: Kubernetes itself has this flaw; make your clients safe against it, or omit --forbid"
-        return "next: report the example below to the maintainers of this API server, or of its store"
+    def list_problems(self) -> Iterator[Problem]:
+        yield from super().list_problems()
+        yield from map(_describe_hazard, self.details.hazards)
+        if leftovers := self.details.leftovers:
+            sentence = f"the test could not remove its namespaces: {', '.join(leftovers)}"
+            yield Problem(Heading.WARNING, sentence, fixes=make_fixes("delete them"))
+
+    def describe_violations(self) -> Iterator[Problem]:
+        guarantees = {row.id: row.sentence for row in self.details.guarantees}
+        for example in self.details.violations:
+            if example.effect:
+                heading = Heading.FAILING_HAZARD
+                cause = example.effect
+                fixes = make_fixes("make your clients safe against it", "omit --forbid, since Kubernetes itself has this flaw")
+            else:
+                heading = Heading.VIOLATED
+                cause = f"this breaks the guarantee: {guarantees.get(example.property, example.property)}"
+                fixes = make_fixes("report this example to the maintainers of the API server, or of its store")
+            yield Problem(
+                heading,
+                example.message,
+                ids=tuple(dict.fromkeys((example.property, example.id))),
+                places=_cite_evidence(example),
+                why=(cause.removesuffix("."), _state_resources(example)),
+                steps=tuple(map(_state_step, self.select_steps(example))),
+                fixes=fixes,
+                notes=_note_diagram(example),
+            )
 
     def advise_on_gaps(self) -> str:
         if any(gap.kind is GapKind.LIMIT for gap in self.result.gaps):
-            return "next: raise that limit, or test less, such as with --no-races or a shorter --duration"
+            return "raise that limit, or test less, such as with --no-races or a shorter --duration"
         if all(gap.kind is GapKind.UNCHECKED for gap in self.result.gaps):  # Only `--require` is unmet.
             return ""
-        return "next: look for the cause in the logs of the API server and its store; if they are only slow, raise --timeout"
+        return "look for the cause in the logs of the API server and its store; if they are only slow, raise --timeout"
+
+    def list_passed(self) -> Iterator[str]:
+        details = self.details
+        kept = sum(row.verdict == Verdict.HOLDS for row in details.guarantees)
+        if kept or self.result.verdict is Verdict.HOLDS:
+            yield f"{self.result.subject} keeps {kept} of {len(details.guarantees)} guarantees on {', '.join(details.resources)}"
+
+    def list_scope(self) -> Iterator[str]:
+        details = self.details
+        if not details.requests:
+            return
+        if undecided := [row.id for row in details.guarantees if row.verdict == Verdict.UNKNOWN]:
+            yield f"there is no verdict on {', '.join(undecided)}"
+        yield from super().list_scope()
+        if not details.races:
+            yield "races of two writes were not enumerated"
+        yield (
+            f"the injected faults were {', '.join(dict.fromkeys(details.faults))}" if details.faults else "no fault was injected"
+        )
+
+    def list_notes(self) -> Iterator[Note]:
+        details = self.details
+        if details.requests:
+            rows = [(row.verdict, row.id, f"{row.comparisons:,}", row.message or row.sentence) for row in details.guarantees]
+            yield Note("guarantees", table=make_table([("verdict", "guarantee", "times checked", ""), *rows], right=(2,)))
+            facts = {
+                "version": details.version,
+                "etcd": details.etcd_version,
+                "resources": ", ".join(details.resources),
+                "not offered": ", ".join(details.not_offered),
+                "seed": str(details.seed),
+                "whole recordings": ", ".join(details.runs),
+            }
+            yield Note("setup", tuple(f"{name}: {text}" for name, text in facts.items() if text))
+        yield from super().list_notes()
 
 
-def format_guarantees(details: ApiServerDetails) -> list[str]:
-    """Return the table, what was tested, and the examples."""
-    others = [row for row in details.guarantees if row.verdict != Verdict.HOLDS]
-    count = len(details.guarantees) - len(others)
-    lines = abridge(_tabulate_guarantees(details.guarantees), _tabulate_guarantees(others), "kept guarantee", count)
-    facts = {
-        "version": details.version,
-        "etcd": details.etcd_version,
-        "resources": ", ".join(details.resources),
-        "faults": ", ".join(dict.fromkeys(details.faults)) or "none",
-        "not offered": ", ".join(details.not_offered),
-        "seed": str(details.seed),
-        "whole recordings": ", ".join(details.runs),
-    }
-    lines += detail(["", *(f"{name}: {text}" for name, text in facts.items() if text)])
-    hazards = []
-    for hazard in details.hazards:
-        hazards += ["", f"hazard    {hazard.id} ({', '.join(hazard.resources)})", f"{INDENT}{hazard.effect}"]
-    lines += abridge(hazards, tabulate_hazards((hazard.id, hazard.effect or "") for hazard in details.hazards))
-    for violation in details.violations:
-        lines += ["", f"{'HAZARD' if violation.effect else 'VIOLATED':10}{violation.id}", *_format_example(violation)]
-    return indent(lines, "")
+def _describe_hazard(example: ShrunkViolation) -> Problem:
+    return Problem(
+        Heading.HAZARD,
+        (example.effect or "").removesuffix("."),
+        ids=(example.id,),
+        places=_cite_evidence(example)[:1],
+        why=(example.message, _state_resources(example)),
+        notes=_note_diagram(example),
+    )
 
 
-def _tabulate_guarantees(guarantees: Sequence[Guarantee]) -> list[str]:
-    if not guarantees:
-        return []
-    rows = [("verdict", "guarantee", "times checked", "")]
-    for row in guarantees:
-        if row.verdict == Verdict.VIOLATED:
-            rows.append((row.verdict.upper(), row.id, f"{row.comparisons:,}", row.sentence))
-        else:
-            rows.append((row.verdict, row.id, f"{row.comparisons:,}", row.message or row.sentence))
-    return tabulate(rows, right={2})
+def _state_resources(example: ShrunkViolation) -> str:
+    return f"it has occurred on {', '.join(example.resources)}"
 
 
-def _format_example(example: ShrunkViolation) -> Iterator[str]:
-    yield f"{INDENT}{example.message}"
+def _cite_evidence(example: ShrunkViolation) -> tuple[Place, ...]:
+    """Return the lines of the Run that prove a violation, the latest first."""
+    if example.run is None:
+        return ()
+    places = tuple(Place(step.note, example.run, step.line) for step in reversed(example.steps) if step.note)
+    return places or (Place("", example.run, None),)
+
+
+def _state_step(step: LaneStep) -> str:
+    if not step.client:
+        return f"{step.server}: {step.what}"
+    return f"{step.client} {'->' if step.kind == 'request' else '<-'} {step.server}: {step.what}"
+
+
+def _note_diagram(example: ShrunkViolation) -> tuple[Note, ...]:
     steps = ApiServerPresenter.select_steps(example)
-    if len(steps) < len(example.steps):
-        yield f"{INDENT}{len(example.steps) - len(steps):,} further steps are only in the recording"
-    if steps:
-        yield from draw_lanes(steps)
-    if example.run:
-        yield f"{INDENT}recording: {example.run}"
+    if not steps:
+        return ()
+    omitted = len(example.steps) - len(steps)
+    lines = (f"{omitted:,} further steps are only in the recording",) if omitted else ()
+    return (Note("diagram", lines, code=tuple(draw_lanes(steps))),)
 
 
 def draw_lanes(steps: Sequence[LaneStep]) -> Iterator[str]:
@@ -128,7 +172,6 @@ def draw_lanes(steps: Sequence[LaneStep]) -> Iterator[str]:
             left = columns[lanes.index(step.client)]
             shaft = "-" * (right - left - 2)
             mark = f"o{shaft}>|" if step.kind == "request" else f"|<{shaft}o"
-        lines = [f"{step.time_ms:8.0f}  {idle[:left]}{mark}{idle[right + 1 :]}  {step.what}"]
+        yield f"{step.time_ms:8.0f}  {idle[:left]}{mark}{idle[right + 1 :]}  {step.what}"
         if step.note:
-            lines.append(f"{INDENT}{idle}    ^ {step.note}")
-        yield from (set_layout(line, partial(wrap, line, hanging=len(INDENT + idle) + 4)) for line in lines)
+            yield f"{'':8}  {idle}    ^ {step.note}"

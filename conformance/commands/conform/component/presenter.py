@@ -1,25 +1,23 @@
-"""Formats the result of `kubeproof conform controller-manager` or `conform scheduler` for the terminal.
+"""Presents the result of `kubeproof conform controller-manager` or `conform scheduler`.
 
-A component is tested like an operator, so the text starts as that of an operator. Then follow a table of the tests by kind of
-fault, the known hazards (harmful behaviour that Kubernetes allows), and the differences from the reference.
+A component is tested like an operator. Its diagnosis also has a table of the tests by kind of fault, and the differences from
+the reference.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator
 
-from kubeproof.conformance.commands.operator.presenter import OperatorPresenter, describe_hazard, label_lines, name_faults
-from kubeproof.conformance.report.hazards import tabulate_hazards
-from kubeproof.conformance.report.lines import abridge, indent, keep_first
-from kubeproof.conformance.report.tables import tabulate
-from kubeproof.conformance.run.details.campaign import ComponentDetails
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.commands.operator.failures import choose_heading, name_faults
+from kubeproof.conformance.commands.operator.presenter import OperatorPresenter
+from kubeproof.conformance.report.diagnosis import Fix, Note, Table, make_table
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.problems import make_fixes
+from kubeproof.conformance.run.details.campaign import ComponentDetails, FailureGroup
 
 
 class ComponentPresenter(OperatorPresenter):
     """The tests of a controller manager or a scheduler with one plan."""
-
-    is_of_component = True
 
     @property
     def details(self) -> ComponentDetails:
@@ -27,29 +25,20 @@ class ComponentPresenter(OperatorPresenter):
 
     @property
     def has_only_forbidden_hazards(self) -> bool:
-        confirmed = [group for group in self.details.groups if group.verdict is Verdict.VIOLATED]
-        return bool(confirmed) and all(each.is_hazard for group in confirmed for each in (group, *(group.related or ())))
+        headings = {*map(choose_heading, self.details.groups)}
+        return Heading.FAILING_HAZARD in headings and Heading.VIOLATED not in headings
 
-    def advise_on_violation(self) -> str:
-        if self.has_only_forbidden_hazards:
-            return "next: this is a known hazard, and fails only because of --forbid; fix it in the component, or omit --forbid"
-        return "next: fix the component and run the replay, or report it to its maintainers; -v prints more writes and log lines"
+    def advise_on_group(self, group: FailureGroup) -> tuple[Fix, ...]:
+        correct = group.advice or "correct the component, and run the replay"
+        if choose_heading(group) is Heading.FAILING_HAZARD:
+            return make_fixes(correct, f"omit --forbid, since {group.id} is a known hazard")
+        return make_fixes(correct, f"report {group.id} to its maintainers")
 
-    def format_text(self) -> list[str]:
-        details = self.details
-        if not details.table:
-            return super().format_text()
-        table = self.tabulate_faults()
-        lines = tabulate(table, heads=1, right=range(1, len(table[0])))
-        effects = tabulate_hazards((hazard.id, hazard.effect) for hazard in details.hazards)
-        examples = [line for hazard in details.hazards for line in describe_hazard(hazard)]
-        lines += abridge(examples, effects, "replay command", len(details.hazards))
-        differences = label_lines("differs", [difference.message for difference in details.differences])
-        lines += keep_first(differences, 1, "more difference")
-        return [*super().format_text(), *indent(lines)]
+    def state_faults(self) -> Iterator[str]:
+        """The table has them."""
+        yield from ()
 
-    def tabulate_faults(self) -> list[Sequence[str]]:
-        """Return the heads of the table of faults, and then the cells of each row."""
+    def list_tables(self) -> Iterator[Table]:
         rows = [["fault", "tests", "passed", "known hazard", "failed", "same verdict as kubeproof's reference"]]
         for row in self.details.table:
             words = name_faults([row.fault])
@@ -57,5 +46,19 @@ class ComponentPresenter(OperatorPresenter):
             agreement = f"{row.agree} of {row.compared}" if row.compared else "not compared"
             rows.append([fault, *map(str, (row.tests, row.hold, row.hazards, row.failed)), agreement])
         if not any(row.compared for row in self.details.table):
-            return [cells[:-1] for cells in rows]
-        return [*rows]
+            rows = [cells[:-1] for cells in rows]
+        yield make_table(rows, right=range(1, len(rows[0])))
+
+    def list_scope(self) -> Iterator[str]:
+        yield from super().list_scope()
+        if differences := self.details.differences:
+            yield f"it differs from the reference: {differences[0].message}"
+
+    def list_notes(self) -> Iterator[Note]:
+        yield Note("more differences", tuple(difference.message for difference in self.details.differences[1:]))
+        yield from super().list_notes()
+
+    def list_counts(self) -> Iterator[str]:
+        if self.details.version:
+            yield f"{self.details.component} {self.details.version}"
+        yield from super().list_counts()

@@ -1,24 +1,20 @@
-"""Formats the result of `kubeproof conform elector`, for the terminal and the HTML page.
+"""Presents the result of `kubeproof conform elector`.
 
-A table has the verdict of each guarantee. Each cause follows once, with its timeline. A hazard gets only a sentence in the
-terminal, since every elector has some.
+Each cause is one problem, with the timeline of its best example. A hazard is brief, since every elector has some.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import NamedTuple
 
-from kubeproof.conformance.report.hazards import tabulate_hazards
+from kubeproof.conformance.report.diagnosis import Fix, Note, Problem, make_table
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.lines import abridge, detail, indent, keep_whole
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.report.results import format_guard, format_heading
-from kubeproof.conformance.report.tables import tabulate
+from kubeproof.conformance.report.problems import make_fixes, state_guard
 from kubeproof.conformance.run.details.elector import ElectorDetails, ElectorFinding
-from kubeproof.conformance.run.verdict import SEVERITY, Verdict
+from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.verdict import Verdict
 
-TESTS_SHOWN = 4
 SENTENCES = {
     "one_guarded_leader": "At most one candidate acts as leader, apart from known hazards such as a paused leader.",
     "guarded_leader_holds": "A candidate acts as leader only while its lock is valid, apart from known hazards.",
@@ -27,15 +23,6 @@ SENTENCES = {
     "a_candidate_leads": "After the last fault, a candidate becomes leader in time.",
     "one_working_leader": "At most one candidate acts as leader, without any exception.",
 }
-
-
-class GuaranteeRow(NamedTuple):
-    """A row of the page's table. The `remark` has the causes of a violation, or why there is no verdict."""
-
-    verdict: str
-    id: str
-    sentence: str
-    remark: str
 
 
 class ElectorPresenter(Presenter[ElectorDetails]):
@@ -52,82 +39,87 @@ class ElectorPresenter(Presenter[ElectorDetails]):
         violations = self.details.violations
         return bool(violations) and not any(violation.fix for violation in violations)
 
-    def format_text(self) -> list[str]:
-        if not self.details.tests:
-            return super().format_text()
-        opening = filter(None, (self.state_outcome(), self.advise()))
-        return [*format_heading(self, self.name_hazards()), *indent(opening), *format_elector_findings(self.details)]
+    def list_problems(self) -> Iterator[Problem]:
+        yield from super().list_problems()
+        yield from map(_describe_hazard, self.details.hazards)
 
-    def state_outcome(self) -> str:
-        sentence = super().state_outcome()
-        return f"{sentence}, but the hazards below have occurred" if self.heading is Heading.HAZARD else sentence
-
-    def state_opening(self) -> str:
-        sentence = super().state_opening()
-        return f"The elector breaks a guarantee: {sentence}" if self.heading is Heading.VIOLATED else sentence
-
-    def list_guarantees(self) -> Iterator[GuaranteeRow]:
-        """Yield the rows of the page's table, the worst first."""
-        verdicts = self.details.properties or {}
-        reasons = self.details.not_judged or {}
-        for name in sorted(verdicts, key=lambda name: -SEVERITY[verdicts[name]]):
-            causes = [f"Cause: {finding.title}." for finding in self.details.violations if name in finding.properties]
-            yield GuaranteeRow(verdicts[name].value, name, SENTENCES.get(name, ""), " ".join(causes) or reasons.get(name, ""))
-        for name, reason in reasons.items():
-            if name not in verdicts:
-                yield GuaranteeRow("not checked", name, SENTENCES.get(name, ""), reason)
-
-    def advise_on_violation(self) -> str:
-        if self.has_only_forbidden_hazards:
-            return "next: client-go allows this, too; make the leader's work safe against it, or omit --forbid"
-        return "next: apply each fix below to the election library or to your use of it, or report it to its maintainers"
+    def describe_violations(self) -> Iterator[Problem]:
+        return map(_describe_cause, self.details.violations)
 
     def advise_on_gaps(self) -> str:
         if any(test.verdict == Verdict.UNKNOWN for test in self.details.results):
-            return "next: -v lists the undecided tests; repeat them with --only, and with a lower --jobs on a busy machine"
+            return "repeat the undecided tests, which -v lists, with --only, and with a lower --jobs on a busy machine"
         return ""
 
+    def list_passed(self) -> Iterator[str]:
+        kept = ", ".join(name for name, verdict in (self.details.properties or {}).items() if verdict is Verdict.HOLDS)
+        if self.result.verdict is Verdict.HOLDS:
+            yield f"{self.result.message}: {kept}"
+        elif kept:
+            yield f"the elector keeps {kept}"
 
-def format_elector_findings(details: ElectorDetails) -> list[str]:
-    """Return the guarantees, the findings, the hazards and the tests."""
-    lines = ["", *tabulate([("verdict", "guarantee", ""), *_list_guarantees(details)])]
-    for violation in details.violations:
-        word = "VIOLATED" if violation.fix else "HAZARD"
-        lines += ["", f"{word:10}{violation.id}: {violation.title}", *indent(_format_finding(violation))]
-    hazards = []
-    for hazard in details.hazards:
-        hazards += ["", f"hazard    {hazard.id}: {hazard.title}", *indent(_format_finding(hazard))]
-    lines += abridge(hazards, ["", *tabulate_hazards((hazard.id, f"{hazard.title}.") for hazard in details.hazards)])
-    rows = [(test.verdict, test.name, test.message) for test in details.results]
-    timers = ", ".join(f"{name} {seconds} s" for name, seconds in details.timers.items())
-    lines += detail(["", *tabulate([("verdict", "test", ""), *rows]), f"lock: {details.lock}; {timers}"], "test", len(rows))
-    return indent(lines, "")
+    def list_scope(self) -> Iterator[str]:
+        details = self.details
+        yield from super().list_scope()
+        if details.lock:
+            timers = ", ".join(f"{name} {seconds} s" for name, seconds in details.timers.items())
+            yield f"tested on one {details.lock}, with the timers {timers}"
+        for name, reason in (details.not_judged or {}).items():
+            if name not in (details.properties or {}):
+                yield f"{name} is not checked: {reason}"
 
-
-def _list_guarantees(details: ElectorDetails) -> list[tuple[str, str, str]]:
-    reasons = details.not_judged or {}
-    rows = []
-    for name, verdict in sorted((details.properties or {}).items()):
-        if verdict is Verdict.VIOLATED:
-            causes = [finding.id for finding in details.violations if name in finding.properties]
-            rows.append((verdict.upper(), name, f"{SENTENCES.get(name, '')} Broken by: {', '.join(causes)}".lstrip()))
-        else:
-            rows.append((verdict.value, name, reasons.get(name) or SENTENCES.get(name, "")))
-    rows += [("-", name, f"not checked: {reason}") for name, reason in reasons.items() if name not in (details.properties or {})]
-    return rows
+    def list_notes(self) -> Iterator[Note]:
+        details = self.details
+        reasons = details.not_judged or {}
+        verdicts = sorted((details.properties or {}).items())
+        if rows := [(verdict.value, name, reasons.get(name) or SENTENCES.get(name, "")) for name, verdict in verdicts]:
+            yield Note("guarantees", table=make_table(rows, heads=0))
+        if tests := [(test.verdict, test.name, test.message) for test in details.results]:
+            yield Note("tests", table=make_table(tests, heads=0))
 
 
-def _format_finding(finding: ElectorFinding) -> Iterator[str]:
-    yield "; ".join(filter(None, (finding.message, finding.describe_effect())))
+def _describe_cause(finding: ElectorFinding) -> Problem:
+    why = [_state_example(finding)]
     if finding.guard and finding.fix:  # The guard's sentence may except the very hazard.
-        yield format_guard(finding.guard)
-    yield from finding.timeline
-    more = len(finding.tests) - TESTS_SHOWN
-    yield f"tests: {', '.join(finding.tests[:TESTS_SHOWN])}" + (f" and {more} more" if more > 0 else "")
+        why.append(state_guard(finding.guard))
+    if others := finding.properties[1:]:
+        why.append(f"the same cause violates {', '.join(others)}")
+    return Problem(
+        Heading.VIOLATED if finding.fix else Heading.FAILING_HAZARD,
+        finding.title,
+        ids=(*finding.properties[:1], finding.id),
+        places=_locate_example(finding),
+        why=tuple(why),
+        steps=tuple(finding.timeline),
+        fixes=_list_fixes(finding),
+        replay=finding.replay,
+        notes=(Note("tests", (", ".join(finding.tests),)),),
+    )
+
+
+def _list_fixes(finding: ElectorFinding) -> tuple[Fix, ...]:
+    text = f", with the text of {finding.report_file}" if finding.report_file else ""
+    report = f"report it to the maintainers of the election library{text}"
     if finding.fix:
-        yield f"fix: {finding.fix}"
-    yield keep_whole(f"replay: {finding.replay}")
-    if finding.run:
-        yield keep_whole(f"recording: {finding.run}")
-    if finding.report_file:
-        yield keep_whole(f"to file upstream: {finding.report_file}")
+        return make_fixes(finding.fix.removesuffix("."), report)
+    return make_fixes("make the leader's work safe against it", "omit --forbid, since client-go allows this, too", report)
+
+
+def _describe_hazard(finding: ElectorFinding) -> Problem:
+    return Problem(
+        Heading.HAZARD,
+        finding.title,
+        ids=(finding.id,),
+        places=_locate_example(finding),
+        why=(_state_example(finding),),
+        all_steps=tuple(finding.timeline),
+        notes=(Note("tests", (", ".join(finding.tests),), code=(finding.replay,)),),
+    )
+
+
+def _locate_example(finding: ElectorFinding) -> tuple[Place, ...]:
+    return (Place("", finding.run, finding.line),) if finding.run else ()
+
+
+def _state_example(finding: ElectorFinding) -> str:
+    return "; ".join(filter(None, (f"in the test {finding.tests[0]}, {finding.message}", finding.describe_effect())))

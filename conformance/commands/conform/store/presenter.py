@@ -1,17 +1,17 @@
-"""Formats the result of `kubeproof conform store` as a table, for the terminal and the HTML page.
+"""Presents the result of `kubeproof conform store`.
 
-A need is a behaviour of etcd on which Kubernetes relies, such as consistent pagination. Each row has the verdict on one need,
-and what breaks without it. Differences from etcd that do not harm Kubernetes follow in a second table.
+A need is a behaviour of etcd on which Kubernetes relies, such as consistent pagination. Each that the store lacks is a problem.
+The table of all needs, and the differences from etcd that do not harm Kubernetes, are notes.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from functools import partial
+from collections.abc import Iterator
 
-from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, set_layout, wrap
+from kubeproof.conformance.report.diagnosis import Note, Problem, make_table
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.store import StoreDetails, StoreNeed
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Verdict
@@ -20,51 +20,58 @@ from kubeproof.conformance.run.verdict import Verdict
 class StorePresenter(Presenter[StoreDetails]):
     """The tests of a store."""
 
-    template = "commands/conform/store/section.html"
+    def _select_needs(self, verdict: str) -> list[StoreNeed]:
+        return [need for need in self.details.needs if need.required and need.verdict == verdict]
 
-    def format_text(self) -> list[str]:
-        return [*super().format_text(), *format_needs(self.details)]
+    def list_problems(self) -> Iterator[Problem]:
+        problems = [*map(_describe_unmet, self._select_needs(Verdict.VIOLATED)), *self._describe_undecided()]
+        yield from problems or super().list_problems()
+        if self.details.leftover:
+            sentence = f"keys may be left under {self.details.prefix}"
+            yield Problem(Heading.WARNING, sentence, why=(self.details.leftover,), fixes=make_fixes("delete them"))
 
-    def advise_on_violation(self) -> str:
-        return "next: report each violated row to the maintainers of this store, or try a later release of it"
+    def _describe_undecided(self) -> Iterator[Problem]:
+        causes: dict[str, list[str]] = {}
+        for need in self._select_needs(Verdict.UNKNOWN):
+            causes.setdefault(need.message, []).append(need.id)
+        for cause, ids in causes.items():
+            sentence = "a need of Kubernetes is undecided" if len(ids) == 1 else f"{len(ids)} needs of Kubernetes are undecided"
+            yield Problem(Heading.UNKNOWN, sentence, tuple(ids), why=(cause,), fixes=self.list_gap_fixes())
 
     def advise_on_gaps(self) -> str:
         if any(gap.kind is GapKind.FAILED_WORK for gap in self.result.gaps):
-            return "next: look for the cause in the store's log, and repeat the undecided needs with --only"
+            return "look for the cause in the store's log, and repeat the undecided needs with --only"
         return ""
 
+    def list_passed(self) -> Iterator[str]:
+        if met := self._select_needs(Verdict.HOLDS):
+            yield f"{self.result.subject} meets these needs of Kubernetes: {', '.join(need.id for need in met)}"
 
-def format_needs(details: StoreDetails) -> list[str]:
-    """Return the table of the needs. Of what Kubernetes does not use, only the differences from etcd are listed."""
-    if not details.needs:
-        return []
-    needs = [row for row in details.needs if row.required]
-    unmet = [row for row in needs if row.verdict != Verdict.HOLDS]
-    heads = "verdict", "need", "what breaks without it"
-    lines = abridge(_tabulate_needs(heads, needs), _tabulate_needs(heads, unmet), "met need", len(needs) - len(unmet))
-    differences = [row for row in details.needs if not row.required and row.verdict != Verdict.HOLDS]
-    heads = "verdict", "differs from etcd", "why it does not matter"
-    return lines + detail(_tabulate_needs(heads, differences), "harmless difference", len(differences))
+    def list_scope(self) -> Iterator[str]:
+        yield from (f"{need.id} is ignored: {need.message}" for need in self._select_needs("ignored"))
+        if self.details.needs:
+            yield "one endpoint was tested, without faults"
 
-
-def _tabulate_needs(heads: Sequence[str], needs: Sequence[StoreNeed]) -> list[str]:
-    if not needs:
-        return []
-    lines = ["", *_format_row(heads, needs)]
-    for need in needs:
-        is_violated = need.verdict == Verdict.VIOLATED
-        verdict = need.verdict.upper() if is_violated else need.verdict
-        attempts = f" ({need.attempts:,} attempts)" if need.attempts else ""
-        lines += _format_row((verdict, need.id, need.reason + attempts), needs)
-        if need.message:
-            lines += indent([f"  {need.message}"])
-        if is_violated:
-            lines += indent([f"  Kubernetes relies on it in {need.source}"])
-    return lines
+    def list_notes(self) -> Iterator[Note]:
+        needs = self.details.needs
+        if rows := [(need.verdict, need.id, _state_reason(need)) for need in needs if need.required]:
+            yield Note("all needs", table=make_table([("verdict", "need", "what breaks without it"), *rows]))
+        if others := [need for need in needs if not need.required and need.verdict != Verdict.HOLDS]:
+            heads = "verdict", "differs from etcd", "what the store did", "why it does not matter"
+            cells = [(need.verdict, need.id, need.message, _state_reason(need)) for need in others]
+            yield Note("harmless differences", table=make_table([heads, *cells]))
+        yield from super().list_notes()
 
 
-def _format_row(cells: Sequence[str], needs: Sequence[StoreNeed]) -> list[str]:
-    verdict, id_, text = cells
-    width = max(len(need.id) for need in needs)
-    row = make_printable(f"{verdict:8}  {id_:{width}}  {text}")
-    return [set_layout(row, partial(wrap, row, hanging=len(INDENT) + width + 2))]
+def _describe_unmet(need: StoreNeed) -> Problem:
+    return Problem(
+        Heading.VIOLATED,
+        "the store lacks something that Kubernetes needs",
+        ids=(need.id,),
+        why=(need.message, f"without it, {_state_reason(need)}", f"Kubernetes relies on it in {need.source}"),
+        fixes=make_fixes("report it to the maintainers of the store, or try a later release"),
+    )
+
+
+def _state_reason(need: StoreNeed) -> str:
+    return f"{need.reason} ({need.attempts:,} attempts)" if need.attempts else need.reason
