@@ -20,7 +20,7 @@ OF_FAULTS = ("two_leaders", OUTAGE)
 """These hazards only restate a pause or a restore."""
 STAGES = (*OF_FAULTS, "lost_write")
 """A fault does its further harm through these, so they share the block of such a harm."""
-SENTENCE_MAX = 89
+SENTENCE_MAX = 87
 """With its first word, a sentence of this length fills 100 columns. The id counts as a part of it."""
 
 

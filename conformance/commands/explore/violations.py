@@ -47,12 +47,11 @@ def _describe_violation(result: Result, details: ExplorationDetails, violation: 
         )
         return describe_cause([Reached(hazard, places, is_built_in(details))], Heading.FAILING_HAZARD)
     claim = violation.sentence.removesuffix(".")
-    failure = f"fails after {format_step_count(violation.length)}"
-    sentence = f'"{claim}" {failure}'
+    sentence = f'"{claim}" is false'
     why = []
     if len(sentence + id_) > SENTENCE_MAX:
-        sentence = f"a property {failure}"
-        why.append(f'the run contradicts "{claim}"')
+        sentence = f"a run of {format_step_count(violation.length)} violates a property"
+        why.append(f'it contradicts "{claim}"')
     if violation.summary.conflict:
         why.append(violation.summary.conflict)
     if id_ == result.property:
