@@ -17,7 +17,7 @@ from functools import partial
 from itertools import chain
 from pathlib import Path
 
-from msgspec import UNSET
+from msgspec import UNSET, structs
 
 from kubeproof.conformance.catalogue import load_formats
 from kubeproof.conformance.check.grouping import find_history_format
@@ -26,12 +26,13 @@ from kubeproof.conformance.run.archives import OPEN_ARCHIVES, get_archive
 from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
-from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.folders import find_root, is_folder
 from kubeproof.conformance.run.format import (
     AnyFormat,
     CannotBeJudged,
     CheckedTrace,
+    Claim,
+    DescribingChecker,
     FolderFormat,
     Format,
     Incomplete,
@@ -39,8 +40,10 @@ from kubeproof.conformance.run.format import (
     OfRelease,
     OpenedTrace,
     PartialChecker,
+    Recap,
     Recording,
     Rejected,
+    TraceFinding,
     WholeFormat,
     cite_finding,
     stop_at_rejection,
@@ -70,6 +73,7 @@ _BEFORE_FALLBACK = 1 << 20
 """A trace may begin after so many bytes of an ordinary log."""
 _JSON_ARRAY = re.compile(rb"\[\s*[\[{\]]")
 """Many loggers start a line with a bracket, too."""
+_EVENT_IN_ARRAY = re.compile(rb'\[ *\{ *"')
 _PYTHON_DICT = re.compile(rb"^[^{\n]*\{'\w+': ", re.MULTILINE)
 NOT_AN_ARRAY = "expected one JSON object a line, got an array: convert it with `jq -c '.[]'`"
 NEEDS_RESPONSES = "expected recorded responses of an API server, a scheduler or controllers with --release"
@@ -251,12 +255,14 @@ def check_merged(
     if not places:  # The evidence already names its files.
         return result
     # A streaming checker knows only positions in the merged stream. Translate them back to files and lines.
+    details = result.get_details(CheckDetails)
     evidence = []
-    for item in result.get_details(CheckDetails).evidence or ():
+    for item in details.evidence or ():
         assert item.line is not None
         file, line = places[0](item.line)
         evidence.append(Evidence(file, line, item.what))
-    return replace(result, details=result.details | CheckDetails(line=None, evidence=evidence))
+    violations = [structs.replace(details.violations[0], evidence=evidence)] if details.violations else UNSET
+    return replace(result, details=details | CheckDetails(line=None, evidence=evidence, violations=violations))
 
 
 def check_input(
@@ -301,6 +307,7 @@ def _reach_verdict(
         trace = CheckedTrace(0, Account(gaps=[make_gap(interruption, 0)]))
     decision = decide(trace.account)
     message = _compose_message(decision, trace.remarks)
+    details |= _sort_remarks(decision, trace.remarks)
     return decision.make_result(subject, "check", details | trace.details, message=message, seconds=time.perf_counter() - started)
 
 
@@ -316,6 +323,17 @@ def _compose_message(decision: Decision, remarks: Sequence[str]) -> str:
     return "; ".join(filter(None, dict.fromkeys([*violations, *reasons, *remarks])))
 
 
+def _sort_remarks(decision: Decision, remarks: Sequence[str]) -> CheckDetails:
+    """Return the remarks that no gap and no other field has."""
+    told = {"", *(gap.reason for gap in decision.gaps)}
+    if not decision.properties:
+        told.update(decision.not_judged.values())
+    return CheckDetails(
+        claims=[str(remark) for remark in remarks if isinstance(remark, Claim)] or UNSET,
+        remarks=[remark for remark in dict.fromkeys(remarks) if remark not in told and not isinstance(remark, Claim | Recap)],
+    )
+
+
 def _require_content(subject: str, trace: CheckedTrace, format_: str) -> None:
     if not trace.events and not trace.account.gaps:
         expected = _CONTENTS.get(format_, "a history of at least one operation")
@@ -326,18 +344,8 @@ def _require_content(subject: str, trace: CheckedTrace, format_: str) -> None:
 
 def _describe_whole(subject: str, trace: CheckedTrace) -> CheckDetails:
     """Return the details of a trace that was checked as a whole."""
-    violations = [
-        PropertyViolation(
-            each.property,
-            cite_finding(each),
-            [*each.evidence],
-            each.guard or UNSET,
-            each.advice or UNSET,
-            each.cause or UNSET,
-            each.is_hazard or UNSET,
-        )
-        for each in trace.violations
-    ]
+    violations = [*map(_describe_finding, trace.violations)]
+    excused = [_describe_finding(each._replace(cause=each.excuse.effect)) for each in trace.findings if each.excuse]
     evidence = violations[0].evidence if violations else []
     return CheckDetails(
         events=trace.events,
@@ -345,7 +353,23 @@ def _describe_whole(subject: str, trace: CheckedTrace) -> CheckDetails:
         evidence=evidence,
         assumptions=trace.assumptions,
         violations=violations,
+        excused=excused or UNSET,
         guard=violations[0].guard if violations else UNSET,
+    )
+
+
+def _describe_finding(finding: TraceFinding) -> PropertyViolation:
+    message = cite_finding(finding)
+    sentence = shortened(finding.sentence) or finding.message
+    return PropertyViolation(
+        finding.property,
+        message,
+        [*finding.evidence],
+        guard=finding.guard or UNSET,
+        advice=finding.advice or UNSET,
+        cause=finding.cause or UNSET,
+        is_hazard=finding.is_hazard or UNSET,
+        sentence=UNSET if sentence == message else sentence,
     )
 
 
@@ -378,21 +402,23 @@ def _check_stream(
         raise InvalidInput(subject, None, "expected events after the first line, found none")
 
     account.checked += [each.id for each in checker.judged()]
-    account.findings += [Finding(each.property, each.message) for each in rejections]
+    account.findings += [each.make_finding() for each in rejections]
     if isinstance(checker, PartialChecker):
         account.outside = {name: why for name, why in checker.not_judged().items() if name not in account.checked}
     details = CheckDetails()
+    if isinstance(checker, DescribingChecker):
+        details.contents = checker.describe_contents()
     if rejections:
         if rejections[-1].is_last or not all_violations:
             stop_at_rejection(account)
         details |= rejections[0].details(subject)
-        if all_violations:
-            details.violations = [_describe_rejection(subject, each) for each in rejections]
+        details.violations = [_describe_rejection(subject, each) for each in rejections]
     return CheckedTrace(checker.events, account, checker.assumptions, remarks, details)
 
 
 def _describe_rejection(subject: str, violation: Rejected) -> PropertyViolation:
-    return PropertyViolation(violation.property, violation.message, violation.details(subject).evidence or [])
+    details = violation.details(subject)
+    return _describe_finding(violation.make_finding()._replace(evidence=details.evidence or (), guard=details.guard or None))
 
 
 def _check_events(recording: OpenedTrace, limits: Limits, found: list[Rejected], *, all_violations: bool) -> None:
@@ -503,7 +529,7 @@ def _recognise(path: str, format_: str | None, limits: Limits, chunks: Iterator[
             for text, unwrap in list_unwrappings(line):
                 for row in rows:
                     if row.recognises(text):
-                        if _JSON_ARRAY.match(first) and _JSON_ARRAY.match(line.lstrip()) and line.rstrip().endswith(b"]"):
+                        if _EVENT_IN_ARRAY.match(first):
                             raise InvalidInput(path, 1, NOT_AN_ARRAY)
                         return row, text, unwrap(chain((b"\n" * lines_read + block,), blocks))
         if fallback is None:

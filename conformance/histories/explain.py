@@ -43,8 +43,15 @@ class Explanation(NamedTuple):
 
     def format_reason(self, model: Model) -> str:
         """Return the explanation as one sentence."""
-        text = f"{describe_operation(model, self.stuck)} cannot be linearized"
-        text += ": no order of the operations that fits their times gives this result"
+        return f"{self.state_news(model)}: {self.state_cause(model)}"
+
+    def state_news(self, model: Model) -> str:
+        """Return which operation is wrong."""
+        return f"{describe_operation(model, self.stuck)} cannot be linearized"
+
+    def state_cause(self, model: Model) -> str:
+        """Return which other operations exclude it."""
+        text = "no order of the operations that fits their times gives this result"
         if self.last_update:
             update = "update" if model.partition(self.stuck.request) is None else "update of its key"
             return f"{text}; the last {update} that had returned before it began is {describe_operation(model, self.last_update)}"

@@ -6,6 +6,8 @@ A violation gets the conflicting operations with their lines in the file. A hist
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from kubeproof.conformance.histories.contradictable import is_contradictable
 from kubeproof.conformance.histories.explain import Explanation, describe_operation
 from kubeproof.conformance.histories.history import NEVER, History, Operation
@@ -23,10 +25,15 @@ def check_history_file(path: str, model: Model, history: History, limits: Limits
     """Check the history that was read from `path`."""
     found = judge(model, history, limits)
     account = found.make_account()
-    details = CheckDetails()
+    details = CheckDetails(contents=describe_operations(len(history), {operation.process for operation in history}))
     if explanation := found.explanation:
         reason = shortened(explanation.format_reason(model))
-        account.findings[0] = account.findings[0]._replace(message=reason, evidence=_collect_evidence(path, model, explanation))
+        account.findings[0] = account.findings[0]._replace(
+            message=reason,
+            evidence=_collect_evidence(path, model, explanation),
+            sentence=explanation.state_news(model),
+            cause=shortened(explanation.state_cause(model)),
+        )
         details.legal_prefix = [describe_operation(model, operation) for operation in explanation.prefix]
         details.core = [_report_operation(model, operation) for operation in explanation.core]
     elif account.checked and not is_contradictable(model, found.orders):
@@ -34,6 +41,12 @@ def check_history_file(path: str, model: Model, history: History, limits: Limits
         lacking = "no response that could be wrong, such as that of a read" if is_completed else "no successful operation"
         account = Account(outside={LINEARIZABLE: lacking})
     return CheckedTrace(len(history), account, details=details)
+
+
+def describe_operations(count: int, clients: Collection[object]) -> str:
+    """Return the size of a history."""
+    operations = "1 operation" if count == 1 else f"{count:,} operations"
+    return f"{operations} of {len(clients):,} {'client' if len(clients) == 1 else 'clients'}"
 
 
 def _report_operation(model: Model, operation: Operation) -> ClientOperation:

@@ -74,6 +74,8 @@ class Finding(NamedTuple, Generic[ObjectT_co, EvidenceT_co]):
     """Why it has happened, for output only."""
     is_hazard: bool = False
     """Whether its evidence shows a cause that the system allows, such as a second leader. It fails the result even so."""
+    sentence: str = ""
+    """The news alone, if the message also has its place or its cause."""
 
 
 AnyFinding = Finding[Hashable, object]

@@ -18,6 +18,7 @@ from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
 from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.release import Release
 
@@ -63,6 +64,14 @@ class PartialChecker(Protocol):
 
     def not_judged(self) -> Mapping[str, str]:
         """Return the ids of the unchecked properties, each with what the trace lacks."""
+
+
+@runtime_checkable
+class DescribingChecker(Protocol):
+    """A checker that knows more about a trace than the number of its events."""
+
+    def describe_contents(self) -> str:
+        """Return what the events so far are about."""
 
 
 class Recording(NamedTuple):
@@ -127,6 +136,21 @@ TraceFinding = Finding[Hashable, Evidence]
 def cite_finding(finding: Finding[Any, Any]) -> str:
     """Return the message of a finding in a trace, with its line."""
     return finding.message if finding.step is None else f"line {finding.step}: {finding.message}"
+
+
+def stop_at_rejection(account: Account) -> None:
+    """Add the gap of a check that has ended at its findings: the rest of the trace may violate any other property."""
+    violated = {finding.property for finding in account.findings}
+    if others := tuple(name for name in (*account.checked, *account.outside) if name not in violated):
+        account.gaps.append(Gap(GapKind.STOPPED, "the check has stopped at the rejected event", others))
+
+
+class Claim(str):
+    """A remark that says what has passed. An ordinary one limits that."""
+
+
+class Recap(str):
+    """A remark that only the message needs, since the details have its facts."""
 
 
 class CheckedTrace(NamedTuple):
@@ -212,6 +236,10 @@ class Rejected(Exception):
     def message(self) -> str:
         """One sentence for the user."""
         raise NotImplementedError
+
+    def make_finding(self) -> TraceFinding:
+        """Return the violation without its evidence."""
+        return Finding(self.property, self.message)
 
     def details(self, path: str) -> RejectionDetails:
         """Return the fields of the result that explain the violation. `path` is the checked file."""

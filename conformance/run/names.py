@@ -13,6 +13,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 
 LISTED = 12
 """A longer list of names is not printed where a close one can be suggested."""
+JOINED = 4
 
 
 class UnknownName(InvalidInput):
@@ -49,6 +50,15 @@ def suggest_similar(name: str, known: Iterable[str]) -> str:
     known = list(known)
     close = get_close_matches(name, known, n=3) or get_close_matches(name.lower(), known, n=3)
     return f", did you mean {' or '.join(close)}?" if close else ""
+
+
+def join_names(names: Iterable[str]) -> str:
+    """Return "a, b and c". Of many names, only the first ones are given."""
+    distinct = [*dict.fromkeys(names)]
+    if len(distinct) > JOINED:
+        distinct[JOINED:] = [f"{len(distinct) - JOINED:,} more"]
+    *others, last = distinct or [""]
+    return f"{', '.join(others)} and {last}" if others else last
 
 
 def _describe_expected(name: str, known: Collection[str]) -> str:

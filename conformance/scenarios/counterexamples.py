@@ -22,7 +22,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.replay import REPLAY, replay
 
-ADVICE = "next: change the system or its settings so that these steps cannot happen, and explore or prove it again"
+ADVICE = "change the system or its settings so that these steps cannot happen, and explore or prove it again"
 
 
 def needs_model(header: Header) -> bool:

@@ -13,7 +13,7 @@ from msgspec.structs import astuple
 from kubeproof.conformance.run.collector import pause_collector, throttle_collector
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails, RunAssumptions
-from kubeproof.conformance.run.format import CheckedTrace, TraceFinding, cite_finding
+from kubeproof.conformance.run.format import CheckedTrace, Claim, TraceFinding, cite_finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import shortened
@@ -87,7 +87,7 @@ def _describe_run(trace: Trace, run: Run, properties: Sequence[Property]) -> Che
     account = Account([FOLLOWS])
     account.extend(account_for_properties(trace.spec, properties, filter(None, counts)))
     choices = [*describe_choices(trace, run, filter(None, counts))]
-    claim = f"the trace follows the specification {trace.spec.name}"
+    claim = Claim(f"the trace follows the specification {trace.spec.name}")
     remarks = [claim, list_actions(actions), _list_assumptions(assumed, len(trace.logs)), *choices]
     return CheckedTrace(trace.length, account, sum(astuple(assumed)), remarks, details, choices=choices)
 

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails, SpecificationCounts
-from kubeproof.conformance.run.format import CheckedTrace, LogOptions, Recording
+from kubeproof.conformance.run.format import CheckedTrace, Claim, LogOptions, Recording
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
@@ -42,7 +42,10 @@ def sum_up(results: Mapping[str, CheckedTrace], remarks: Iterable[str] = ()) -> 
     remarks = [*choices, *remarks]
     holding = [name for name, verdict in decide(account).properties.items() if verdict is Verdict.HOLDS]
     if followed := [_qualify(name, counts.get(name)) for name in holding]:
-        remarks = [f"the trace follows the specification{'s' if len(followed) > 1 else ''} {', '.join(followed)}", *remarks]
+        remarks = [
+            Claim(f"the trace follows the specification{'s' if len(followed) > 1 else ''} {', '.join(followed)}"),
+            *remarks,
+        ]
     events = max(result.events for result in results.values())
     assumptions = sum(result.assumptions for result in results.values())
     files = sorted({file for result in results.values() for file in result.files})

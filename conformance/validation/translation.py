@@ -14,7 +14,7 @@ from msgspec.structs import astuple, replace
 
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails, RunAssumptions
-from kubeproof.conformance.run.format import CheckedTrace, Recording
+from kubeproof.conformance.run.format import CheckedTrace, Claim, Recording
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.validation.events import Event, Header, Log
@@ -67,4 +67,4 @@ def check_translation(translation: Translation, check_log: CheckLog) -> CheckedT
     if 0 in actions.values() and not translation.gaps:
         claim += f", but has only {len(+actions)} of its {len(actions)} kinds of step, so the others are untested"
     details = CheckDetails(spec=specification, actions=dict(actions), assumed=assumed)
-    return total._replace(assumptions=sum(astuple(assumed)), remarks=[claim, *total.remarks], details=details)
+    return total._replace(assumptions=sum(astuple(assumed)), remarks=[Claim(claim), *total.remarks], details=details)

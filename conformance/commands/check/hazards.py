@@ -4,29 +4,34 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.run import Header, peek_header
-from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import HAZARDS
+from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 
-def are_hazards(path: str, properties: Collection[str]) -> bool:
-    """Return whether the system allows by design all that a trace violates."""
-    header = peek_header(path)
-    if header is None:
-        hazards: Collection[object] = HAZARDS
-    elif isinstance(header.options.get("way"), str):
-        hazards = _list_hazards_by_hand(header)
-    elif header.is_counterexample:
+def is_hazard(result: Result, property_: str) -> bool:
+    """Return whether the system allows by design each violation of a property. In logs, the evidence of each must show why."""
+    if isinstance(result.details, CheckDetails):
+        violations = [each for each in result.details.violations or () if each.property == property_]
+        if violations and all(each.is_hazard for each in violations):
+            return True
+    header = peek_header(result.subject)
+    return header is not None and property_ in _list_hazards_of_model(header)
+
+
+def _list_hazards_of_model(header: Header) -> Collection[object]:
+    """Return the hazards of the model that a Run is a path of, if it is one."""
+    if isinstance(header.options.get("way"), str):
+        return _list_hazards_by_hand(header)
+    if header.is_counterexample:
         forbidden = header.options.get("forbid")
         # The other entries are goals of specifications, as SPEC.THEOREM.
-        hazards = [name for name in forbidden if "." not in str(name)] if isinstance(forbidden, list) else ()
-    elif header.system == "manifests":
+        return [name for name in forbidden if "." not in str(name)] if isinstance(forbidden, list) else ()
+    if header.system == "manifests":
         from kubeproof.conformance.manifests import traffic
 
-        hazards = traffic.HAZARDS
-    else:
-        hazards = HAZARDS
-    return bool(properties) and all(name in hazards for name in properties)
+        return traffic.HAZARDS
+    return ()
 
 
 def _list_hazards_by_hand(header: Header) -> list[str]:

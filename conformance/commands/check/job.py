@@ -9,6 +9,7 @@ from __future__ import annotations
 import shlex
 from dataclasses import replace
 from functools import partial
+from typing import TYPE_CHECKING
 
 from msgspec import structs
 
@@ -27,6 +28,9 @@ from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.run import peek_header
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
+if TYPE_CHECKING:
+    from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+
 
 def make_jobs(options: CheckOptions, execution: Execution, *, has_replay: bool = False, is_complete: bool = False) -> list[Job]:
     """Return a job for each trace. Raises InvalidInput.
@@ -38,13 +42,19 @@ def make_jobs(options: CheckOptions, execution: Execution, *, has_replay: bool =
     # A mistake in one of these is reported once, not for each file.
     if options.format is not None:
         require_known("--format", [options.format], FORMAT_NAMES)
-    _parse_invariants(options)
+    invariants = [invariant.name for invariant in _parse_invariants(options)]
     has_own_model = _names_python(options.model) and _has_paths_to_replay(options)
     if not has_own_model:  # Otherwise the file has their model, and none of a client history.
         with open_history_model(options.model):
             pass
     processors = 1 if execution.cluster else execution.processors
-    own = partial(CheckPresenter, all_violations=options.all, has_timeline=True, has_custom_spec=_names_python(options.spec))
+    own = partial(
+        CheckPresenter,
+        all_violations=options.all,
+        has_timeline=True,
+        has_custom_spec=_names_python(options.spec),
+        invariants=invariants,
+    )
     present = prefer(own, CheckDetails)
 
     def check(trace: CheckOptions, _subject: str, limits: Limits) -> Result:
@@ -125,7 +135,7 @@ def _check_trace(options: CheckOptions, processors: int, limits: Limits) -> Resu
         )
 
 
-def _parse_invariants(options: CheckOptions) -> tuple[object, ...]:
+def _parse_invariants(options: CheckOptions) -> tuple[Invariant, ...]:
     if not (options.always or options.eventually):
         return ()
     from kubeproof.conformance.systems.kubernetes.invariants import parse_invariant_options

@@ -1,4 +1,4 @@
-"""Presents the timeline of an incident for `kubeproof check`: as sentences in the terminal, and as data for time_axis.js.
+"""Presents the timeline of an incident for `kubeproof check` as data for time_axis.js.
 
 The checker of a control plane's logs puts that timeline into its result: a lane for each component, with bands for periods such
 as a leadership, and marks for events such as a crash. This module has the writes added that the result cites, and the opening
@@ -8,30 +8,25 @@ sentences. It reads ordinary lines again, so that a click on the page can show t
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from datetime import UTC, datetime
 from typing import Any
 
 import msgspec
 from msgspec import structs
 
-from kubeproof.conformance.commands.check.writes import format_write_diff
-from kubeproof.conformance.report.lines import detail, indent
-from kubeproof.conformance.run.details.check import CheckDetails, Incident, UnexplainedWrite
+from kubeproof.conformance.commands.check.quotes import read_lines
+from kubeproof.conformance.commands.check.writes import format_write_diff, index_unexplained
+from kubeproof.conformance.run.details.check import CheckDetails, Incident
 from kubeproof.conformance.run.details.evidence import PropertyViolation
-from kubeproof.conformance.run.ndjson import is_regular_file, read_blocks
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.requests import Citation, add_requests
-from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_events, summarize_incident
+from kubeproof.conformance.systems.kubernetes.logs.incident.summary import summarize_incident
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values, conceal
 
 LONGEST_TEXT = 4000
 """So many characters of a line are put into a page."""
-MAX_DIFF_LINES = 12
-"""A longer diff is only on the page."""
 _LEGEND = {
     ("bands", "leader"): "Orange bands are leaders.",
     ("bands", "former"): "Violet bands are stale leaders: replaced without knowing it.",
@@ -53,32 +48,6 @@ def complete_incident(result: Result) -> Result:
     incident = add_requests(incident, [*_cite_lines(result.get_details(CheckDetails))])
     incident.summary = summarize_incident(incident, result.message if result.verdict is Verdict.VIOLATED else "")
     return replace(result, details=structs.replace(result.details, incident=incident))
-
-
-def format_incident(result: Result) -> list[str]:
-    """Return the summary of the incident, and its main events with their times. Only `-v` says that nothing has happened."""
-    result = complete_incident(result)
-    incident = get_incident(result)
-    if incident is None:
-        return []
-    summary = f"summary: {' '.join(incident.summary)}"
-    if not incident.sentences:
-        return [summary] if find_main_events(incident) else detail([summary])
-    times = [datetime.fromtimestamp(mark.time, UTC) for mark in incident.sentences]
-    form = "%H:%M:%S" if len({time.date() for time in times}) == 1 else "%m-%d %H:%M:%S"
-    # The lines of the result have the diffs of unexplained writes.
-    compared = _index_unexplained(result.get_details(CheckDetails))
-    rows = []
-    for time, mark in zip(times, incident.sentences, strict=True):
-        rows.append(f"{time:{form}}  {mark.describe()}")
-        if mark.severity >= Severity.DOUBT and len(mark.diff) <= MAX_DIFF_LINES and (mark.file, mark.line) not in compared:
-            rows += indent(mark.diff)
-    if incident.omitted:
-        rows.append(f"and {incident.omitted:,} more, which are on the page that --report FILE writes")
-    timeline = ["timeline (UTC):", *indent(rows, "  ")]
-    if [mark.severity for mark in incident.sentences] == [Severity.VIOLATION]:  # The summary would say it a third time.
-        return [*detail([summary]), *timeline]
-    return [summary, *timeline]
 
 
 def build_time_axis(result: Result) -> Mapping[str, Any] | None:
@@ -107,7 +76,7 @@ def format_legend(result: Result) -> str:
 
 def _cite_lines(details: CheckDetails) -> Iterator[Citation]:
     """Yield the lines of all findings. A write that the reference does not explain is compared with the reference's."""
-    writes = _index_unexplained(details)
+    writes = index_unexplained(details)
     citations = [
         *_cite_violations(details.violations or (), Severity.VIOLATION),
         *_cite_violations(details.unconfirmed or (), Severity.DOUBT),
@@ -125,10 +94,6 @@ def _cite_lines(details: CheckDetails) -> Iterator[Citation]:
             yield citation
 
 
-def _index_unexplained(details: CheckDetails) -> dict[tuple[str, int], UnexplainedWrite]:
-    return {(write.file, write.line): write for write in details.unexplained_writes or () if write.status != "undecided"}
-
-
 def _cite_violations(violations: Sequence[PropertyViolation], severity: Severity) -> Iterator[Citation]:
     """Yield the evidence of violations. The first line of each completes it, and the others have led to it."""
     caveat = " (not proven)" if severity is Severity.DOUBT else ""
@@ -136,14 +101,14 @@ def _cite_violations(violations: Sequence[PropertyViolation], severity: Severity
         for index, evidence in enumerate(violation.evidence):
             place = (evidence.file or "", evidence.line or 0)
             if index == 0:
-                message = violation.message.removeprefix(f"line {evidence.line}: ")
+                message = violation.sentence or violation.message
                 yield Citation(place, f"{violation.property}: {message}{caveat}", severity, violation.property)
             else:
                 yield Citation(place, evidence.what, Severity.NONE)
 
 
 def _read_texts(path: str, wanted: set[int]) -> dict[int, str]:
-    return {number: _conceal_line(text.decode(errors="replace").strip())[:LONGEST_TEXT] for number, text in _read(path, wanted)}
+    return {number: _conceal_line(text)[:LONGEST_TEXT] for number, text in read_lines(path, wanted)}
 
 
 def _conceal_line(line: str) -> str:
@@ -155,30 +120,6 @@ def _conceal_line(line: str) -> str:
         return str(conceal(line))
     concealed = Concealer(known=collect_values([event])).conceal([prefix, event])
     return line if concealed == [prefix, event] else f"{concealed[0]}{msgspec.json.encode(concealed[1]).decode()}"
-
-
-def _read(path: str, wanted: set[int]) -> Iterator[tuple[int, bytes]]:
-    """Yield the wanted lines of a file. Standard input and pipes cannot be read again, nor can a line that is a whole export."""
-    if is_regular_file(path):
-        with suppress(InvalidInput):
-            yield from _select_lines(read_blocks(path), wanted)
-
-
-def _select_lines(blocks: Iterable[bytes], wanted: set[int]) -> Iterator[tuple[int, bytes]]:
-    """Yield the wanted lines with their numbers. A line that opens an indented JSON object comes with the rest of it."""
-    first = 1
-    last = max(wanted)
-    for block in blocks:
-        lines = block.removesuffix(b"\n").split(b"\n")
-        for number in wanted.intersection(range(first, first + len(lines))):
-            line, *following = lines[number - first : number - first + LONGEST_TEXT]
-            count = 0
-            closing = line.replace(b"{", b"}").rstrip()  # The closing brace has the indentation of the opening one.
-            if closing.strip() == b"}":
-                count = next((at for at, later in enumerate(following, 1) if later.startswith(closing)), 0)
-            yield number, b"\n".join([line, *following[:count]])
-        if (first := first + len(lines)) > last:
-            return
 
 
 def get_incident(result: Result) -> Incident | None:

@@ -211,6 +211,16 @@ class CheckDetails(RejectionDetails):
     """The violations, the main one first. For a Run of `manifests`, each is a ManifestViolation."""
     warnings: list[Evidence] | UnsetType = UNSET
     """What looks like a mistake in the input and could change a verdict, such as a key that was not read."""
+    excused: list[PropertyViolation] | UnsetType = UNSET
+    """The findings that a known hazard has caused, and that fail no check."""
+    contents: str | UnsetType = UNSET
+    """What the trace is about, such as its nodes and terms, or its objects."""
+    resources: list[str] | UnsetType = UNSET
+    """The resources whose objects are in logs of Kubernetes."""
+    claims: list[str] | UnsetType = UNSET
+    """The parts of the message that say what follows a specification."""
+    remarks: list[str] | UnsetType = UNSET
+    """The parts of the message that say what was assumed or not checked, apart from the reasons for `unknown`."""
     skipped_files: list[str] | UnsetType = UNSET
     """The files, subfolders and sections of a bundle in which nothing was recognised."""
     core: list[ClientOperation] | UnsetType = UNSET

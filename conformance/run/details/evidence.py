@@ -61,6 +61,8 @@ class PropertyViolation(Struct):
     """Why it has happened."""
     is_hazard: bool | UnsetType = UNSET
     """True if the evidence shows a cause that Kubernetes allows, such as a second scheduler."""
+    sentence: str | UnsetType = UNSET
+    """The news alone, if the message also has its place or its cause."""
 
 
 class EvidenceDetails(Details, kw_only=True):

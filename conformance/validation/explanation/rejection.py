@@ -14,7 +14,7 @@ from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard
 from kubeproof.conformance.run.details.proof import SpecificationState
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import TraceFinding
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.validation.evaluation.initial import Start, list_starts
 from kubeproof.conformance.validation.evaluation.matching import Matcher, Move, Run
 from kubeproof.conformance.validation.evaluation.tables import Cell, Place, Undecided
@@ -111,14 +111,26 @@ def _make_finding(trace: Trace, event: Event | Header, obstacle: Obstacle, more:
     if event.label:
         places.append(event.label)
     wording = trace.origin.wording or Wording()
-    what = obstacle.describe()
+    what = news = obstacle.describe()
+    cause = ""
     if isinstance(event, Event) and event.says:
-        what = word_rejection(trace.spec.name, wording, event, obstacle)
+        what = news = word_rejection(trace.spec.name, wording, event, obstacle)
+    elif obstacle.call:
+        news = f"the specification {trace.spec.name} rejects {obstacle.call}"
+        cause = shortened(obstacle.reason)
     message = ": ".join(filter(None, (", ".join(places), what)))
     guard = FailedGuard(trace.spec.name, obstacle.action, obstacle.guard) if obstacle.guard else None
     evidence = [Evidence(event.file, event.line, _label(event, what)), *more]
     advice = wording.advice.get(obstacle.guard, "")
-    return Finding(obstacle.property or FOLLOWS, message, evidence=evidence, guard=guard, advice=advice)
+    return Finding(
+        obstacle.property or FOLLOWS,
+        message,
+        evidence=evidence,
+        guard=guard,
+        advice=advice,
+        cause=cause,
+        sentence=_label(event, news),
+    )
 
 
 def _label(event: Event | Header, text: str) -> str:

@@ -12,7 +12,6 @@ from kubeproof.conformance.histories.history import Operation
 from kubeproof.conformance.histories.judge import judge
 from kubeproof.conformance.histories.model import KeyValue, Model, Register
 from kubeproof.conformance.record.etcd.command import _summarize
-from kubeproof.conformance.report.claims import CLAUSES, state_checked
 from kubeproof.conformance.report.requests import describe_api_event
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.run import Event
@@ -28,13 +27,6 @@ MODEL = "kubeproof's model of Kubernetes"
 def test_a_trace_of_raft_that_holds_says_what_holds():
     text = kubeproof.check(ROOT / "traces/good-plain.ndjson").text
     assert "16 properties that these events suffice to check: for example, at most one leader is elected in a term, and" in text
-
-
-def test_only_checked_properties_are_claimed():
-    assert state_checked(["linearizable"]) == CLAUSES["linearizable"]
-    assert state_checked(["mine"]).startswith("nothing violates mine, the only property")
-    assert state_checked(["mine", "yours"]).endswith("suffice to check")
-    assert state_checked(["mine", "bind_once"]).endswith("for example, no pod moves to another node")
 
 
 def test_a_simulated_violation_names_the_injected_bug():

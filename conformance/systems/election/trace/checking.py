@@ -11,9 +11,10 @@ from math import inf
 from typing import cast
 
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Finding
-from kubeproof.conformance.run.format import CheckedTrace, Recording, TraceFinding
+from kubeproof.conformance.run.format import CheckedTrace, Recap, Recording, TraceFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -66,15 +67,15 @@ def check_run(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTrac
     remarks = []
     for index, finding in enumerate(account.findings):
         if finding.excuse:
-            remarks.append(f"hazard {finding.code}: {finding.message}")
+            remarks.append(Recap(f"hazard {finding.code}: {finding.message}"))
         elif cause := causes.CAUSES.get(finding.code):
-            advice = f"cause: {cause.title} ({cause.id}). To fix it in the elector: {cause.fix}"
-            account.findings[index] = finding._replace(advice=advice)
+            account.findings[index] = finding._replace(cause=f"{cause.title} ({cause.id})", advice=cause.fix)
         if finding.step is not None:  # `check` takes the first evidence for the place of a violation.
             timeline = [item for item in cast(TraceFinding, finding).evidence if item.line != finding.step]
             evidence = [Evidence(path, finding.step, finding.message), *timeline]
             account.findings[index] = account.findings[index]._replace(evidence=evidence)
-    return CheckedTrace(len(trace.events), account, remarks=remarks)
+    details = CheckDetails(contents=f"{len(trace.events):,} events of an elector in the test {trace.options.test}")
+    return CheckedTrace(len(trace.events), account, remarks=remarks, details=details)
 
 
 def check_against_specification(_format: str, inputs: Sequence[Recording], limits: Limits, _check_log: CheckLog) -> CheckedTrace:

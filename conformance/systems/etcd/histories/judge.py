@@ -132,7 +132,14 @@ def _report_conflict(recording: Recording, conflict: Conflict, core: Sequence[Op
     involved = {id(op): op for op in (conflict.operation, *others[:1], *reversed(core))}
     evidence = [Evidence(*recording.place(op), describe_operation(op)) for op in involved.values()]
     reason = shortened(f"{describe_operation(conflict.operation)}: {conflict}")
-    return Finding(LINEARIZABLE, reason, objects=(recording.place(conflict.operation),), evidence=evidence)
+    return Finding(
+        LINEARIZABLE,
+        reason,
+        objects=(recording.place(conflict.operation),),
+        evidence=evidence,
+        sentence=f"{describe_operation(conflict.operation)} cannot be linearized",
+        cause=shortened(str(conflict)),
+    )
 
 
 def _report_operation(recording: Recording, operation: Operation) -> ClientOperation:

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.format import Named, Rejected
+from kubeproof.conformance.run.format import Named, Rejected, TraceFinding
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import format_compared_value
 
@@ -36,7 +36,9 @@ class Mismatch(Rejected):
         self._line = line
         ours, theirs = (shortened(format_compared_value(value)) for value in (expected, seen))
         self._facts = place | CheckDetails(line=line, expected=ours, seen=theirs)
-        self._what = f"{': '.join(filter(None, where))}: {self.contrast(ours, theirs)}"
+        self._where = ": ".join(filter(None, where))
+        self._contrast = self.contrast(ours, theirs)
+        self._what = f"{self._where}: {self._contrast}"
         super().__init__(same.id, self._what)
 
     def contrast(self, expected: str, seen: str) -> str:
@@ -47,6 +49,10 @@ class Mismatch(Rejected):
     def message(self) -> str:
         """The violation in one sentence."""
         return f"line {self._line}: {self._what}"
+
+    def make_finding(self) -> TraceFinding:
+        """Return the violation, with both values as its cause."""
+        return TraceFinding(self.property, self.message, sentence=f"{self._where} differs from the model", cause=self._contrast)
 
     def details(self, path: str) -> CheckDetails:
         """Return the details for the result."""

@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.raft.paper.sentences import describe_raft_eve
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace import replication, safety
 from kubeproof.conformance.systems.raft.trace.checker import explain_not_started
+from kubeproof.conformance.systems.raft.trace.contents import describe_nodes
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
 from kubeproof.conformance.systems.raft.trace.membership import require_ids
 from kubeproof.conformance.systems.raft.trace.node import format_voters
@@ -59,6 +60,10 @@ class RunChecker:
     def not_judged(self) -> dict[str, str]:
         """Return the ids of the other properties, each with what the trace lacks to check it."""
         return self._cluster.not_judged()
+
+    def describe_contents(self) -> str:
+        """Return the nodes, and how far they have come."""
+        return describe_nodes(self._cluster.nodes)
 
     def get_log(self, node: str) -> Log | None:
         """Return the log that a node has by the events so far, or None if it has never started."""

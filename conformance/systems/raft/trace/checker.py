@@ -15,6 +15,7 @@ from typing import Any
 from kubeproof.conformance.systems.raft.trace import application, elections, membership, messages, replication, safety, starts
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster
+from kubeproof.conformance.systems.raft.trace.contents import describe_nodes
 from kubeproof.conformance.systems.raft.trace.lacking import find_unchecked_properties
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
 from kubeproof.conformance.systems.raft.trace.node import Node
@@ -58,6 +59,10 @@ class RaftChecker:
     def not_judged(self) -> dict[str, str]:
         """Return the ids of the other properties, each with what the trace lacks to check it."""
         return find_unchecked_properties(self._cluster, tells_panics=self._tells_panics)
+
+    def describe_contents(self) -> str:
+        """Return the nodes, and how far they have come."""
+        return describe_nodes(self._cluster.nodes)
 
     def get_log(self, node: str) -> Log | None:
         """Return the log that a node has by the events so far, or None if it has never started."""

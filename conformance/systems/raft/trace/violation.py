@@ -13,7 +13,7 @@ from typing import NamedTuple
 from msgspec import UNSET
 
 from kubeproof.conformance.run.details import evidence as reported
-from kubeproof.conformance.run.format import CannotBeJudged, Rejected
+from kubeproof.conformance.run.format import CannotBeJudged, Rejected, TraceFinding
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.raft.trace.guards import VOTED_FOR_NO_OTHER, Guard
 from kubeproof.conformance.systems.raft.trace.properties import NO_PANIC, Property
@@ -96,16 +96,26 @@ class WrongEvent(Rejected):
         """One sentence for people."""
         return self._describe_difference() + self.proviso
 
+    def make_finding(self) -> TraceFinding:
+        """Return the violation, with the wrong value as its cause."""
+        return TraceFinding(self.property, self.message, sentence=self._state_news() + self.proviso, cause=self._contrast())
+
     def _describe_difference(self) -> str:
+        return "; ".join(filter(None, (self._state_news(), self._contrast())))
+
+    def _state_news(self) -> str:
         who = f"node {self.node}"
-        sentence = who + self.reason[2:] if self.reason.startswith("it ") else f"{who}: {self.reason}"
-        if self.guard == VOTED_FOR_NO_OTHER:  # its reasons name the voter and both votes
-            return self.reason if self.reason.startswith(who) else sentence
-        if not self.expected or self.property == NO_PANIC.id:
-            return sentence
+        if self.guard == VOTED_FOR_NO_OTHER and self.reason.startswith(who):
+            return self.reason
+        return who + self.reason[2:] if self.reason.startswith("it ") else f"{who}: {self.reason}"
+
+    def _contrast(self) -> str:
+        # The reasons of a second vote name both votes.
+        if self.guard == VOTED_FOR_NO_OTHER or not self.expected or self.property == NO_PANIC.id:
+            return ""
         name, comma, detail = self.field.partition(",")
         field = f"{FIELD_WORDS[name]}{comma}{detail}: " if name in FIELD_WORDS and not self.happened else ""
-        return f"{sentence}; {field}expected {self.expected}, got {self.seen}"
+        return f"{field}expected {self.expected}, got {self.seen}"
 
     def details(self, path: str | None) -> reported.RejectionDetails:
         """Return the violation as details of a result. `path` is the file of the trace."""

@@ -14,7 +14,7 @@ from typing import NamedTuple
 import msgspec
 
 from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
-from kubeproof.conformance.run.format import CannotBeJudged, Rejected
+from kubeproof.conformance.run.format import CannotBeJudged, Rejected, TraceFinding
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.convert import (
@@ -67,6 +67,10 @@ class OtherAnswer(Rejected):
         location = "" if self._file is None else f" at {self._file}:{self._line}"
         before = "; all earlier responses agree" if self._accepted else ""
         return f"{self._where}{location}: {self._what}{before}"
+
+    def make_finding(self) -> TraceFinding:
+        """Return the violation, with both values as its cause."""
+        return TraceFinding(self.property, self.message, sentence=f"{self._where} differs from etcd", cause=self._what)
 
     def details(self, path: str) -> RejectionDetails:
         """Return the details of the result. `path` is the checked file."""

@@ -19,7 +19,7 @@ import msgspec
 from msgspec import UNSET
 
 from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
-from kubeproof.conformance.run.format import CannotBeJudged, Named, Rejected
+from kubeproof.conformance.run.format import CannotBeJudged, Named, Rejected, TraceFinding
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
@@ -101,6 +101,10 @@ class BrokenRule(Rejected):
     def message(self) -> str:
         """The violation in one sentence."""
         return f"line {self._line}: {self}"
+
+    def make_finding(self) -> TraceFinding:
+        """Return the violation without its evidence."""
+        return TraceFinding(self.property, self.message, sentence=str(self))
 
     def details(self, path: str) -> RejectionDetails:
         """Return the details for the result."""

@@ -7,11 +7,11 @@ it. An event that is merely close in time may be a coincidence, so it is offered
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
 from datetime import UTC, datetime
 from pathlib import PurePath
 
 from kubeproof.conformance.run.details.check import Incident, TimelineMark
+from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth, classify_error
 
@@ -21,7 +21,6 @@ BEFORE_S = 30.0
 """A sign of the cause is at most this long before an event. That is twice the default duration of a Lease."""
 AFTER_S = 5.0
 """Or it is this long after it, since clocks differ, and a slow operation is logged when it has ended."""
-MAX_NAMED = 4
 _PROPERTY = re.compile(r"^\w+: ")
 
 
@@ -32,12 +31,12 @@ def summarize_incident(incident: Incident, violation: str) -> list[str]:
         return [f"A property is violated: {violation}.", "The cited lines show what this affects.", "Its cause is not known."]
     if not incident.lanes:
         return [
-            f"The timeline is empty: it uses no line of {_join(incident.files or ['the input'])}.",
+            f"The timeline is empty: it uses no line of {join_names(incident.files or ['the input'])}.",
             "That does not rule out a failure or a change of leader.",
             "Add the logs of etcd and the control plane, from before the incident on.",
         ]
     if not episode:
-        covered = _join([lane.name for lane in incident.lanes])
+        covered = join_names([lane.name for lane in incident.lanes])
         return [
             "The timeline has no failure, and no leader is replaced.",
             f"It covers {covered}.",
@@ -50,7 +49,7 @@ def summarize_incident(incident: Incident, violation: str) -> list[str]:
     stale_writes = [mark for lane in incident.lanes for mark in lane.marks if mark.kind == "unfenced" and mark.subject]
     return [
         f"At {_format_time(main)} UTC, {_PROPERTY.sub('', main.what).rstrip('.')}.",
-        f"This affects {_join([mark.subject for mark in episode + stale_writes])}.",
+        f"This affects {join_names([mark.subject for mark in episode + stale_writes])}.",
         _describe_cause(main, _find_sign(main, incident)) + _describe_longest(main, incident),
     ]
 
@@ -67,6 +66,22 @@ def find_main_events(incident: Incident) -> list[TimelineMark]:
         worst = [mark for mark in worst if mark.depth == depth]
     starts = [index for index in range(1, len(worst)) if worst[index].time - worst[index - 1].time > EPISODE_S]
     return worst[max(starts, default=0) :]
+
+
+def list_causes(mark: TimelineMark, incident: Incident, *, has_timeouts: bool = False) -> list[str]:
+    """Return what the logs tell about the cause of an event. A timeout is only a symptom, so by default it is omitted."""
+    causes = []
+    if mark.error and mark.error not in mark.what and (has_timeouts or mark.depth != Depth.TIMEOUT):
+        causes.append(f'the logs state {"only the timeout" if mark.depth == Depth.TIMEOUT else "the cause"} "{mark.error}"')
+    elif mark.cause:
+        causes.append(mark.cause)
+    if sign := _find_sign(mark, incident):
+        causes.append(f"this may be related: {_describe_sign(sign)}")
+    return causes
+
+
+def _describe_sign(sign: TimelineMark) -> str:
+    return f"at {_format_time(sign)} {sign.describe()} ({PurePath(sign.file).name}:{sign.line})"
 
 
 def _find_sign(main: TimelineMark, incident: Incident) -> TimelineMark | None:
@@ -99,7 +114,7 @@ def _describe_cause(main: TimelineMark, sign: TimelineMark | None) -> str:
     if sign is None:
         return f"{stated}."
     link = ", and" if main.error and main.depth > Depth.TIMEOUT else "; this may be related:"
-    return f"{stated}{link} at {_format_time(sign)} {sign.describe()} ({PurePath(sign.file).name}:{sign.line})."
+    return f"{stated}{link} {_describe_sign(sign)}."
 
 
 def _describe_longest(main: TimelineMark, incident: Incident) -> str:
@@ -116,11 +131,3 @@ def _describe_longest(main: TimelineMark, incident: Incident) -> str:
 
 def _format_time(mark: TimelineMark) -> str:
     return f"{datetime.fromtimestamp(mark.time, UTC):%H:%M:%S}"
-
-
-def _join(names: Sequence[str]) -> str:
-    distinct = [*dict.fromkeys(names)]
-    if len(distinct) > MAX_NAMED:
-        distinct[MAX_NAMED:] = [f"{len(distinct) - MAX_NAMED:,} more"]
-    *others, last = distinct
-    return f"{', '.join(others)} and {last}" if others else last

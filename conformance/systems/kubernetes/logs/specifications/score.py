@@ -11,7 +11,7 @@ from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails, SpecificationCounts
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard
 from kubeproof.conformance.run.findings import Excuse
-from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.format import CheckedTrace, Claim, Recap, TraceFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation, ObjectName
@@ -120,7 +120,7 @@ class Score:
             noun = "other write" if self._violations or self._doubted else "write"
             verb = "follows" if self._counts.accepted == 1 else "follow"
             explained = f"{format_count(self._counts.accepted, noun)} {verb} the specification {name}"
-            remarks = [explained, *remarks, *self.notes]
+            remarks = [Claim(explained), *remarks, *self.notes]
         details = CheckDetails(spec=name, actions=actions, specifications={name: self._counts})
         return CheckedTrace(files.events, account, remarks=remarks, details=details)
 
@@ -139,6 +139,8 @@ class Score:
             [Evidence(file, line, rejection.what), *evidence],
             FailedGuard(name, action, guard) if guard else None,
             ADVICE,
+            cause=rejection.why,
+            sentence=f"{rejection.what}, which the specification {name} forbids",
         )
 
     def _describe(self, rejection: Rejection) -> str:
@@ -158,7 +160,8 @@ class Score:
             outside = f"not checked, since the specification {name} assumes {hypothesis}"
             yield f"{_cite(rejection.place, files)}: {rejection.what}, although {rejection.why}. That is {outside}"
         for rejection, excuse in self._excused[:1]:
-            yield f"{_cite(rejection.place, files)}: {rejection.what}, which the specification {name} forbids: {excuse.effect}"
+            forbidden = f"{rejection.what}, which the specification {name} forbids"
+            yield Recap(f"{_cite(rejection.place, files)}: {forbidden}: {excuse.effect}")
         for place, warning in self.warnings:
             yield f"{_cite(place, files)}: {warning}"
 

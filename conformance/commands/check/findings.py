@@ -1,0 +1,157 @@
+"""Makes problems of what the checker of a trace has found: violations, hazards, doubts and gaps. One cause is one problem."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+
+from msgspec import structs
+
+from kubeproof.conformance.commands.check.advice import advise_on_missing_data
+from kubeproof.conformance.commands.check.writes import format_write_diff, index_unexplained
+from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.problems import list_steps, make_fixes
+from kubeproof.conformance.report.screen import PLACES_MAX
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Evidence, Place, PropertyViolation
+from kubeproof.conformance.run.details.manifests import ManifestViolation
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.properties import list_unchecked
+from kubeproof.conformance.run.verdict import Result, Verdict
+
+DIFF_LINES_MAX = 12
+REASONS_SHOWN = 3
+EXPLAINED = "writes_are_explained"
+TO_SETTLE = "add what the logs lack, if you have it, and check them again"
+
+
+def describe_finding(heading: Heading, violation: PropertyViolation, result: Result) -> Problem:
+    """Return the problem of one finding. Its first place is the line that completes it."""
+    details = result.get_details(CheckDetails)
+    sentence = violation.sentence or violation.message
+    cited = [item for item in violation.evidence if item.file]
+    steps = list_steps(item for item in violation.evidence if not item.file)
+    if details.rules:  # The checkers of Raft cite their lines in the order of the trace.
+        cited = [*cited[-1:], *cited[:-1]]
+    elif details.format == "run" and len(cited) > PLACES_MAX:  # These lines tell a story, as in the test of an elector.
+        steps = (*[f"line {item.line}: {item.what}" if item.line else item.what for item in cited[1:]], *steps)
+        cited = cited[:1]
+    places = [_make_place(item, violation) for item in cited]
+    if isinstance(violation, ManifestViolation):
+        places = violation.places
+    return Problem(
+        heading,
+        sentence,
+        ids=(violation.property,),
+        places=tuple(places) or (Place("", result.subject, details.line or None),),
+        why=(violation.cause,) if violation.cause else (),
+        steps=steps,
+        fixes=make_fixes(violation.advice or ""),
+    )
+
+
+def _make_place(item: Evidence, violation: PropertyViolation) -> Place:
+    """Return a cited line, without a description that only repeats the problem."""
+    is_told = item.what in violation.message
+    return Place("" if is_told else item.what, item.file or "", item.line)
+
+
+def add_diff(problem: Problem, title: str, diff: Sequence[str]) -> Problem:
+    """Return a problem with the fields of its write. Of a long diff, `-v` has the rest."""
+    problem = structs.replace(problem, why=(*problem.why, f"{title}:", *diff[:DIFF_LINES_MAX]))
+    if rest := diff[DIFF_LINES_MAX:]:
+        return structs.replace(problem, notes=(*problem.notes, Note("more fields", code=tuple(rest))))
+    return problem
+
+
+def describe_doubts(result: Result) -> Iterator[Problem]:
+    """Yield the writes that break a rule unless the logs lack something."""
+    for suspect in result.get_details(CheckDetails).unconfirmed or ():
+        yield Problem(
+            _choose_doubt_heading(result),
+            f"possible violation: {suspect.message}",
+            ids=(suspect.property,),
+            places=tuple(Place("", item.file or result.subject, item.line) for item in suspect.evidence),
+            why=tuple(item.what for item in suspect.evidence),
+            fixes=make_fixes(TO_SETTLE),
+        )
+
+
+def describe_unexplained(result: Result) -> Iterator[Problem]:
+    """Yield the writes that differ from the reference's. That of a violation is joined with it later."""
+    for write in index_unexplained(result.get_details(CheckDetails)).values():
+        problem = Problem(Heading.VIOLATED, write.what, (EXPLAINED,), (Place("", write.file, write.line),))
+        if write.doubt:
+            why = (f"not proven: {write.doubt}",)
+            problem = structs.replace(problem, heading=_choose_doubt_heading(result), why=why, fixes=make_fixes(TO_SETTLE))
+        title = f"{write.controller} (+) differs from the reference (-), which is kubeproof's model of it"
+        yield add_diff(problem, title, format_write_diff(write))
+
+
+def _choose_doubt_heading(result: Result) -> Heading:
+    return Heading.WARNING if result.verdict is Verdict.HOLDS else Heading.UNKNOWN
+
+
+def list_untold_gaps(result: Result) -> list[Gap]:
+    """Return the gaps that are not about the writes of `describe_doubts` and `describe_unexplained`."""
+    details = result.get_details(CheckDetails)
+    doubted = {(suspect.property,) for suspect in details.unconfirmed or ()}
+    if index_unexplained(details):
+        doubted.add((EXPLAINED,))
+    return [gap for gap in result.gaps if not (gap.kind is GapKind.UNSETTLED and gap.properties in doubted)]
+
+
+def describe_gap(gap: Gap, result: Result, limit_fixes: tuple[Fix, ...]) -> Problem:
+    """Return one reason why there is no verdict."""
+    problem = Problem(
+        Heading.UNKNOWN,
+        gap.reason,
+        ids=gap.properties if gap.properties and len(gap.properties) == 1 else (),
+        places=(Place("", *gap.place),) if gap.place else (),
+        fixes=limit_fixes if gap.kind is GapKind.LIMIT else (),
+    )
+    if gap.kind is not GapKind.UNCHECKED:
+        return problem
+    reasons = [*dict.fromkeys(list_unchecked(result).values())]
+    if gap.properties is None and reasons and gap.reason not in reasons:
+        problem = structs.replace(problem, sentence="no property was checked", why=tuple(reasons[:REASONS_SHOWN]))
+    return structs.replace(problem, fixes=make_fixes(advise_on_missing_data(result)))
+
+
+def join_by_line(problems: Iterable[Problem]) -> list[Problem]:
+    """Return one problem for all that one line completes, such as a write that breaks two rules. The worst comes first."""
+    joined: dict[Hashable, Problem] = {}
+    for problem in sorted(problems, key=lambda problem: problem.heading.rank):
+        key: Hashable = problem
+        if problem.places[0].line:
+            key = problem.heading, problem.places[0].file, problem.places[0].line
+        joined[key] = _join(joined[key], problem) if key in joined else problem
+    return [*joined.values()]
+
+
+def _join(main: Problem, other: Problem) -> Problem:
+    cited = {(place.file, place.line) for place in main.places}
+    why = [text for text in other.why if text not in main.why]
+    if other.sentence != main.sentence:
+        why.insert(0, f"also, {other.sentence}")
+    return structs.replace(
+        main,
+        ids=tuple(dict.fromkeys(main.ids + other.ids)),
+        places=(*main.places, *[place for place in other.places if (place.file, place.line) not in cited]),
+        why=(*main.why, *why),
+        fixes=tuple(dict.fromkeys(main.fixes + other.fixes)),
+        notes=tuple(dict.fromkeys(main.notes + other.notes)),
+    )
+
+
+def fold_repetitions(problems: Iterable[Problem], *, shows_all: bool) -> Iterator[Problem]:
+    """Yield the problems with each fix only once. Unless it `shows_all`, the first of a property stands for the others."""
+    named: set[tuple[Heading, str]] = set()
+    advised: set[Fix] = set()
+    for problem in problems:
+        names = {(problem.heading, name) for name in problem.ids}
+        is_similar = names <= named and not shows_all
+        yield structs.replace(problem, is_similar=is_similar, fixes=tuple(fix for fix in problem.fixes if fix not in advised))
+        named |= names
+        if not is_similar:
+            advised.update(problem.fixes)

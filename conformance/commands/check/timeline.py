@@ -1,0 +1,80 @@
+"""Adds the incident in the logs of a control plane to a diagnosis: causes, the fields of cited writes, and a table of events.
+
+If a property is violated, the table has only the other changes of leader. Otherwise the events are the answer, so it has all.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from datetime import UTC, datetime
+
+from msgspec import structs
+
+from kubeproof.conformance.commands.check.findings import DIFF_LINES_MAX, EXPLAINED, add_diff
+from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, Table, make_table
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.run.details.check import Incident, TimelineMark
+from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_events, list_causes
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity
+
+
+def add_incident(diagnosis: Diagnosis, incident: Incident, *, is_violated: bool) -> Diagnosis:
+    """Return the diagnosis with what the timeline tells."""
+    main = next(iter(find_main_events(incident)), None)
+    marks = {(mark.file, mark.line): mark for lane in incident.lanes for mark in lane.marks if mark.severity >= Severity.DOUBT}
+    problems = []
+    for problem in diagnosis.problems:
+        mark = marks.get((problem.places[0].file, problem.places[0].line or 0)) if problem.places else None
+        problems.append(_explain(problem, mark, incident) if mark and not problem.is_similar else problem)
+    if main and not is_violated and _is_trouble(main, incident) and (main.file, main.line) not in _list_cited(problems):
+        problems.append(_describe_trouble(main, incident))
+
+    cited = _list_cited(problems)
+    events = [*incident.sentences]
+    if main and not events:
+        events.append(main)
+    shown = [mark for mark in events if (mark.file, mark.line) not in cited]
+    title = "other events" if len(shown) < len(events) else "timeline"
+    if is_violated:
+        shown = [mark for mark in shown if mark.severity == Severity.FAILOVER]
+        title = "other changes of leader"
+    table = _tabulate(shown, f"{title} (UTC)", 0 if is_violated else incident.omitted)
+    whole = _tabulate(events, "events (UTC)", incident.omitted) if shown != events else None
+    # The sentences about a violation without a time say nothing that its problem does not.
+    has_summary = not is_violated or (main is not None and main.severity == Severity.VIOLATION)
+    note = Note("incident", (" ".join(incident.summary),) if has_summary else (), whole)
+    return structs.replace(diagnosis, problems=tuple(problems), tables=(table,), notes=(note, *diagnosis.notes))
+
+
+def _list_cited(problems: Sequence[Problem]) -> Collection[tuple[str, int | None]]:
+    return {(place.file, place.line) for problem in problems if not problem.is_similar for place in problem.places}
+
+
+def _explain(problem: Problem, mark: TimelineMark, incident: Incident) -> Problem:
+    problem = structs.replace(problem, why=(*problem.why, *list_causes(mark, incident)))
+    if 0 < len(mark.diff) <= DIFF_LINES_MAX and EXPLAINED not in problem.ids:  # A longer one is only on the page.
+        return add_diff(problem, "the write changes", mark.diff)
+    return problem
+
+
+def _is_trouble(mark: TimelineMark, incident: Incident) -> bool:
+    """An outage violates no property of safety, but users ask why it has happened. So they do after a failover with a cause."""
+    if mark.severity == Severity.OUTAGE:
+        return True
+    return mark.severity in (Severity.FAULT, Severity.FAILOVER) and bool(list_causes(mark, incident))
+
+
+def _describe_trouble(mark: TimelineMark, incident: Incident) -> Problem:
+    sentence = f"at {datetime.fromtimestamp(mark.time, UTC):%H:%M:%S} UTC, {mark.what}"
+    why = list_causes(mark, incident, has_timeouts=True)
+    return Problem(Heading.WARNING, sentence, places=(Place("", mark.file, mark.line),), why=tuple(why))
+
+
+def _tabulate(marks: Sequence[TimelineMark], title: str, omitted: int) -> Table:
+    times = [datetime.fromtimestamp(mark.time, UTC) for mark in marks]
+    form = "%H:%M:%S" if len({time.date() for time in times}) == 1 else "%m-%d %H:%M:%S"
+    rows = [(f"{time:{form}}", mark.describe()) for time, mark in zip(times, marks, strict=True)]
+    if omitted:
+        rows.append(("", f"and {omitted:,} more, which are on the page that --report FILE writes"))
+    return make_table(rows, title, heads=0)

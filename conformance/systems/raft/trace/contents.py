@@ -1,0 +1,25 @@
+"""Says how far the cluster in a trace of Raft has come, so that a result tells what it is about."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Protocol
+
+from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.verdict import shortened
+
+
+class Progress(Protocol):
+    """What each checker knows of a node."""
+
+    term: int
+    commit: int
+
+
+def describe_nodes(nodes: Mapping[str, Progress]) -> str:
+    """Return the names of some nodes, with their highest term and commit index."""
+    term = max((node.term for node in nodes.values()), default=0)
+    text = f"{'node' if len(nodes) == 1 else 'nodes'} {shortened(join_names(sorted(nodes)))}, up to term {term:,}"
+    if commit := max((node.commit for node in nodes.values()), default=0):
+        text += f" and commit index {commit:,}"
+    return text
