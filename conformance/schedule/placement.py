@@ -33,6 +33,7 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.schedule.applying import plan_change
+from kubeproof.conformance.schedule.blame import blame_fields, locate_field
 from kubeproof.conformance.schedule.configuration import load_configuration
 from kubeproof.conformance.schedule.installation import Attempt, Installed, build_snapshot, install
 from kubeproof.conformance.systems.kubernetes.inputs.admission import make_object_error
@@ -120,11 +121,19 @@ def place(
     _require_admitted(installed, workloads)
     account = _build_account(installed)
     example = _choose_example(installed)
-    summary, *notes = _summarize(account, example, installed, workloads)
+    summary, *replicas = _summarize(account, example, installed, workloads)
+    notes = [*replicas]
+    if account.gaps and not account.findings:
+        notes.append(account.gaps[0].reason)
     notes += _list_omissions(installed, [*cluster, *manifest], decoder)
     message = " ".join([summary, *[f"({note})" for note in notes]])
     details = _explain_decision(example) if example else PlacementDetails()
     details.notes = notes or UNSET
+    details.replicas = replicas or UNSET
+    details.rejections = [f"{ref}: {reason}" for ref, reason in installed.rejections.items()] or UNSET
+    if not details.node and (written := _find_written(example, installed, workloads, manifest)):
+        details.place = locate_field(written) or UNSET
+        details.blamed = blame_fields(written, details.refused or {})
     details.pods = [
         PlacedPod(str(attempt.workload), _name_pod(attempt), attempt.decision.node or None)
         for attempt in installed.attempts.values()
@@ -221,11 +230,18 @@ def _choose_example(installed: Installed) -> Attempt | None:
     return next(iter(pending or installed.attempts.values()), None)
 
 
+def _find_written(
+    example: Attempt | None, installed: Installed, workloads: Sequence[Found], manifest: Sequence[Found]
+) -> Found | None:
+    """Return the explained or the rejected workload as the user has written it. A CronJob is installed as a Job."""
+    ref = example.workload if example else next(iter(installed.rejections), None)
+    origins = [workload.origin for workload in workloads if workload.ref == ref]
+    return next((found for found in manifest if found.origin in origins), None)
+
+
 def _summarize(account: Account, example: Attempt | None, installed: Installed, workloads: Sequence[Found]) -> list[str]:
-    """Return the message of the result, and its notes."""
+    """Return the message of the result, and the notes on how many replicas were placed."""
     notes = [text for workload in workloads for text in _describe_count(workload, installed, is_named=len(workloads) > 1)]
-    if account.gaps and not account.findings:
-        notes.append(account.gaps[0].reason)
     if example:
         return [_describe_attempt(example), *notes]
     if account.findings:

@@ -2,25 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.placement import NodeRejection
 from kubeproof.impl.scheduler.plugins import inter_pod_affinity, node_resources_fit, volume_restrictions
 
 CLAIMS = "give the pod PersistentVolumeClaims that exist and that a node can mount (`kubectl describe pvc` shows their state)"
 BY_PLUGIN = {
-    "NodeResourcesFit": "lower the pod's requests, or add a node with room for them",
-    "NodeAffinity": "match the pod's nodeSelector and node affinity with the labels of a node",
-    "NodeName": "remove the pod's nodeName",
-    "NodePorts": "give the pod another hostPort, or add a node",
-    "NodeUnschedulable": "uncordon a node",
-    "NodeVolumeLimits": "add a node that can attach the pod's volumes",
     "PodTopologySpread": "relax the pod's topologySpreadConstraints, or make a node usable in a domain with fewer of its pods",
-    "TaintToleration": "let the pod tolerate the taints of a node",
-    "VolumeBinding": CLAIMS,
-    "VolumeRestrictions": CLAIMS,
     "VolumeZone": CLAIMS,
+    "VolumeBinding": CLAIMS,
+    "NodeVolumeLimits": "add a node that can attach the pod's volumes",
+    "VolumeRestrictions": CLAIMS,
+    "NodeResourcesFit": "lower the pod's requests, or add a node with room for them",
+    "NodePorts": "give the pod another hostPort, or add a node",
+    "NodeAffinity": "match the pod's nodeSelector and node affinity with the labels of a node",
+    "TaintToleration": "let the pod tolerate the taints of a node",
+    "NodeName": "remove the pod's nodeName",
+    "NodeUnschedulable": "uncordon a node",
 }
+"""The last filter comes first, since a node that it rejects has passed all others. Those that are absent run later still."""
 BY_REASON = {
     node_resources_fit.TOO_MANY_PODS: "add a node, or raise maxPods of a kubelet",
     inter_pod_affinity.NOT_NEAR.reasons[0]: "relax the pod's required podAffinity, or first start a pod that it selects",
@@ -34,11 +36,12 @@ BY_REASON = {
 """These are kube-scheduler's messages, for the plugins that reject a node for several causes."""
 
 
-def list_remedies(rejections: Iterable[NodeRejection]) -> list[str]:
-    """Return a remedy for each distinct reason. Of a custom plugin only the name is known."""
-    remedies = []
-    for rejection in rejections:
-        if rejection.by:
-            general = BY_PLUGIN.get(rejection.by, f"change what the plugin {rejection.by} rejects")
-            remedies += [BY_REASON.get(reason, general) for reason in rejection.reasons]
-    return [*dict.fromkeys(remedies)]
+def list_remedies(rejections: Iterable[NodeRejection], blamed: Mapping[str, Sequence[Place]]) -> dict[str, list[Place]]:
+    """Return each remedy with its lines, the most promising first. Of a custom plugin only the name is known."""
+    ranks = {plugin: rank for rank, plugin in enumerate(BY_PLUGIN, 1)}
+    plugins = {reason: rejection.by for rejection in rejections if rejection.by for reason in rejection.reasons}
+    remedies: dict[str, list[Place]] = {}
+    for reason, plugin in sorted(plugins.items(), key=lambda pair: ranks.get(pair[1], 0)):
+        general = BY_PLUGIN.get(plugin, f"change what the plugin {plugin} rejects")
+        remedies.setdefault(BY_REASON.get(reason, general), []).extend(blamed.get(reason, ()))
+    return remedies

@@ -1,4 +1,4 @@
-"""Formats the result of `kubeproof schedule` as a table, with a row for each node.
+"""Presents the result of `kubeproof schedule`: the field that keeps a pod Pending, and a table with a row for each node.
 
 Nodes that fit come first, from the best to the worst, with a column for each scoring plugin. Then follow the nodes on which a
 preemption would help, and then the others with the filter that rejected them. Many nodes with the same reason share a row.
@@ -6,19 +6,18 @@ preemption would help, and then the others with the filter that rejected them. M
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 
-from msgspec import UNSET
-
-from kubeproof.conformance.report.lines import abridge, indent
+from kubeproof.conformance.report.diagnosis import Fix, Note, Problem, Table, make_table
+from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.report.results import format_heading
-from kubeproof.conformance.report.tables import tabulate
+from kubeproof.conformance.report.problems import make_fixes
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.placement import PlacementDetails
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 ALIKE_MAX = 20
 """More nodes with the same reason share a row."""
@@ -28,59 +27,85 @@ NAMED_MAX = 3
 class PlacementPresenter(Presenter[PlacementDetails]):
     """Where a pod is placed, and why not elsewhere."""
 
-    template = "commands/schedule/section.html"
     hidden_figures = ("why_pending", "post_filter")
 
-    def format_text(self) -> list[str]:
-        if not self.details.pod or self.result.verdict is Verdict.UNKNOWN:
-            return [*super().format_text(), *format_table(self.details)]
-        lines = [self.state_outcome()]
-        if reason := self.details.why_pending:
-            whole = f"the scheduler says: {reason} {self.details.post_filter}"
-            is_in_table = 0 < len(self.details.refused or ()) <= NAMED_MAX  # A few rows need no summary.
-            lines += abridge([whole], () if is_in_table else [f"the scheduler says: {reason}"])
-        lines += [*(self.details.notes or ()), *filter(None, [self.advise()])]
-        return [*format_heading(self), *indent(lines), *format_table(self.details)]
-
-    def list_explanations(self) -> Sequence[str]:
-        if not self.details.pod or self.result.verdict is Verdict.UNKNOWN:  # Then the message has them.
-            return ()
-        reasons = [f"the scheduler says: {self.details.why_pending}"] if self.details.why_pending else []
-        return [*reasons, *(self.details.notes or ())]
-
-    def list_nodes(self) -> tuple[list[str], list[list[str]]]:
-        """Return the plugins and the rows of the page's table."""
-        return _score_nodes(self.details)
-
-    def state_outcome(self) -> str:
+    def list_problems(self) -> Iterator[Problem]:
         details = self.details
-        if not details.pod or self.result.verdict is Verdict.UNKNOWN:
-            return self.result.message
-        if details.node:
-            best = _name_best(details.best or [details.node], has_scores=bool(details.scores))
-            return f"pod {details.pod} can be scheduled: it goes to {best}"
+        unsettled = [gap.reason for gap in self.result.gaps if gap.kind is GapKind.UNSETTLED]
+        if self.result.verdict is not Verdict.UNKNOWN or not unsettled:
+            yield from super().list_problems()
+            return
+        yield Problem(
+            self.heading,
+            f"the node of pod {details.pod} depends on a volume that does not exist yet",
+            places=self._select_places([place for places in (details.blamed or {}).values() for place in places]),
+            why=(unsettled[0], *(details.replicas or ())),
+            fixes=make_fixes("save the cluster again once the claim is Bound", "use a StorageClass with WaitForFirstConsumer"),
+        )
+
+    def describe_violations(self) -> Iterator[Problem]:
+        from kubeproof.conformance.commands.schedule.advice import list_remedies  # It imports the scheduler.
+
+        details = self.details
+        ids = (self.result.property,) if self.result.property else ()
+        if not details.pod:
+            yield Problem(
+                self.heading,
+                "the API server rejects a new pod",
+                ids,
+                self._select_places(()),
+                why=(*(details.rejections or ()), *(details.replicas or ())),
+                fixes=make_fixes("change the workload, or the object for which the API server rejects its pod"),
+            )
+            return
+        sentence = f"pod {details.pod} fits on no node, and stays Pending"
         if preemption := details.preemption:
             victims = next(option.victims for option in preemption.candidates if option.node == preemption.node)
-            eviction = f"{join_with_and(victims)} from {_name_node(preemption.node)}"
-            return f"pod {details.pod} fits on no node, so the scheduler evicts {eviction}"
-        return f"pod {details.pod} stays Pending: it fits on no node, and the scheduler evicts no pod for it"
+            sentence = f"pod {details.pod} fits only by evicting {join_with_and(victims)} from {_name_node(preemption.node)}"
+        remedies = list_remedies((details.refused or {}).values(), details.blamed or {})
+        places = self._select_places(next(iter(remedies.values()), []))
+        fixes = [Fix(what, next((place for place in own if place not in places), None)) for what, own in remedies.items()]
+        why = (details.why_pending or "", *(details.replicas or ()), *(details.rejections or ()))
+        yield Problem(self.heading, sentence, ids, places, why, fixes=tuple(fixes))
 
-    def advise_on_gaps(self) -> str:
-        if any(gap.kind is GapKind.UNSETTLED for gap in self.result.gaps):
-            return (
-                "next: save the cluster again once the claim exists and is Bound, or use a StorageClass with WaitForFirstConsumer"
-            )
-        return ""
+    def _select_places(self, blamed: Sequence[Place]) -> tuple[Place, ...]:
+        """Return the lines of some fields, or else that of the workload."""
+        if not blamed and self.details.place:
+            return (self.details.place,)
+        return tuple(dict.fromkeys(blamed))
 
-    def advise_on_violation(self) -> str:
-        if not self.details.pod:
-            return "next: change the workload, or the object for which the API server rejects its pod"
-        from kubeproof.conformance.commands.schedule.advice import list_remedies
+    def quote(self, place: Place) -> Place:
+        from kubeproof.conformance.report.yaml_lines import quote_line
 
-        remedies = "; or ".join(list_remedies((self.details.refused or {}).values()))
-        if not remedies:
-            return ""
-        return f"next: to avoid the eviction, {remedies}" if self.details.preemption else f"next: {remedies}"
+        return quote_line(place)
+
+    def list_tables(self) -> Iterator[Table]:
+        details = self.details
+        if details.scores:
+            yield _tabulate_scores(details.scores, details.best or ())
+        if rejected := [*_list_rejections(details)]:
+            yield make_table([("node", "why the pod does not fit"), *rejected])
+
+    def list_passed(self) -> Iterator[str]:
+        details = self.details
+        if details.node:
+            yield f"pod {details.pod} goes to {_name_best(details.best or [details.node], has_scores=bool(details.scores))}"
+            yield from details.replicas or ()
+        else:
+            yield from super().list_passed()
+
+    def list_scope(self) -> Iterator[str]:
+        yield from super().list_scope()
+        told = [*(self.details.replicas or ()), *[gap.reason for gap in self.result.gaps]]
+        yield from (note for note in self.details.notes or () if note not in told)
+
+    def list_notes(self) -> Iterator[Note]:
+        if self.details.post_filter:
+            yield Note("the pod's Event", (f"{self.details.why_pending} {self.details.post_filter}",))
+
+    def list_counts(self) -> Iterator[str]:
+        yield format_count(len(self.details.pods), "pod")
+        yield format_release(self.result)
 
 
 def _name_best(nodes: Sequence[str], *, has_scores: bool) -> str:
@@ -97,32 +122,18 @@ def _name_node(name: str) -> str:
     return name if "node" in name else f"node {name}"
 
 
-def format_table(details: PlacementDetails) -> list[str]:
-    """Return the lines of the table."""
-    if details.scores is UNSET:  # No pod has reached the scheduler.
-        return []
-    columns, nodes = _score_nodes(details)
-    heads = ["node", *["total score" if name == "total" else name for name in columns]]
-    heads.append("verdict" if details.node else "why the pod does not fit")
-    return tabulate([heads, *nodes], heads=1, right=range(1, len(columns) + 1))
-
-
-def _score_nodes(details: PlacementDetails) -> tuple[list[str], list[list[str]]]:
-    """Return the plugins, and each node with their scores and its verdict. Plugins that give 0 to all nodes are omitted."""
-    scores = details.scores or {}
+def _tabulate_scores(scores: Mapping[str, Mapping[str, int]], best: Sequence[str]) -> Table:
+    """Return each node that fits with its scores. Plugins that give 0 to all nodes are omitted."""
     names = dict.fromkeys(name for of_node in scores.values() for name, score in of_node.items() if score)
     columns = sorted(names, key=lambda name: name != "total")
-    rows = []
-    for node, verdict in _list_verdicts(details):
-        rows.append([node, *[str(scores[node].get(name, 0)) if node in scores else "" for name in columns], verdict])
-    return columns, rows
+    rows = [["node", *["total score" if name == "total" else name for name in columns], "verdict"]]
+    for node in sorted(scores, key=lambda name: -scores[name]["total"]):
+        rows.append([node, *[str(scores[node].get(name, 0)) for name in columns], "best" if node in best else "fits"])
+    return make_table(rows, right=range(1, len(columns) + 1))
 
 
-def _list_verdicts(details: PlacementDetails) -> Iterator[tuple[str, str]]:
-    """Yield each node with its verdict: those that fit, then those on which evictions help, then the others."""
-    scores = details.scores or {}
-    for node in sorted(scores, key=lambda name: -scores[name]["total"]) or filter(None, [details.node]):
-        yield node, "best" if scores and node in (details.best or ()) else "fits"
+def _list_rejections(details: PlacementDetails) -> Iterator[tuple[str, str]]:
+    """Yield each node that does not fit with the reason, first those on which evictions help."""
     candidates = {option.node: option for option in details.preemption.candidates} if details.preemption else {}
     reasons = {
         node: f"{status.by or 'other nodes'}: {', '.join(status.reasons)}" for node, status in (details.refused or {}).items()

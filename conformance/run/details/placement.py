@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec import UNSET, Struct, UnsetType, field
 
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.verdict import Details
 
 
@@ -78,3 +79,11 @@ class PlacementDetails(Details):
     """The number of objects of each kind that were not considered."""
     release: str | UnsetType = UNSET
     """The release of Kubernetes that the reference has stood in for."""
+    replicas: list[str] | UnsetType = UNSET
+    """Those of `notes` that count the placed replicas."""
+    place: Place | UnsetType = UNSET
+    """Where the workload is written whose pod stays pending, or is rejected."""
+    blamed: dict[str, list[Place]] | UnsetType = UNSET
+    """For each reason in `refused`, the fields of that workload that lead to it."""
+    rejections: list[str] | UnsetType = UNSET
+    """Each workload of which the API server rejects a pod, with the reason."""
