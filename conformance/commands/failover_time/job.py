@@ -19,7 +19,15 @@ from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.commands.timers import RELEASES_LEASE
 from kubeproof.conformance.run.decision import Account, decide, report_gap
-from kubeproof.conformance.run.details.timing import CLAUSES, UNAVOIDABLE, FailoverTimes, TimingDetails, state_condition
+from kubeproof.conformance.run.details.timing import (
+    CLAUSES,
+    ONE_LEADER,
+    UNAVOIDABLE,
+    FailoverTimes,
+    TimingDetails,
+    list_unsafe,
+    state_condition,
+)
 from kubeproof.conformance.run.durations import parse_duration
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -28,8 +36,6 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.election.failover_time import Failure
-
-ONE_LEADER = "one_leader"
 
 
 def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
@@ -91,19 +97,15 @@ def _tabulate(failures: Iterable[Failure]) -> dict[str, FailoverTimes]:
     }
 
 
-def _list_unsafe(failures: Mapping[str, FailoverTimes]) -> list[str]:
-    return [name for name, times in failures.items() if times.together is not None and name not in UNAVOIDABLE]
-
-
 def _find_overlaps(components: Mapping[str, Mapping[str, FailoverTimes]]) -> Iterator[AnyFinding]:
     for component, failures in components.items():
-        if unsafe := _list_unsafe(failures):
+        if unsafe := list_unsafe(failures):
             yield Finding(ONE_LEADER, f"{component} can have two active leaders {state_condition(unsafe)}", objects=(component,))
 
 
 def _summarize_overlaps(components: Mapping[str, Mapping[str, FailoverTimes]]) -> str:
     """Return when there can be two leaders: first the failures that all components share, then those of single ones."""
-    unsafe = {component: names for component, failures in components.items() if (names := _list_unsafe(failures))}
+    unsafe = {component: names for component, failures in components.items() if (names := list_unsafe(failures))}
     shared = [name for name in CLAUSES if unsafe and all(name in names for names in unsafe.values())]
     clauses = []
     if shared:

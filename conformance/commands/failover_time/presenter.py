@@ -8,12 +8,20 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.conformance.report.diagnosis import Fix, Note, Problem, Table, make_table
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.lines import indent
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.report.tables import tabulate
-from kubeproof.conformance.run.details.timing import CLAUSES, UNAVOIDABLE, FailoverTimes, TimingDetails, state_condition
+from kubeproof.conformance.run.details.timing import (
+    CLAUSES,
+    ONE_LEADER,
+    UNAVOIDABLE,
+    FailoverTimes,
+    TimingDetails,
+    list_unsafe,
+    state_condition,
+)
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 
 class TimingPresenter(Presenter[TimingDetails]):
@@ -29,31 +37,53 @@ class TimingPresenter(Presenter[TimingDetails]):
         may_stay_leaderless = any(times.may_be_permanent for times in self.details.failures.values())
         return Heading.HAZARD if self.result.verdict is Verdict.HOLDS and may_stay_leaderless else super().heading
 
-    def list_work(self, *, has_statistics: bool) -> Iterator[str]:
-        yield "timers of a leader election"
-        yield from super().list_work(has_statistics=has_statistics)
+    def list_counts(self) -> Iterator[str]:
+        yield self.page_title
 
-    def state_outcome(self) -> str:
-        """The only property needs no id."""
-        return self.result.message
+    def list_problems(self) -> Iterator[Problem]:
+        yield from super().list_problems()
+        if not self.details.outage_survived:
+            sentence = "even the shortest outage of the API server can cost the leader its Lease"
+            yield Problem(Heading.WARNING, sentence, fixes=(Fix("raise the renew deadline, or shorten the retry period"),))
+        if permanent := [name for name, times in self.details.failures.items() if times.may_be_permanent]:
+            prevention = "shorten the renew deadline and the retry period, as with --renew 4s --retry 1s"
+            yield Problem(
+                Heading.HAZARD,
+                f"the time without a leader may never end {state_condition(permanent)}",
+                why=("the successor does not retry in time, whatever the lease duration",),
+                fixes=(Fix(prevention), Fix("end such an outage by restarting the process that the Lease names")),
+            )
 
-    def advise_on_violation(self) -> str:
+    def describe_violations(self) -> Iterator[Problem]:
         """Each further second of the lease delays the next leader by one. No lease helps against a pause."""
-        components = self.details.components.values()
-        overlap = max(
-            times.together or 0 for failures in components for name, times in failures.items() if name not in UNAVOIDABLE
-        )
-        return (
-            f"next: raise --leader-elect-lease-duration by {int(overlap) + 1} s, so that the old leader stops before a new one "
-            "starts; a failover then takes that much longer"
+        components = self.details.components
+        unsafe = {component: names for component, failures in components.items() if (names := list_unsafe(failures))}
+        overlap = max(components[component][name].together or 0 for component, names in unsafe.items() for name in names)
+        yield Problem(
+            Heading.VIOLATED,
+            f"{join_with_and(unsafe)} can have two active leaders",
+            ids=(ONE_LEADER,),
+            why=tuple(f"{component} outlasts its Lease {state_condition(names)}" for component, names in unsafe.items()),
+            fixes=(Fix(f"raise --leader-elect-lease-duration by {int(overlap) + 1} s; a failover then takes that much longer"),),
         )
 
-    def format_text(self) -> list[str]:
-        rows = []
+    def list_tables(self) -> Iterator[Table]:
         for component, failures in self.details.components.items():
-            rows.append((component, "time without a leader", "two active leaders"))
-            rows += [(f"  {CLAUSES[name]}", *self.format_times(times)) for name, times in failures.items()]
-        return [*super().format_text(), *indent([*tabulate(rows), *self.list_remarks()])]
+            rows = [(CLAUSES[name], *self.format_times(times)) for name, times in failures.items()]
+            yield make_table([(component, "time without a leader", "two active leaders"), *rows])
+
+    def list_passed(self) -> Iterator[str]:
+        if safe := [component for component, failures in self.details.components.items() if not list_unsafe(failures)]:
+            yield f"these timers allow only one active leader of {join_with_and(safe)}"
+        if survived := self.details.outage_survived:
+            yield f"the leader keeps its Lease if the API server is down for less than {survived:g} s"
+
+    def list_scope(self) -> Iterator[str]:
+        unavoidable = state_condition(name for name in UNAVOIDABLE if name in self.details.failures)
+        yield f"{unavoidable}, two leaders are possible with any timers, so that fails no check"
+
+    def list_notes(self) -> Iterator[Note]:
+        yield Note("fencing", tuple(_describe_fencing(name, margin) for name, margin in self.details.fencing_margins.items()))
 
     @staticmethod
     def format_times(times: FailoverTimes) -> tuple[str, str]:
@@ -66,24 +96,6 @@ class TimingPresenter(Presenter[TimingDetails]):
     def find_longest(self) -> float:
         """Return the seconds that fill a bar on the page."""
         return max((times.last for failures in self.details.components.values() for times in failures.values()), default=0) or 1
-
-    def list_remarks(self) -> list[str]:
-        """Return the sentences below the table."""
-        lines = []
-        if self.result.verdict is Verdict.VIOLATED:  # Otherwise the message says so.
-            unavoidable = state_condition(name for name in UNAVOIDABLE if name in self.details.failures)
-            lines.append(f"{unavoidable}, two leaders are possible with any timers, so that is not counted as a violation")
-        lines += [_describe_fencing(component, margin) for component, margin in self.details.fencing_margins.items()]
-        if survived := self.details.outage_survived:
-            lines.append(f"the leader keeps its Lease if the API server is down for less than {survived:g} s")
-        else:
-            lines.append("even the shortest outage of the API server can cost the leader its Lease")
-        if any(times.may_be_permanent for times in self.details.failures.values()):
-            lines.append(
-                "to end a permanent outage, restart the process that the Lease names; with a shorter renew deadline and retry "
-                "period, such as --renew 4s --retry 1s, a successor retries one lost update in time, whatever the lease duration"
-            )
-        return lines
 
 
 def _describe_fencing(component: str, margin: float) -> str:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from msgspec import Struct, field
 
 from kubeproof.conformance.run.verdict import Details
 
+ONE_LEADER = "one_leader"
 CLOCK_BEHIND = "clock behind"
 UNAVOIDABLE = ("pause", CLOCK_BEHIND)
 """The failures after which no timing prevents two leaders."""
@@ -55,3 +56,8 @@ class TimingDetails(Details):
 def state_condition(names: Iterable[str]) -> str:
     """Return the condition that one of these failures happens, as in "if the leader is paused"."""
     return f"if {' or '.join(CLAUSES[name] for name in names)}"
+
+
+def list_unsafe(failures: Mapping[str, FailoverTimes]) -> list[str]:
+    """Return the failures that allow two leaders, although other timers would prevent that."""
+    return [name for name, times in failures.items() if times.together is not None and name not in UNAVOIDABLE]
