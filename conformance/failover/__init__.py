@@ -7,6 +7,7 @@
     observing        what a simulation has to wait for, and the outages that follow from it
     skew  upgrades   the version skew policy, before and during an upgrade
     describing       `--describe`
+    objections       why a limit may not hold
     result           the entry point
     search/          `kubeproof explore failover` for the same files: every interleaving, without time
 

@@ -12,20 +12,20 @@ from dataclasses import replace
 from itertools import chain
 from math import ceil, inf
 from statistics import median
-from typing import NamedTuple
 
 from msgspec import structs
 
 from kubeproof.conformance.failover.advice.caveats import (
     doubt_times,
     list_assumptions,
-    list_defects,
     list_notes,
-    list_split_elections,
     name_some,
+    state_main_assumption,
 )
+from kubeproof.conformance.failover.advice.concerns import describe_disruption, list_defects, list_slips, list_unread
 from kubeproof.conformance.failover.advice.election_hazards import list_election_hazards
-from kubeproof.conformance.failover.advice.fixes import exceeds, find_fix, find_lower_latency
+from kubeproof.conformance.failover.advice.fixes import advise, exceeds, find_fix, find_lower_latency
+from kubeproof.conformance.failover.advice.locating import locate_failure
 from kubeproof.conformance.failover.advice.overlaps import list_unsafe_timers
 from kubeproof.conformance.failover.advice.walkthrough import find_blockade, list_outliving, unblock, walk_through
 from kubeproof.conformance.failover.bounds.bounds import Bounds
@@ -42,13 +42,21 @@ from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET
 from kubeproof.conformance.failover.inputs.spec import LEADER, PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.failover.inputs.workloads import Loss
+from kubeproof.conformance.failover.objections import Objection, object_to_untimed_address
 from kubeproof.conformance.failover.observing import choose_goal, observe
 from kubeproof.conformance.failover.simulation.plane import Goal
 from kubeproof.conformance.failover.simulation.simulation import Observation, compute_read_chance, simulate
-from kubeproof.conformance.failover.skew import VERSION_SKEW, account_for_skew, check_upgrade, list_minors
+from kubeproof.conformance.failover.skew import (
+    UNSUPPORTED,
+    VERSION_SKEW,
+    account_for_skew,
+    check_upgrade,
+    list_minors,
+    list_skew_concerns,
+)
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, Decision, decide, report_gap
-from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, Excess, FailoverDetails, MissingPods, Outage, OutageTimes
+from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, FailoverDetails, MissingPods, Outage, OutageTimes
 from kubeproof.conformance.run.findings import Finding, accept
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -67,24 +75,6 @@ SLOW_MOVE_S = 60
 AGREEMENT_S = 2.0
 Outages = dict[str, list[Period]]
 """What one simulation has observed of each outage."""
-
-
-class _Objection(NamedTuple):
-    """Why a limit or an invariant may not hold. It is a finding unless it has a kind of `gap`."""
-
-    property: str
-    gap: GapKind | None
-    outages: list[str]
-    cause: str
-    fix: str | None = None
-
-    def make_account(self) -> Account:
-        if self.gap:
-            return Account(gaps=[Gap(self.gap, self.cause, (self.property,))])
-        return Account(findings=[Finding(self.property, self.cause, objects=tuple(self.outages))])
-
-    def describe(self) -> Excess:
-        return Excess(self.property, decide(self.make_account()).verdict, self.outages, self.cause, self.fix)
 
 
 @throttle_collector()
@@ -158,6 +148,9 @@ class Checker:
         self._limits = limits
         self._observations: dict[tuple[Schedule, Goal, int], Observation] = {}
         self._bounds: dict[tuple[str, Schedule], dict[str, OutageBound]] = {}
+        self._defects = [*list_defects(spec)]
+        self._unsafe_timers = [*list_unsafe_timers(spec)]
+        self._concerns = [*self._defects, *list_skew_concerns(spec), *list_unread(spec), *self._unsafe_timers, *list_slips(spec)]
 
     def summarize_bounds(self, failure: Failure) -> FailoverDetails:
         """Return one row of the table with only its bounds, which `check` will reuse. Raises LimitReached."""
@@ -199,19 +192,19 @@ class Checker:
         account.extend(versions)
         notes = [*list_notes(spec, failure, outages)]
         if failure.procedure and not failure.beside:
-            objections += [_Objection(VERSION_SKEW, None, [], *skew) for skew in check_upgrade(spec.plane, failure.schedule)]
+            objections += self._check_upgrade(failure)
             notes += list_outliving(spec.plane, failure)
             if failure.procedure.is_requested and not failure.is_story and any(map(may_fail, failure.schedule)):
                 account.checked.append(STEPS_ACCEPTED)
                 objections = [*self._check_progress(failure), *objections]
         if unread := [*spec.unmodelled, *spec.unresolved]:
             account.gaps.append(Gap(GapKind.UNREAD, shortened(f"not modelled: {'; '.join(unread)}")))
-        account.findings += [Finding(LEADER, text) for text in list_split_elections(spec.plane)]
+        account.findings += [Finding(defect.property, defect.reasons[0]) for defect in self._defects if defect.property]
         objections.sort(key=lambda objection: objection.gap is not None)
         for objection in objections:
-            if failure.name in spec.accepted and objection.gap in (None, GapKind.UNSETTLED):
+            if objection.is_accepted(spec, failure):
                 account.findings.append(
-                    accept(Finding(objection.property, objection.cause), failure.name, spec.accepted[failure.name])
+                    accept(Finding(objection.property, objection.state_cause()), failure.name, spec.accepted[failure.name])
                 )
             else:
                 account.extend(objection.make_account())
@@ -222,7 +215,7 @@ class Checker:
             failure=failure.name,
             release=spec.plane.version.label,
             times={name: _summarize(spec, outage, runs, read_chance) for name, outage in outages.items()},
-            excesses=[objection.describe() for objection in objections],
+            excesses=[objection.describe(spec, failure) for objection in objections],
             notes=notes,
             hazards=[*list_election_hazards(name for name in spec.plane.coordinated if outages[name].periods)],
             assumptions_made=[*list_assumptions(spec)],
@@ -235,10 +228,16 @@ class Checker:
             procedure=walk_through(spec.plane, failure, self._limits),
             latency=slowness.summarize() if slowness else None,
             forces_election=any(Bounds(spec.plane, outages[API_WRITES].schedule).list_disruptions()),
-            degraded=[*list_defects(spec.plane), *[finding.message for finding in versions.findings]],
-            unsafe_timers=[*list_unsafe_timers(spec.plane)],
+            degraded=[text for defect in self._defects for text in defect.reasons] + [each.message for each in versions.findings],
+            unsafe_timers=["; ".join([each.sentence, *each.reasons, each.fix]) for each in self._unsafe_timers],
+            concerns=[*self._concerns],
+            main_assumption=state_main_assumption(spec.plane),
             accepted=spec.accepted.get(failure.name) if any(finding.excuse for finding in account.findings) else None,
         )
+        if details.forces_election:
+            details.concerns.append(describe_disruption(spec))
+        if details.procedure:
+            details.procedure.place = locate_failure(spec, failure)
         message = _describe_decision(decision, details)
         return decision.make_result(subject, KIND, details, message=message, seconds=time.perf_counter() - started)
 
@@ -275,16 +274,20 @@ class Checker:
                 run[outage.name] = observe(self._spec, outage, self._observations[key], is_unlucky=is_unlucky)
         return run
 
-    def _check_progress(self, failure: Failure) -> Iterator[_Objection]:
+    def _check_upgrade(self, failure: Failure) -> Iterator[Objection]:
+        for skew in check_upgrade(self._spec.plane, failure.schedule):
+            advice = advise(skew.fix, locate_failure(self._spec, failure), is_tested=False)
+            yield Objection(VERSION_SKEW, None, [], UNSUPPORTED, skew.cause, advice)
+
+    def _check_progress(self, failure: Failure) -> Iterator[Objection]:
         spec = self._spec
         if refusal := find_blockade(spec.plane, failure):
-            cause = f"the procedure {'is' if refusal.is_certain else 'can be'} stuck at `{refusal.step}`: {refusal.reason}"
+            effect = f"the procedure {'is' if refusal.is_certain else 'can be'} stuck at `{refusal.step}`"
             is_understood = not spec.unmodelled and (refusal.is_certain or not spec.unresolved)
-            yield _Objection(
-                STEPS_ACCEPTED, None if is_understood else GapKind.UNSETTLED, [], cause, unblock(spec.plane, failure)
-            )
+            advice = advise(unblock(spec.plane, failure), locate_failure(spec, failure))
+            yield Objection(STEPS_ACCEPTED, None if is_understood else GapKind.UNSETTLED, [], effect, refusal.reason, advice)
 
-    def _check_limits(self, failure: Failure, outages: Sequence[OutageBound], runs: Sequence[Outages]) -> Iterator[_Objection]:
+    def _check_limits(self, failure: Failure, outages: Sequence[OutageBound], runs: Sequence[Outages]) -> Iterator[Objection]:
         spec = self._spec
         slowest = bound_failure(self._slowest, failure) if self._slowest else {}
         for name, limit in spec.limits.items():
@@ -297,58 +300,56 @@ class Checker:
                 elif exceeds(outage.worst.length, limit):
                     causes.setdefault((outage.worst.end == inf, outage.worst.cause), []).append(outage)
                 elif outage.doubt:
-                    yield _Objection(
-                        name,
-                        GapKind.UNSETTLED,
-                        [outage.name],
-                        f"the outage of {outage.name} has no known maximum: {outage.doubt}",
-                    )
+                    effect = f"the outage of {outage.name} has no known maximum"
+                    yield Objection(name, GapKind.UNSETTLED, [outage.name], effect, outage.doubt)
                 elif limit < inf and (doubt := doubt_times(spec, outage)):
-                    yield _Objection(
-                        name, GapKind.UNSETTLED, [outage.name], f"the outage of {outage.name} may be longer: {doubt}"
-                    )
+                    yield Objection(name, GapKind.UNSETTLED, [outage.name], f"the outage of {outage.name} may be longer", doubt)
                 elif slowest and slowest[outage.name].worst.length > limit:
-                    cause = (
-                        f"the outage of {outage.name} may be longer: an address moves within 4 s with keepalived, but needs a "
-                        "minute with Talos (give the `vip` its timers, or write `lease` for kube-vip or `etcd-session` for Talos)"
-                    )
-                    yield _Objection(name, GapKind.UNSETTLED, [outage.name], cause)
+                    yield object_to_untimed_address(spec, outage)
                 elif observed > outage.worst.length and not outage.delay:
-                    cause = f"a simulation has exceeded the bound of {outage.name}; please tell kubeproof's maintainers"
-                    yield _Objection(name, GapKind.UNSETTLED, [outage.name], cause)
+                    effect = f"a simulation has exceeded the bound of {outage.name}"
+                    yield Objection(name, GapKind.UNSETTLED, [outage.name], effect, "please tell kubeproof's maintainers")
             for group in causes.values():
                 yield self._explain(failure, group, runs)
             if name == PODS_REPLACED and spec.omitted:
-                yield _Objection(name, GapKind.UNREAD, [], shortened(f"not timed: {'; '.join(spec.omitted)}"))
+                yield Objection(name, GapKind.UNREAD, [], "some workloads are not timed", shortened("; ".join(spec.omitted)))
             elif not own:
-                yield _Objection(
-                    name, GapKind.UNREAD, [], f"`require` has {name}, but no workload has pods: name manifests in `workloads`"
-                )
+                advice = advise("name manifests in `workloads`", spec.lines.locate_key("require", name), is_tested=False)
+                reason = f"`require` has {name}, but no workload has pods"
+                yield Objection(name, GapKind.UNREAD, [], "a limit is not checked", reason, advice)
 
-    def _explain(self, failure: Failure, group: Sequence[OutageBound], runs: Sequence[Outages]) -> _Objection:
+    def _explain(self, failure: Failure, group: Sequence[OutageBound], runs: Sequence[Outages]) -> Objection:
         """Confirm and explain the excess of some bounds that have the same cause."""
         spec = self._spec
         longest = max(group, key=lambda outage: outage.worst.length)
         limit = spec.limits[longest.limit]
         names = [outage.name for outage in group]
         is_understood = not spec.unmodelled and (longest.limit == LEADER or not spec.unresolved)
+        doubt = ""
         if longest.worst.end == inf:
             # No flag brings a majority back.
             is_certain = is_understood or (spec.are_members_known and Bounds(spec.plane, longest.schedule).loses_majority)
-            extent = "permanently"
+            extent = brief = "permanently"
         else:
             observed = self._find_witness(failure, longest.schedule, names, runs, limit)
             is_certain = observed > limit and is_understood
             witness = "" if failure.name in spec.accepted and not observed else self._describe_witness(observed, limit)
-            extent = f"for up to {ceil(longest.worst.length)} s (your limit is {format_seconds(limit)}{witness})"
+            length = f"for up to {ceil(longest.worst.length)} s"
+            extent = f"{length} (your limit is {format_seconds(limit)}{witness})"
+            brief = f"{length} (limit: {format_seconds(limit)})"
+            if observed <= limit:
+                doubt = f"the timers allow more than the limit{witness}"
         causes = [longest.worst.cause]
         if failure.procedure and longest.worst.end < inf:
             causes = [period.cause for period in longest.periods if period.length > limit]
-        cause = f"{_describe_lack(longest.limit, names)} {extent}: {'; later '.join(dict.fromkeys(causes))}"
+        lack = _describe_lack(longest.limit, names)
+        reason = "; later ".join(dict.fromkeys(causes))
         fix = None
         if failure.name not in spec.accepted and (is_certain or is_understood):
             fix = find_lower_latency(spec, failure, longest.limit) or find_fix(spec, failure, group, self._limits)
-        return _Objection(longest.limit, None if is_certain else GapKind.UNSETTLED, names, cause, fix)
+        gap = None if is_certain else GapKind.UNSETTLED
+        headline = f"{'' if is_certain else 'maybe '}{'no leaders' if names == [*ELECTED] else lack} {brief}"
+        return Objection(longest.limit, gap, names, f"{lack} {extent}", reason, fix, headline, doubt)
 
     def _describe_witness(self, observed: float, limit: float) -> str:
         """Return whether a simulation has confirmed what the timers allow."""
@@ -360,7 +361,7 @@ class Checker:
             return ", but no simulation has confirmed that it is exceeded"
         return "; to simulate whether it is really exceeded, omit --seeds 0"
 
-    def _explain_recurrence(self, failure: Failure, outage: OutageBound, observed: float) -> _Objection:
+    def _explain_recurrence(self, failure: Failure, outage: OutageBound, observed: float) -> Objection:
         """Explain an outage without a bound, which only a simulation can show to exceed its limit."""
         spec = self._spec
         names = [outage.name]
@@ -368,9 +369,9 @@ class Checker:
         fix = find_lower_latency(spec, failure, outage.limit)
         if limit < observed < inf and not (spec.unmodelled or spec.unresolved):
             extent = f"for {format_seconds(observed)} in a simulation (your limit is {format_seconds(limit)})"
-            return _Objection(outage.limit, None, names, f"{_describe_lack(outage.limit, names)} {extent}: {outage.doubt}", fix)
-        cause = f"there may be {_describe_lack(outage.limit, names)} while the latency lasts: {outage.doubt}"
-        return _Objection(outage.limit, GapKind.UNSETTLED, names, cause, fix)
+            return Objection(outage.limit, None, names, f"{_describe_lack(outage.limit, names)} {extent}", outage.doubt, fix)
+        effect = f"there may be {_describe_lack(outage.limit, names)} while the latency lasts"
+        return Objection(outage.limit, GapKind.UNSETTLED, names, effect, outage.doubt, fix)
 
     def _find_witness(
         self, failure: Failure, schedule: Schedule, names: Sequence[str], runs: Sequence[Outages], limit: float
@@ -387,7 +388,7 @@ class Checker:
                 break
         return longest
 
-    def _check_invariants(self, failure: Failure, outages: dict[str, OutageBound]) -> Iterator[_Objection]:
+    def _check_invariants(self, failure: Failure, outages: dict[str, OutageBound]) -> Iterator[Objection]:
         """Search the states that follow the loss of nodes and of leaders. Without a loss, controllers have nothing to do."""
         spec = self._spec
         if not spec.invariants or not spec.workloads:
@@ -412,14 +413,13 @@ class Checker:
         for invariant in spec.invariants:
             verdict = outcome.properties.get(invariant.name)
             if not is_covered or (returns and not invariant.is_eventual and invariant.may_read("status")):
-                cause = f"the search for {invariant.name} does not cover nodes that return, fencing, or stopped evictions"
-                yield _Objection(invariant.name, GapKind.UNREAD, [], cause)
+                reason = "its search does not cover nodes that return, fencing, or stopped evictions"
+                yield Objection(invariant.name, GapKind.UNREAD, [], f"{invariant.name} is undecided", reason)
             elif verdict is Verdict.VIOLATED:
-                cause = f"{invariant.name} can be false; `kubeproof manifests --event {outcome.event}` prints the steps"
-                yield _Objection(invariant.name, None, [], cause)
+                reason = f"`kubeproof manifests --event {outcome.event}` prints the steps"
+                yield Objection(invariant.name, None, [], f"{invariant.name} can be false", reason)
             elif verdict is not Verdict.HOLDS:
-                cause = f"{invariant.name} is undecided: {'; '.join(outcome.reasons)}"
-                yield _Objection(invariant.name, GapKind.LIMIT, [], cause)
+                yield Objection(invariant.name, GapKind.LIMIT, [], f"{invariant.name} is undecided", "; ".join(outcome.reasons))
 
 
 def _describe_decision(decision: Decision, details: FailoverDetails) -> str:

@@ -12,14 +12,17 @@ from kubeproof.conformance.failover.advice.caveats import name_some
 from kubeproof.conformance.failover.inputs.faults import Schedule
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET, Health, Process
-from kubeproof.conformance.failover.inputs.versions import VERSIONED
+from kubeproof.conformance.failover.inputs.spec import ClusterSpec
+from kubeproof.conformance.failover.inputs.versions import VERSIONED, list_version_keys
 from kubeproof.conformance.failover.upgrades import changes_versions, list_stages
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.details.failover import Concern
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 VERSION_SKEW = "version-skew"
+UNSUPPORTED = "versions differ by more than Kubernetes supports"
 LOCAL_KUBELET_SINCE = 33
 """Since this version, kubeadm points the kubelet of a control-plane node to its own API server (ControlPlaneKubeletLocalMode)."""
 LONG_KUBELET_LAG_SINCE = 25
@@ -31,6 +34,8 @@ class Skew(NamedTuple):
 
     cause: str
     fix: str
+    keys: tuple[str, ...] = ()
+    """The keys of `versions` that may set the versions concerned."""
 
 
 def account_for_skew(plane: Plane, schedule: Schedule = ()) -> Account:
@@ -41,6 +46,14 @@ def account_for_skew(plane: Plane, schedule: Schedule = ()) -> Account:
         if reason := next(_list_unknown(plane), None):
             account.outside[VERSION_SKEW] = reason
     return account
+
+
+def list_skew_concerns(spec: ClusterSpec) -> Iterator[Concern]:
+    """Yield the findings of `account_for_skew`, with their lines."""
+    written = spec.lines.tree.get("versions", {})
+    for skew in _list_skews(spec.plane):
+        places = [spec.lines.locate_key("versions", key) for key in skew.keys if key in written]
+        yield Concern(UNSUPPORTED, [skew.cause], places, skew.fix, VERSION_SKEW)
 
 
 def check_upgrade(plane: Plane, schedule: Schedule) -> list[Skew]:
@@ -128,6 +141,7 @@ def _explain_servers(servers: dict[int, list[str]]) -> Skew:
         f"{API_SERVER} is 1.{newest} on {name_some(servers[newest])} and 1.{oldest} on {name_some(servers[oldest])}, "
         "but the version skew policy allows only one minor version between API servers",
         f"bring all API servers to 1.{oldest + 1} before any runs 1.{oldest + 2}",
+        (*list_version_keys(servers[oldest][0], API_SERVER), *list_version_keys(servers[newest][0], API_SERVER)),
     )
 
 
@@ -135,13 +149,16 @@ def _explain_client(component: str, minor: int, server_minor: int, pairs: list[t
     clients = name_some([*dict.fromkeys(client for client, _ in pairs)])
     servers = name_some([*dict.fromkeys(server for _, server in pairs)])
     reach = f"{component} 1.{minor} on {clients} can reach {API_SERVER} 1.{server_minor} on {servers}"
+    keys = (*list_version_keys(pairs[0][0], component), *list_version_keys(pairs[0][1], API_SERVER))
     if minor > server_minor:
         return Skew(
             f"{reach}, but the version skew policy allows no {component} that is newer than its API server",
             f"run {component} 1.{server_minor} on {clients} for as long as {API_SERVER} is 1.{server_minor} on {servers}",
+            keys,
         )
     lag = format_count(_get_allowed_lag(component, minor), "minor version")
     return Skew(
         f"{reach}, but the version skew policy allows it to be only {lag} older",
         f"upgrade {component} on {clients} before {API_SERVER} on {servers}",
+        keys,
     )

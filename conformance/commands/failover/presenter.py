@@ -1,16 +1,22 @@
-"""Presents one failure of a control plane. outages.py has the table of all its failures."""
+"""Presents the failures of a control plane. Each is a result, and those of one cluster share their problems and one table."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import accumulate
+from typing import Self
 
-from kubeproof.conformance.commands.failover import outage_charts, outages, plane_drawing, procedures
+from msgspec import UNSET, structs
+
+from kubeproof.conformance.commands.failover import causes, outage_charts, outages, plane_drawing, procedures, remarks
+from kubeproof.conformance.report.diagnosis import Diagnosis, Problem, merge, name_input
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.failover import FailoverDetails
-from kubeproof.conformance.run.details.manifests import Place
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 
 class FailoverPresenter(Presenter[FailoverDetails]):
@@ -18,10 +24,9 @@ class FailoverPresenter(Presenter[FailoverDetails]):
 
     template = "commands/failover/section.html"
     overview_template = "commands/failover/clusters.html"
-    hidden_figures = ("failure",)
+    hidden_figures = ("failure", "main_assumption")
 
     # The templates call these.
-    outages = outages
     outage_charts = outage_charts
     procedures = procedures
     draw_plane = staticmethod(plane_drawing.draw_plane)
@@ -30,35 +35,50 @@ class FailoverPresenter(Presenter[FailoverDetails]):
     def title(self) -> str:
         return f"{self.result.subject}: {self.details.failure}"
 
-    def locate(self, place: Place | None = None) -> tuple[str, int]:
-        """The subject joins all files of a cluster with spaces, which a name may have too. CI needs one file: the first."""
-        path, line = super().locate(place)
-        beginnings = accumulate(path.split(" "), "{} {}".format)
-        return next(filter(os.path.isfile, beginnings), path), line
+    def diagnose(self) -> Diagnosis:
+        return self.diagnose_together([self], is_named=False)
 
-    def state_outcome(self) -> str:
-        """The title already names a failure that has passed."""
-        if self.result.verdict is not Verdict.HOLDS:
-            return super().state_outcome()
-        return outages.state_recovery(self.details)
+    @classmethod
+    def diagnose_together(cls, presenters: Sequence[Self], *, is_named: bool) -> Diagnosis:
+        clusters: dict[str, list[Self]] = {}
+        for presenter in presenters:
+            clusters.setdefault(presenter.result.subject, []).append(presenter)
+        parts = []
+        for subject, own in clusters.items():
+            part = merge([_diagnose_cluster(own)])
+            parts.append(name_input(part, subject) if is_named else part)
+        versions = dict.fromkeys(name for each in presenters for name in each.details.versions or [each.details.release])
+        counts = f"{format_count(len(presenters), 'failure')} tried", f"Kubernetes {join_with_and(versions)}"
+        return structs.replace(merge(parts), counts=counts)
 
-    def format_text(self) -> list[str]:
-        return outages.format_cluster([self.result])
+    def quote(self, place: Place) -> Place:
+        """The files of the control plane are quoted already. What remains is a workload."""
+        from kubeproof.conformance.report.yaml_lines import quote_line
 
-    @staticmethod
-    def summarize_failures(results: Sequence[Result], verdict: Verdict) -> str:
-        """Return the sentence above the table of a cluster, given the verdict on all its failures."""
-        rows = outages.list_rows(results)
-        concerned = sum(result.verdict is verdict and isinstance(result.details, FailoverDetails) for result in results)
-        if verdict is Verdict.HOLDS:
-            concerned -= sum(row.accepted is not None for row in rows)
-        which = "this failure" if len(rows) == 1 else f"{concerned} of {len(rows)} failures"
-        if not concerned:
-            return "You have accepted each failure" if verdict is Verdict.HOLDS else outages.summarize_cluster(results)[1]
-        if verdict is Verdict.VIOLATED:
-            return f"The cluster does not withstand {which}"
-        if verdict is not Verdict.HOLDS:
-            return f"It is undecided whether the cluster withstands {which}"
-        limits = " within your limits" if rows[0].limits else ""
-        others = ", and you have accepted the rest" if concerned < len(rows) else ""
-        return f"The cluster recovers from {which}{limits}{others}"
+        return quote_line(place) if place.quote is UNSET else place
+
+
+def _diagnose_cluster(presenters: Sequence[FailoverPresenter]) -> Diagnosis:
+    first = presenters[0]
+    rows = [presenter.details for presenter in presenters]
+    passed = [presenter.details for presenter in presenters if presenter.has_passed]
+    problems = [*causes.list_problems(rows), *procedures.list_problems(rows), *_list_unchecked(presenters)]
+    whole = (Place("", _find_first_file(first.result.subject), None),)
+    return Diagnosis(
+        problems=tuple(structs.replace(each, places=tuple(map(first.quote, each.places)) or whole) for each in problems),
+        tables=tuple(outages.list_tables(rows)),
+        passed=tuple(remarks.list_passed(rows, passed)),
+        scope=tuple(remarks.list_scope(rows, has_passed=len(passed) == len(rows))),
+        notes=(*procedures.list_notes(rows), *remarks.list_notes(rows)),
+    )
+
+
+def _list_unchecked(presenters: Sequence[FailoverPresenter]) -> Iterator[Problem]:
+    """Yield the gaps for which no cell stands, such as a required property that was not checked."""
+    for presenter in presenters:
+        yield from (Problem(Heading.UNKNOWN, gap.reason) for gap in presenter.result.gaps if gap.kind is GapKind.UNCHECKED)
+
+
+def _find_first_file(subject: str) -> str:
+    """The subject joins all files of a cluster with spaces, which a name may have too."""
+    return next(filter(os.path.isfile, accumulate(subject.split(" "), "{} {}".format)), subject)

@@ -4,56 +4,53 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from msgspec import structs
-
-from kubeproof.conformance.report.lines import abridge
-from kubeproof.conformance.report.tables import tabulate
+from kubeproof.conformance.report.diagnosis import Note, Problem, make_table
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, FailoverDetails, ProcedureLayout, StepLayout
 
 
-def format_procedures(rows: Sequence[FailoverDetails], *, with_steps: bool) -> Iterator[str]:
-    """Yield the name of each procedure that changes the members, its refused and its risky steps, and a better order."""
-    has_pairs = any(row.procedure and row.procedure.beside for row in rows)
+def list_problems(rows: Sequence[FailoverDetails]) -> Iterator[Problem]:
+    """Yield the refused and the risky steps of each procedure, unless they fail a check and so have a problem already."""
+    pairs = [row for row in rows if row.procedure and row.procedure.beside]
+    told = {remedy.what for row in rows for excess in row.excesses for remedy in excess.remedies}
     for row in rows:
         procedure = row.procedure
         if procedure is None or procedure.beside:
             continue
-        lines = []
-        if not any(excess.property == STEPS_ACCEPTED for excess in row.excesses):
-            lines += [f"  `{step.step}` fails: {step.refusal}" for step in procedure.steps if step.refusal]
-        if procedure.risk:
-            lines.append(
-                f"  risk: {procedure.risk}{'' if has_pairs else ' (the verdict covers such a second failure only with --pairs)'}"
+        places = (procedure.place,) if procedure.place else ()
+        origin = [f"the steps are those of {name_procedure(procedure)}"] if procedure.origin else []
+        refusals = [f"`{step.step}` fails: {step.refusal}" for step in procedure.steps if step.refusal]
+        if refusals and not any(excess.property == STEPS_ACCEPTED for excess in row.excesses):
+            yield Problem(Heading.WARNING, f"{row.failure}: not every step succeeds", places=places, why=(*refusals, *origin))
+        if procedure.risk and not any(_fails_by_risk(pair, procedure) for pair in pairs):
+            remarks = origin if pairs else [*origin, "a second failure counts in the verdict only with --pairs"]
+            yield Problem(
+                Heading.HAZARD,
+                f"{row.failure}: a second failure meanwhile can stop the control plane",
+                places=places,
+                why=tuple(filter(None, (procedure.risk, "; ".join(remarks)))),
+                fixes=() if procedure.proposal in told else make_fixes(procedure.proposal),
             )
-        if procedure.proposal:
-            lines.append(f"  safer: {procedure.proposal}")
-        if procedure.origin and not lines and all(step.voters == procedure.steps[0].voters for step in procedure.steps):
-            continue
-        heading = f"{row.failure}, with the steps of {name_procedure(procedure)}" if procedure.origin else row.failure
-        table = tabulate(_tabulate_steps(procedure.steps), heads=1) if with_steps else []
-        brief = [f"{heading}:", *lines] if lines else []
-        if procedure.origin and not lines:
-            brief = [f"`{row.failure}` follows the steps of {name_procedure(procedure)}"]
-        yield from abridge([f"{heading}:", *table, *lines] if table else brief, brief)
-    if any(STEPS_ACCEPTED in (row.properties or {}) for row in rows):
-        yield "not checked: the tool that performs the maintenance, whose own health checks, timeouts or bugs can stop it"
+            told.add(procedure.proposal)
 
 
-def omit_repeated_risks(rows: Sequence[FailoverDetails]) -> Iterator[FailoverDetails]:
-    """Yield the rows, but a pair of failures without its risk if the risk of its procedure alone includes it."""
-    singles = [row.procedure for row in rows if row.procedure and row.procedure.risk and not row.procedure.beside]
+def list_notes(rows: Sequence[FailoverDetails]) -> Iterator[Note]:
+    """Yield the steps of the user's procedures, and of those that change the members or have a problem."""
     for row in rows:
-        pair = row.procedure
-        if pair and pair.beside and any(_includes_risks(single, pair) for single in singles):
-            yield structs.replace(row, procedure=structs.replace(pair, risk=""))
-        else:
-            yield row
+        procedure = row.procedure
+        if procedure is None or procedure.beside:
+            continue
+        steps = procedure.steps
+        if not procedure.origin or procedure.risk or any(step.refusal or step.voters != steps[0].voters for step in steps):
+            title = f"{row.failure}, with the steps of {name_procedure(procedure)}" if procedure.origin else row.failure
+            yield Note("steps", table=make_table(_tabulate_steps(steps), title))
 
 
-def _includes_risks(single: ProcedureLayout, pair: ProcedureLayout) -> bool:
-    if [step.step for step in single.steps] != [step.step for step in pair.steps]:
+def _fails_by_risk(pair: FailoverDetails, single: ProcedureLayout) -> bool:
+    if not (pair.procedure and pair.procedure.risk and pair.excesses) or pair.accepted is not None:
         return False
-    return all({*own.permanent} >= {*other.permanent} for own, other in zip(single.steps, pair.steps, strict=True))
+    return [step.step for step in single.steps] == [step.step for step in pair.procedure.steps]
 
 
 def name_procedure(procedure: ProcedureLayout) -> str:

@@ -1,8 +1,9 @@
 """Tells users what to change, and what else a failure can do.
 
-    fixes  changes              a small change after which a limit holds
+    fixes  changes  locating    a small change after which a limit holds, and the line to edit
     walkthrough                 the losses that are permanent after each step of a procedure, and what avoids them
-    caveats  overlaps           the sentences around the table, and the timers that allow two leaders
+    caveats                     the other effects of a failure, and the assumptions
+    concerns  overlaps          what is wrong before any failure, and the timers that allow two leaders
     hazards  election_hazards   the hazards below the table
 
 A fix is reported only if the bounds of the changed cluster prove it.

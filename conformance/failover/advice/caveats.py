@@ -1,4 +1,4 @@
-"""The sentences around the table: what is wrong already, what else a failure does, and what all times rest on."""
+"""The sentences around the table: what else a failure does, and what all times rest on."""
 
 from __future__ import annotations
 
@@ -12,9 +12,8 @@ from kubeproof.conformance.failover.bounds.servers import DEAD_CONNECTION_S
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.periods import format_seconds
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
-from kubeproof.conformance.failover.inputs.records import DATASTORE, ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint, Health
+from kubeproof.conformance.failover.inputs.records import DATASTORE, ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
-from kubeproof.conformance.run.details.failover import REDUNDANT_BALANCER
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -103,10 +102,8 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
         yield f"etcd has {format_count(len(members), 'member')}, and can lose {spare}{condition}; {_describe_members(plane)}"
     for endpoint, clients in _group_clients(plane).items():
         yield f"{join_with_and(clients)} reach the API through {_describe_endpoint(plane, endpoint)}"
-    if plane.endpoint.kind == "balancer" and not _list_endpoint_hosts(plane):
-        zone = next((host.zone for host in plane.hosts if host.zone), None)
-        place = f"zone: {zone}" if zone else "machines: [lb-1]"
-        yield f"{REDUNDANT_BALANCER}; if yours is one machine, write `endpoint: {{kind: balancer, {place}}}` to try its loss too"
+    if assumption := state_main_assumption(plane):
+        yield assumption
     if plane.coordinated:
         yield f"the API servers have --runtime-config=coordination.k8s.io/v1beta1=true, which {GATE} needs"
         yield f"the clocks agree: with {GATE}, one that is behind can cause two leaders of {' or '.join(plane.coordinated)}"
@@ -140,39 +137,14 @@ def _describe_maintenance(spec: ClusterSpec) -> Iterator[str]:
         yield "the tool for maintenance waits only for etcd and the API; its own checks, timeouts and bugs are not modelled"
 
 
-def list_defects(plane: Plane) -> Iterator[str]:
-    """Yield what is wrong with a cluster before any failure."""
-    down = [process for process in plane.processes if process.health is not Health.UP]
-    lost = [*dict.fromkeys(process.host for process in down if process.health is Health.UNREACHABLE)]
-    if lost:
-        yield f"{name_some(lost)} {'is' if len(lost) == 1 else 'are'} not ready"
-    for process in down:
-        if process.host not in lost:
-            symptom = f" ({process.symptom})" if process.symptom else ""
-            yield f"{process.component} on {process.host} is down{symptom}"
-    size = len(plane.list_hosts(ETCD))
-    working = len(plane.list_running(ETCD))
-    if working < size:
-        spare = working - size // 2 - 1
-        margin = "has no majority" if spare < 0 else f"can lose {spare or 'no'} more"
-        yield f"etcd has {working} of {format_count(size, 'member')}, and {margin}"
-    for component in ELECTED:
-        hosts = plane.list_hosts(component)
-        if not hosts:
-            yield f"no {component} runs"
-        elif len(hosts) == 1 < len(plane.list_hosts(API_SERVER)):
-            yield f"{component} runs only on {hosts[0]}"
-    if plane.coordinated and not any(server.timers.is_coordinated for server in plane.list_processes(API_SERVER)):
-        yield f"no API server has the feature gate {GATE}, so none elects {' or '.join(plane.coordinated)}"
-    yield from list_split_elections(plane)
-
-
-def list_split_elections(plane: Plane) -> Iterator[str]:
-    """Yield a sentence for each component whose replicas do not exclude each other."""
-    for component in ELECTED:
-        leases = {process.lease for process in plane.list_running(component)}
-        if len(leases) > 1:
-            yield f"the replicas of {component} use different Leases, so {len(leases)} leaders act at once"
+def state_main_assumption(plane: Plane) -> str:
+    """Return that the balancer never fails, if the files do not say where it runs."""
+    if plane.endpoint.kind != "balancer" or _list_endpoint_hosts(plane):
+        return ""
+    zone = next((host.zone for host in plane.hosts if host.zone), None)
+    place = f"zone: {zone}" if zone else "machines: [lb-1]"
+    advice = f"if yours is one machine, write `endpoint: {{kind: balancer, {place}}}` to try its loss too"
+    return f"the load balancer never fails by itself; {advice}"
 
 
 def name_some(names: Sequence[str]) -> str:

@@ -194,7 +194,7 @@ def _add_balancer(spec: ClusterSpec) -> Changed:
 
 
 def _close_connections(spec: ClusterSpec) -> Changed:
-    sentence = "let the endpoint close its connections to a failed server (HAProxy: on-marked-down shutdown-sessions)"
+    sentence = "let the endpoint close dead connections (HAProxy: on-marked-down shutdown-sessions)"
     return _change_endpoint(spec, sentence, closes_connections=True)
 
 
@@ -329,7 +329,7 @@ def _spread_members(spec: ClusterSpec) -> Changed:
         )
         spec = replace(spec, workloads=spec.workloads.change(objects))
     hosts = tuple(moved.get(host.name, host) for host in plane.hosts)
-    return _change_plane(spec, f"spread etcd so that it keeps its quorum (move {join_with_and(moves)})", hosts=hosts)
+    return _change_plane(spec, f"spread etcd (move {join_with_and(moves)})", hosts=hosts)
 
 
 def _name_zone(plane: Plane, zone: str) -> str:

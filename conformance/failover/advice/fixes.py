@@ -6,27 +6,51 @@ from collections.abc import Collection, Hashable, Sequence
 from dataclasses import replace
 from functools import cache
 from math import ceil, inf
+from typing import NamedTuple
 
 from kubeproof.conformance.failover.advice.changes import Change, list_changes
+from kubeproof.conformance.failover.advice.locating import locate_change, locate_failure
 from kubeproof.conformance.failover.advice.walkthrough import find_blockade
 from kubeproof.conformance.failover.bounds.outages import OutageBound, bound_failure
 from kubeproof.conformance.failover.inputs.failures import Failure, read_scripted, revise
 from kubeproof.conformance.failover.inputs.faults import list_steps
 from kubeproof.conformance.failover.inputs.periods import format_latency
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
-from kubeproof.conformance.failover.inputs.records import ETCD, Host
+from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, Host
 from kubeproof.conformance.failover.inputs.revisions import list_revisions
 from kubeproof.conformance.failover.inputs.spec import PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.failover.inputs.steps import Action
+from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.details.failover import ClusterChange
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 WORTHWHILE = 0.8
 """Changes that miss a limit are still reported if they leave at most this share of an outage."""
 LATENCIES_S = (1.0, 0.5, 0.2, 0.1, 0.05, 0.01)
 
 
-def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound], limits: Limits) -> str | None:
+class Advice(NamedTuple):
+    """The changes that are needed together. If they miss the limit, the outage still has its `shortest` seconds."""
+
+    changes: Sequence[ClusterChange]
+    is_tested: bool = True
+    shortest: int | None = None
+
+    def __str__(self) -> str:
+        text = ", and ".join(change.what for change in self.changes)
+        if self.shortest is None:
+            return text
+        return f"no change that was tried meets the limit; to get down to {self.shortest} s, {text}"
+
+
+def advise(sentence: str | None, place: Place, *, is_tested: bool = True) -> Advice | None:
+    """Return the advice to make one change, if there is one."""
+    return Advice([ClusterChange(sentence, [place])], is_tested) if sentence else None
+
+
+def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound], limits: Limits) -> Advice | None:
     """Return the changes with which some outages keep their limit in all failures of this kind, or else come nearest to it.
 
     Changes are added, the mildest first, until the limit holds. Then those that are not needed are dropped again. None is
@@ -35,13 +59,15 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
     names = {outage.name for outage in outages}
     limit = outages[0].limit
     spec = replace(spec, kinds=tuple(kind for kind in spec.kinds if kind.name in failure.kinds), scripted=())
-    if limit != API_WRITES:
+    endpoint = ENDPOINT
+    if limit != API_WRITES and spec.plane.endpoint != spec.plane.node_endpoint:
+        endpoint = "node-endpoint"
         spec = replace(spec, plane=replace(spec.plane, endpoint=spec.plane.node_endpoint))
     if limit != PODS_REPLACED:
         spec = replace(spec, workloads=None, profiles=())
 
     if order := _find_order(spec, failure, names, spec.limits[limit], limits):
-        return order
+        return advise(order, locate_failure(spec, failure))
 
     original = max(outage.worst.length for outage in outages)
     known: dict[tuple[str, ...], float] = {(): original}
@@ -67,12 +93,12 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
     candidates = [*list_changes(limit, len(failure.parts))]
     prefixes = [candidates[:size] for size in range(1, len(candidates) + 1)]
     target = spec.limits[limit]
-    remark = ""
+    shortest = None
     if all(exceeds(bound_outage(prefix), target) for prefix in prefixes):
         target = min(map(bound_outage, prefixes))
         if exceeds(target, WORTHWHILE * original):
             return None
-        remark = f"no change that was tried meets the limit; to get down to {ceil(target)} s, "
+        shortest = ceil(target)
     needed = next(prefix for prefix in prefixes if not exceeds(bound_outage(prefix), target))
     if not exceeds(bound_outage(needed[-1:]), target):
         needed = needed[-1:]
@@ -80,20 +106,24 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
         fewer = [other for other in needed if other is not change]
         if not exceeds(bound_outage(fewer), target):
             needed = fewer
-    return remark + ", and ".join(_describe_changes(spec, needed))
+    workloads = [outage.profile.ref for outage in outages if outage.profile]
+    return Advice(_describe_changes(spec, needed, endpoint, workloads), shortest=shortest)
 
 
-def _describe_changes(spec: ClusterSpec, changes: Sequence[Change]) -> list[str]:
-    """Return the sentences of changes that are needed together. Those to etcd's members come first, as all needs a quorum."""
+def _describe_changes(
+    spec: ClusterSpec, changes: Sequence[Change], endpoint: str, workloads: Sequence[Ref]
+) -> list[ClusterChange]:
+    """Describe and locate changes that are needed together. Those to etcd's members come first, as all needs a quorum."""
     of_members = []
     others = []
     for change in changes:
         if changed := change(spec):
             sentence, after = changed
+            described = ClusterChange(sentence, locate_change(spec, after, endpoint, workloads))
             if _list_members(after.plane) == _list_members(spec.plane):
-                others.append(sentence)
+                others.append(described)
             else:
-                of_members.append(sentence)
+                of_members.append(described)
             spec = after
     return [*of_members, *others]
 
@@ -102,9 +132,10 @@ def _list_members(plane: Plane) -> list[Host]:
     return [plane.by_name[member.host] for member in plane.list_running(ETCD)]
 
 
-def find_lower_latency(spec: ClusterSpec, failure: Failure, limit: str) -> str | None:
+def find_lower_latency(spec: ClusterSpec, failure: Failure, limit: str) -> Advice | None:
     """Return a latency of a failure's slow disks and links with which all limits hold, or else at least this one."""
-    return _find_latency(spec, failure, spec.limits) or _find_latency(spec, failure, [limit])
+    sentence = _find_latency(spec, failure, spec.limits) or _find_latency(spec, failure, [limit])
+    return advise(sentence, locate_failure(spec, failure))
 
 
 def _find_latency(spec: ClusterSpec, failure: Failure, limits: Collection[str]) -> str | None:

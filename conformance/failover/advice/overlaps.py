@@ -9,18 +9,21 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
 
+from kubeproof.conformance.failover.advice.locating import ELECTION_FLAGS
 from kubeproof.conformance.failover.inputs.periods import format_seconds
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, Process
+from kubeproof.conformance.failover.inputs.spec import ClusterSpec
+from kubeproof.conformance.run.details.failover import Concern
 from kubeproof.conformance.run.details.timing import UNAVOIDABLE, state_condition
 from kubeproof.conformance.systems.election.coordinated_time import analyze_coordinated
 from kubeproof.conformance.systems.election.failover_time import Timing, analyze_component
 
 
-def list_unsafe_timers(plane: Plane) -> Iterator[str]:
-    """Yield a sentence for each component whose timers allow two leaders for longer than the defaults, in some failure."""
+def list_unsafe_timers(spec: ClusterSpec) -> Iterator[Concern]:
+    """Yield a concern for each component whose timers allow two leaders for longer than the defaults, in some failure."""
     for component in ELECTED:
-        for process in {own.timers.election: own for own in plane.list_processes(component)}.values():
+        for process in {own.timers.election: own for own in spec.plane.list_processes(component)}.values():
             timing = process.timers.election
             defaults = Timing(release_on_cancel=timing.release_on_cancel)
             usual = _find_overlaps([replace(process, timers=process.timers._replace(election=defaults))])
@@ -29,9 +32,11 @@ def list_unsafe_timers(plane: Plane) -> Iterator[str]:
                 failure = max(worse, key=worse.__getitem__)
                 seconds = map(float, (timing.lease_duration, timing.renew_deadline, timing.retry_period))
                 command = "kubeproof failover --lease {:g}s --renew {:g}s --retry {:g}s".format(*seconds)
-                yield (
-                    f"the timers of {component} allow two leaders {_format_overlap(worse[failure])} {state_condition([failure])} "
-                    f"(default timers: {_format_overlap(usual.get(failure))}); `{command}` says how to prevent that"
+                yield Concern(
+                    f"the timers of {component} allow two leaders {_format_overlap(worse[failure])}",
+                    [f"that happens {state_condition([failure])} (default timers: {_format_overlap(usual.get(failure))})"],
+                    [spec.lines.locate_flag(process, *ELECTION_FLAGS)],
+                    f"lengthen the lease of {component}; `{command}` says by how much",
                 )
 
 

@@ -3,6 +3,7 @@
     reading  description  discovery  readers/   the user's files
     merging/  flags  versions                   what these say together
     layout  expansion  records  plane  spec     one record for each process
+    lines                                       where each setting is written
     workloads  spare_nodes                      the pods, and whether their replacements find a node at all
     failures  faults  manners  periods          what is tried: each failure is a schedule of faults
     steps  procedures  revisions                maintenance: its steps, their reader, and other orders of them

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
+from difflib import get_close_matches
 from fractions import Fraction
 from functools import cache
 from math import isfinite
@@ -104,10 +105,13 @@ def split_gates(text: str) -> tuple[bool, str]:
     return is_on, ",".join(others)
 
 
-def explain_unmodelled(component: str, name: str, source: Source) -> str:
+def explain_unmodelled(component: str, name: str, source: Source, version: Version) -> str:
     """Name a flag that is a gap. Its value may be a secret."""
     setting = f"the setting {name}" if component == KUBELET else f"the flag --{name}"
-    return f"{setting} of {component} at {source}{HINTS.get(name, '')}"
+    _, modelled = read_timers(component, {}, version)
+    similar = get_close_matches(name, modelled, n=1, cutoff=0.85)
+    hint = f" (did you mean {similar[0]}?)" if similar else HINTS.get(name, "")
+    return f"{setting} of {component} at {source}{hint}"
 
 
 def read_lease(component: str, host: str, flags: Flags) -> str:

@@ -25,12 +25,13 @@ from kubeproof.conformance.failover.inputs.discovery import (
 from kubeproof.conformance.failover.inputs.failures import KINDS, Kind, Maintenance, is_usual, read_kind, read_scripted
 from kubeproof.conformance.failover.inputs.flags import EVICTION_TIMEOUT
 from kubeproof.conformance.failover.inputs.layout import build_plane, list_unmodelled
+from kubeproof.conformance.failover.inputs.lines import Lines, find_source
 from kubeproof.conformance.failover.inputs.merging.long_form import build_long_form
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.procedures import read_procedure
-from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT, Facts, Tree, Value, strip_sources
+from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT, Facts, Tree, strip_sources
 from kubeproof.conformance.failover.inputs.readers.texts import Field, Text, reject
-from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, KUBELET, Health, Host, Source
+from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, KUBELET, Health, Host
 from kubeproof.conformance.failover.inputs.spec import LIMITS, ClusterSpec, read_accepted, read_limits
 from kubeproof.conformance.failover.inputs.workloads import Workloads
 from kubeproof.conformance.manifests.left_out import describe, find_unaccepted
@@ -67,6 +68,7 @@ class Files(NamedTuple):
     written: Field
     given: Description
     facts: Facts
+    texts: Sequence[Text]
 
 
 def read_spec(paths: Sequence[str], limits: Limits, release: str | None = None) -> ClusterSpec:
@@ -79,7 +81,7 @@ def read_spec(paths: Sequence[str], limits: Limits, release: str | None = None) 
             "or the configuration of an installer or a load balancer"
         )
         raise reject(facts.unrecognised[0], f"expected {expected} (`kubeproof help control-plane-files.md`)")
-    return merge_files(files, release, lambda tree: _read(tree, files.written.origin, facts, limits))
+    return merge_files(files, release, lambda tree: _read(tree, files, limits))
 
 
 def open_files(paths: Sequence[str], limits: Limits, *, name: str) -> Files:
@@ -99,32 +101,23 @@ def open_files(paths: Sequence[str], limits: Limits, *, name: str) -> Files:
         given = convert(written.value, Description)
         for path in given.sources:
             texts += open_texts(os.path.join(os.path.dirname(written.origin.file), path), limits)
-        return Files(written, given, discover(texts, limits))
+        return Files(written, given, discover(texts, limits), [written.within, *texts])
     except InvalidKey as error:
         raise written.origin.make_error(error.describe(), *error.keys) from None
 
 
 def merge_files(files: Files, release: str | None, build: Callable[[Tree], Built]) -> Built:
     """Build something of the long form of some files. An InvalidKey becomes an InvalidInput at the line of its value."""
-    written, given, facts = files
+    written, given, facts, _ = files
     tree: Tree = {}
     try:
         tree = build_long_form(given, written, facts, release)
         return build(tree)
     except InvalidKey as error:
-        source = _find_source(tree, error.keys)
+        source = find_source(tree, error.keys)
         if source and source.file != written.origin.file:
             raise reject(source, error.describe()) from None
         raise written.origin.make_error(error.describe(), *error.keys) from None
-
-
-def _find_source(tree: Tree | Value, keys: Sequence[str | int]) -> Source | None:
-    """Return the line from which a key of the long form has its value, or one of its values."""
-    if isinstance(tree, Value):
-        return tree.source if tree.source.line else None
-    if keys:
-        return _find_source(tree.get(str(keys[0]), {}), keys[1:])
-    return next(filter(None, (_find_source(inner, ()) for inner in tree.values())), None)
 
 
 def group_paths(paths: Sequence[str]) -> list[Sequence[str]]:
@@ -199,7 +192,10 @@ def _detach(tree: Tree, facts: Facts, workloads: Sequence[str], *, needs_objects
     return {key: inner for key, inner in (tree | replaced).items() if inner}
 
 
-def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSpec:
+def _read(tree: Tree, opened: Files, limits: Limits) -> ClusterSpec:
+    origin = opened.written.origin
+    facts = opened.facts
+    lines = Lines(opened.written, tree, {text.file: text for text in opened.texts})
     given = convert(strip_sources(tree), Description)
     paths = [os.path.join(os.path.dirname(origin.file), path) for path in given.workloads]
     plane = build_plane(given, tree)
@@ -232,6 +228,7 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
     else:
         objects = inputs.objects if facts.nodes else replace_nodes(inputs, given, plane)
         workloads = Workloads(Problem(objects, None, invariants, strict=True, release=plane.release), limits)
+        lines = replace(lines, origins=inputs.origins)
         stand_ins += [stand_in.ref for stand_in in inputs.stand_ins]
         omitted += [*workloads.omitted, *map(describe, find_unaccepted(inputs.left_out, inputs.accepted, "node_loss"))]
         if "release" not in given.ignore:
@@ -261,6 +258,10 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
         stand_ins=frozenset(stand_ins),
         long_form=_detach(tree, facts, paths, needs_objects=bool(profiles or omitted or invariants)),
         maintenance=_read_maintenance(given, tree, plane),
+        unread_sources=tuple(
+            source for name in dict.fromkeys(ignorable) for source in facts.gaps.get(name, {}).values() if source
+        ),
+        lines=lines,
     )
     return replace(spec, accepted=read_accepted(given, spec))
 

@@ -10,8 +10,10 @@ from kubeproof.conformance.failover.inputs.description import Description, read_
 from kubeproof.conformance.failover.inputs.failures import Failure, Kind, Maintenance, list_failures
 from kubeproof.conformance.failover.inputs.faults import Schedule, list_steps
 from kubeproof.conformance.failover.inputs.growth import add_machines
+from kubeproof.conformance.failover.inputs.lines import Lines
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, SERVICE_WRITES, Plane
 from kubeproof.conformance.failover.inputs.readers.facts import Tree
+from kubeproof.conformance.failover.inputs.records import Source
 from kubeproof.conformance.failover.inputs.workloads import Profile, Workloads
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
@@ -55,6 +57,9 @@ class ClusterSpec:
     long_form: Tree = field(default_factory=dict)
     """The description from which the plane was built, with the origin of each value, for output only."""
     maintenance: Maintenance = field(default_factory=Maintenance)
+    unread_sources: tuple[Source, ...] = ()
+    """The lines of the flags among `unmodelled`."""
+    lines: Lines = field(kw_only=True, compare=False, repr=False)
 
     def add_machines(self, schedule: Schedule) -> ClusterSpec:
         """Return the cluster with the machines that a schedule creates."""

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from msgspec import Struct, field
 
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.verdict import Details, Verdict
 
 STEPS_ACCEPTED = "steps-accepted"
 """The property that etcd and the API accept each step of a procedure in the end, if nothing else fails."""
-REDUNDANT_BALANCER = "the load balancer never fails by itself"
-"""The start of the assumption that is printed with each result that holds, since one lost machine may refute it."""
 
 
 class Outage(Struct):
@@ -51,6 +50,32 @@ class OutageTimes(Struct):
     """The pods that a workload lacks; null for writes and leaders."""
 
 
+class ClusterChange(Struct):
+    """One of the changes that a fix needs together."""
+
+    what: str
+    """What to do."""
+    places: list[Place]
+    """The lines to edit, or the parents of absent keys."""
+
+
+class Concern(Struct):
+    """What is wrong with a cluster or its files, apart from the length of any outage."""
+
+    sentence: str
+    """What it is."""
+    reasons: list[str]
+    """The facts behind it."""
+    places: list[Place]
+    """Where it is written."""
+    fix: str
+    """What to do."""
+    property: str = ""
+    """The property that it violates, if any."""
+    is_unread: bool = False
+    """Whether it is input that is not modelled, so that nothing holds."""
+
+
 class Excess(Struct):
     """Why a limit or an invariant does not hold."""
 
@@ -64,6 +89,22 @@ class Excess(Struct):
     """What is lacking for how long, and why."""
     fix: str | None = None
     """A change with which the bounds keep the limit, or the longer one that it names; null if none was found."""
+    effect: str = ""
+    """What happens, in a few words."""
+    reason: str = ""
+    """Why it happens."""
+    doubt: str = ""
+    """Why a bound over the limit is no violation, if it is none."""
+    place: Place | None = None
+    """The line of the workload, the limit or the invariant, or else of the failure."""
+    remedies: list[ClusterChange] = []
+    """The parts of `fix`."""
+    is_tested: bool = False
+    """Whether the cluster was checked again with them."""
+    shortest: int | None = None
+    """The seconds that remain with them, if that is still over the limit."""
+    is_accepted: bool = False
+    """Whether the user accepts it."""
 
 
 class FailoverHazard(Struct):
@@ -164,6 +205,8 @@ class ProcedureLayout(Struct):
     """An order with fewer such failures, if one was found."""
     proposed_steps: list[StepLayout] = []
     """The steps of that."""
+    place: Place | None = None
+    """The line that has its steps, or that selects it."""
 
 
 class FailoverDetails(Details):
@@ -211,3 +254,7 @@ class FailoverDetails(Details):
     """The fewest states that this search was allowed for a workload and a fault; null if there was no search."""
     ignorable: list[str] = field(default_factory=list)
     """The names under which `ignore` accepts the settings that are not modelled."""
+    concerns: list[Concern] = field(default_factory=list)
+    """What is degraded, is not modelled, or looks like a mistake, with its lines."""
+    main_assumption: str = ""
+    """The one of `assumptions_made` that a single lost machine may refute, if any."""

@@ -97,9 +97,11 @@ class FlagTable:
             if name == GATES_FLAG:
                 self._facts.gates.append((component, flag))
             if not is_modelled(component, name, self._version):
-                self._facts.add_gap(name, explain_unmodelled(component, name, flag.source))
+                self._facts.add_gap(name, explain_unmodelled(component, name, flag.source, self._version), flag.source)
             elif has_variable(flag.text):
-                self._facts.add_gap(name, f"{name} of {component} at {flag.source}, which is a variable (write it in `flags`)")
+                self._facts.add_gap(
+                    name, f"{name} of {component} at {flag.source}, which is a variable (write it in `flags`)", flag.source
+                )
             else:
                 kept[name] = flag
         return kept

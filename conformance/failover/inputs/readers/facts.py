@@ -141,13 +141,13 @@ class Facts:
     """The files that keepalived runs."""
     gates: list[tuple[str, Setting]] = field(default_factory=list)
     """The flag `feature-gates` of each process that has one, with its component. It is among the gaps, too."""
-    gaps: dict[str, dict[str, None]] = field(default_factory=dict)
+    gaps: dict[str, dict[str, Source | None]] = field(default_factory=dict)
     """What prevents `holds`, by the names under which users can ignore it."""
     assumptions: list[str] = field(default_factory=list)
 
-    def add_gap(self, name: str, text: str) -> None:
+    def add_gap(self, name: str, text: str, source: Source | None = None) -> None:
         """Note something that was not understood."""
-        self.gaps.setdefault(name, {})[text] = None
+        self.gaps.setdefault(name, {})[text] = source
 
     def add_flags(self, component: str, flags: Mapping[str, Setting], extent: Extent = Extent.PART, machine: str = "") -> None:
         """Note the flags of a component."""

@@ -1,0 +1,183 @@
+"""Turns the failures of one cluster into problems. Outages that need the same change have one cause, and share a block."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from math import inf
+from typing import NamedTuple
+
+from msgspec import structs
+
+from kubeproof.conformance.commands.failover.outages import NAMED_MAX, name_first
+from kubeproof.conformance.commands.failover.procedures import name_procedure
+from kubeproof.conformance.report.diagnosis import Fix, Problem
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.problems import make_fixes
+from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.details.failover import Concern, Excess, FailoverDetails
+from kubeproof.conformance.run.verdict import Verdict
+
+SENTENCE_MAX = 86
+"""With the first word and the brackets around its id, the line then has 100 columns."""
+
+
+class _Case(NamedTuple):
+    """An excess in one failure."""
+
+    row: FailoverDetails
+    excess: Excess
+
+    @property
+    def changes(self) -> list[str]:
+        return [remedy.what for remedy in self.excess.remedies]
+
+    @property
+    def seconds(self) -> float:
+        bounds = [self.row.times[name].worst for name in self.excess.measures]
+        return max((inf if bound is None else bound for bound in bounds), default=0.0)
+
+    @property
+    def root(self) -> _Case:
+        """The lack of API writes, if that may never end and this one only follows from it."""
+        writes = self.row.times["api-writes"]
+        main = next((excess for excess in self.row.excesses if "api-writes" in excess.measures), None)
+        own = [self.row.times[name] for name in self.excess.measures]
+        if main is None or not own or main.verdict is not self.excess.verdict:
+            return self
+        if writes.worst is None:
+            follows = all(times.worst is None and times.cause == writes.cause for times in own)
+        else:
+            follows = bool(writes.doubt) and all(times.worst is not None and times.doubt == writes.doubt for times in own)
+        return _Case(self.row, main) if follows else self
+
+
+def list_problems(rows: Sequence[FailoverDetails]) -> Iterator[Problem]:
+    """Yield a problem for each cause of excesses that the user has not accepted, and for each concern."""
+    groups = _group_cases(rows)
+    owners = {cases[0].changes[0]: cases[0] for cases in groups if cases[0].changes}
+    for cases in groups:
+        for case in cases:
+            for change in case.changes:
+                owners.setdefault(change, cases[0])
+    problems = [_describe_cause(cases, owners) for cases in groups]
+    concerns = dict.fromkeys(_describe_concern(concern, owners) for row in rows for concern in row.concerns)
+    blamed = {problem.places[0] for problem in problems if problem.places and problem.places[0].line}
+    for concern in concerns:
+        if concern.heading is not Heading.WARNING or blamed.isdisjoint(concern.places):
+            yield concern
+        elif concern.why:  # The block about the same line has the fix.
+            yield structs.replace(concern, fixes=())
+    yield from problems
+
+
+def _group_cases(rows: Sequence[FailoverDetails]) -> list[list[_Case]]:
+    """Return the cases of each cause. The worst cause comes first, and so does the worst case of each."""
+    cases = [_Case(row, excess) for row in rows for excess in row.excesses if not excess.is_accepted]
+    cases.sort(key=lambda case: (case.excess.verdict is not Verdict.VIOLATED, case.root != case, -case.seconds))
+    groups: dict[Hashable, list[_Case]] = {}
+    for case in cases:
+        root = case.root
+        groups.setdefault(root.changes[0] if root.changes else root.excess.reason or root.excess.effect, []).append(case)
+    return [*groups.values()]
+
+
+def _describe_cause(cases: Sequence[_Case], owners: dict[str, _Case]) -> Problem:
+    main = cases[0]
+    kinds: dict[Hashable, list[_Case]] = {}
+    for case in cases:
+        if case.root == case:
+            effect = (*case.excess.measures, case.seconds == inf) if case.excess.measures else case.excess.effect
+            kinds.setdefault((case.excess.verdict, effect), []).append(case)
+    alike, *others = kinds.values()
+    why = [main.excess.reason, main.excess.doubt]
+    procedure = main.row.procedure
+    if procedure and procedure.beside:
+        why.append(procedure.risk)
+    if procedure and procedure.origin and all(case.row.procedure for case in alike):
+        why.append(f"the steps are those of {name_procedure(procedure)}")
+    sentence = f"{_name_failures(alike)}: {main.excess.effect}"
+    if len(sentence) + len(main.excess.property) > SENTENCE_MAX:
+        sentence = main.excess.effect
+        why.append(f"this concerns: {_name_failures(alike)}")
+    why += [f"also {_name_failures(own)}: {own[0].excess.effect}" for own in others]
+    remedies = [remedy for case in cases for remedy in case.excess.remedies if owners[remedy.what] is main]
+    places = [place for remedy in remedies for place in remedy.places]
+    if main.excess.place and not any(place.line or place.what for place in places):
+        places.append(main.excess.place)
+    return Problem(
+        Heading[main.excess.verdict.name],
+        sentence,
+        ids=(main.excess.property,),
+        places=_select_places(places),
+        why=tuple(filter(None, why)),
+        fixes=(_combine_changes(cases, owners),) if main.changes else tuple(_list_last_resorts(cases)),
+    )
+
+
+def _list_failures(cases: Iterable[_Case]) -> list[str]:
+    return [*dict.fromkeys(case.row.failure for case in cases)]
+
+
+def _name_failures(cases: Iterable[_Case]) -> str:
+    return name_first(_list_failures(cases), 2)
+
+
+def _select_places(places: Sequence[Place]) -> tuple[Place, ...]:
+    return tuple(dict.fromkeys([place for place in places if place.line or place.what] or places))
+
+
+def _combine_changes(cases: Sequence[_Case], owners: dict[str, _Case]) -> Fix:
+    """Return all that some cases need. A change that another block has is only referred to."""
+    main = cases[0]
+
+    def name_case(case: _Case) -> str:
+        if case.excess.property == main.excess.property:
+            return f'"{case.row.failure}"'
+        return f'{case.excess.property} in "{case.row.failure}"'
+
+    def state(changes: Iterable[str]) -> str:
+        texts = [change if owners[change] is main else f"apply the fix for {name_case(owners[change])}" for change in changes]
+        return ", and ".join(dict.fromkeys(texts))
+
+    parts = [state(main.changes)]
+    told = {*main.changes}
+    for case in cases:
+        if further := [change for change in case.changes if change not in told]:
+            parts.append(f"for {name_case(case)}, also {state(further)}")
+            told.update(further)
+    if missed := [case for case in cases if case.excess.shortest]:
+        case = max(missed, key=lambda case: case.excess.shortest or 0)
+        parts.append(f"{name_case(case)} then takes up to {case.excess.shortest} s, and no change that was tried meets the limit")
+    return Fix("; ".join(parts), is_tested=len(parts) == 1 and all(case.excess.is_tested for case in cases))
+
+
+def _list_last_resorts(cases: Sequence[_Case]) -> Iterator[Fix]:
+    """Yield what is left if no setting shortens an outage."""
+    excess = cases[0].excess
+    if excess.verdict is not Verdict.VIOLATED or not excess.measures:
+        return
+    from kubeproof.impl.scheduler.plugins.volume_binding import NOT_NEAR  # The command starts without the scheduler.
+
+    if NOT_NEAR in excess.reason:  # This is kube-scheduler's message.
+        yield Fix("use storage that the remaining nodes can attach: the pod can run only where its PersistentVolume is")
+    failures = _list_failures(cases)
+    names = json.dumps(failures[:NAMED_MAX], ensure_ascii=False)
+    others = ", and likewise the other failures" if len(failures) > NAMED_MAX else ""
+    yield Fix(f"if you can live with this, add `accept: {names}` to your cluster file{others}; no setting that was tried helps")
+
+
+def _describe_concern(concern: Concern, owners: dict[str, _Case]) -> Problem:
+    heading = Heading.WARNING
+    if concern.property:
+        heading = Heading.VIOLATED
+    elif concern.is_unread:
+        heading = Heading.UNKNOWN
+    return Problem(
+        heading,
+        concern.sentence,
+        ids=(concern.property,) if concern.property else (),
+        places=_select_places(concern.places),
+        why=tuple(concern.reasons),
+        fixes=() if concern.fix in owners else make_fixes(concern.fix),
+    )

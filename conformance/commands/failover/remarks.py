@@ -1,0 +1,102 @@
+"""Says which failures of a cluster have passed, how far that reaches, and what only `-v` prints."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+
+from kubeproof.conformance.commands.failover.outages import SUBJECTS, find_excess, name_column, name_first
+from kubeproof.conformance.failover.inputs.periods import format_seconds
+from kubeproof.conformance.report.diagnosis import Note
+from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, FailoverDetails
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+
+Rows = Sequence[FailoverDetails]
+
+
+def list_passed(rows: Rows, passed: Rows) -> Iterator[str]:
+    """Yield from which failures the cluster recovers, and which pass only because the user accepts them."""
+    recovered = [row.failure for row in passed if row.accepted is None]
+    limits = ", ".join(f"{name} {format_seconds(seconds)}" for name, seconds in rows[0].limits.items())
+    if recovered:
+        which = f"{len(recovered)} of {len(rows)} failures"
+        if len(recovered) == 1:
+            which = f'"{recovered[0]}"'
+        elif len(recovered) == len(rows):
+            which = f"all {len(rows)} failures"
+        yield f"the cluster recovers from {which}{' in time' if limits else ''}"
+        if limits and len(passed) == len(rows):
+            yield f"your limits are {limits}"
+    for row in rows:
+        if effects := [excess.effect for excess in row.excesses if excess.is_accepted]:
+            reason = f" ({row.accepted})" if row.accepted else ""
+            yield f'you accept "{row.failure}"{reason}: {effects[0]}'
+
+
+def list_scope(rows: Rows, *, has_passed: bool) -> Iterator[str]:
+    """Yield what a reader must know to trust the table."""
+    first = rows[0]
+    if has_passed:
+        if not first.limits:
+            yield "any duration passes, as you have set no limit (the key `require`)"
+        if first.main_assumption:
+            yield f"assumes that {first.main_assumption}"
+    if omitted := _list_omitted(rows):
+        yield f"does not model {name_first(omitted, 1)}"
+    if any(STEPS_ACCEPTED in (row.properties or {}) for row in rows):
+        yield "does not check the tool that performs the maintenance, whose own checks or bugs can stop it"
+    yield from _summarize_hazards(rows)
+
+
+def _list_omitted(rows: Rows) -> list[str]:
+    told = {reason for concern in rows[0].concerns for reason in concern.reasons}
+    return [*dict.fromkeys(text for row in rows for text in row.not_modelled if text not in told)]
+
+
+def _summarize_hazards(rows: Rows) -> Iterator[str]:
+    """Yield the hazards and the limit of their search, so that nobody takes one that is not named for impossible."""
+    hazards = [hazard for row in rows for hazard in row.hazards]
+    if names := dict.fromkeys(hazard.id for hazard in hazards if hazard.workload in SUBJECTS):
+        yield f"coordinated leader election has the hazards {join_with_and(names)}"
+    if names := dict.fromkeys(hazard.id for hazard in hazards if hazard.workload not in SUBJECTS):
+        yield f"a quick search found the hazard{'s' if len(names) > 1 else ''} {join_with_and(names)}; --search goes further"
+    if stop := rows[0].hazards_incomplete:
+        yield f"the search for hazards has stopped, so some may be missing: {stop}; raise that limit to finish it"
+    elif rows[0].hazards_states_max and not names:
+        yield "a quick search found no hazard for your workloads, such as surplus pods; --search goes further"
+
+
+def list_notes(rows: Rows) -> Iterator[Note]:
+    """Yield the cause of each time, the other effects, the hazards and the assumptions."""
+    yield Note("causes", _name_failures(rows, _explain_times))
+    yield Note("effects", _name_failures(rows, lambda row: row.notes))
+    yield Note("hazards", tuple(_explain_hazards(rows)))
+    if len(omitted := _list_omitted(rows)) > 1:
+        yield Note("not modelled", tuple(omitted))
+    yield Note("assumptions", tuple(rows[0].assumptions_made))
+
+
+def _name_failures(rows: Rows, explain: Callable[[FailoverDetails], Iterable[str]]) -> tuple[str, ...]:
+    """Return each sentence once, after the failures that have it."""
+    failures: dict[str, list[str]] = {}
+    for row in rows:
+        for text in dict.fromkeys(explain(row)):
+            failures.setdefault(text, []).append(row.failure)
+    return tuple(f"{name_first(names)}: {text}" for text, names in failures.items())
+
+
+def _explain_times(row: FailoverDetails) -> Iterator[str]:
+    if row.latency:
+        yield from row.latency.sentences
+    yield from (excess.cause for excess in row.excesses)
+    others: dict[str, list[str]] = {}
+    for name, times in row.times.items():
+        if times.cause and not find_excess(row, name):
+            others.setdefault(times.cause, []).append(name_column(row, name))
+    yield from (f"{name_first(names)}: {cause}" for cause, names in others.items())
+
+
+def _explain_hazards(rows: Rows) -> Iterator[str]:
+    for hazard in {(hazard.workload, hazard.id): hazard for row in rows for hazard in row.hazards}.values():
+        yield f"{hazard.id} of a {hazard.workload}: {hazard.sentence} `{hazard.command}` prints its steps and its prevention"
+    if most := rows[0].hazards_states_max:
+        yield f"hazards change no verdict, and come from a quick search of at most {most:,} states"
