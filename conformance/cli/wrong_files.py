@@ -94,7 +94,9 @@ STEPS = Kind("a trace of a specification", "try `kubeproof check FILE --spec SPE
 STEPS_START = re.compile(r'\s*\{\s*"(#meta|vars|sorts|initial|hidden|action"\s*:\s*"\w+"\s*,\s*"args)"')
 CUSTOM_LOG = Kind(
     "a custom JSON log",
-    f"for `kubeproof check`, let your Raft library print facts such as {SAMPLE_FACT} (`kubeproof help checking-traces.md`)",
+    "test the running program with `kubeproof conform elector` or `kubeproof conform scheduler`; "
+    "or log the steps of a specification, for `kubeproof check FILE --spec NAME` (`kubeproof help specification-traces.md`); "
+    f"or let a Raft library print facts such as {SAMPLE_FACT} (`kubeproof help checking-traces.md`)",
 )
 OTHER_FILES = {"command", "folder", "more", "words", "library", "system", "names"}
 """The arguments that are no input of kubeproof."""

@@ -105,15 +105,21 @@ def _clean_last_block(block: bytes) -> Iterator[bytes]:
     lines.
     """
     whole, end, last = block.rpartition(b"\n")
-    is_cut = last.rstrip().endswith(b"{") or (
-        (own := _extract_object(_COLOUR.sub(b"", last))) != b"" and _try_decode(own) is None
-    )
+    is_cut = last.rstrip().endswith(b"{") or not _has_whole_values(_extract_object(_COLOUR.sub(b"", last)))
     if not is_cut:
         yield _clean_block(block)
         return
     if whole:
         yield _clean_block(whole + end)
     raise Incomplete("the last line is truncated and was skipped")
+
+
+def _has_whole_values(line: bytes) -> bool:
+    try:
+        json.Decoder().decode_lines(line)
+    except (ValueError, RecursionError):
+        return False
+    return True
 
 
 def parse_leading_object(line: bytes) -> tuple[dict[str, object] | None, bytes]:

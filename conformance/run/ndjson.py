@@ -51,6 +51,7 @@ _ENCODINGS = (
 )
 _BETWEEN_OBJECTS = re.compile(rb"\}\n\{")
 """Finding them is several times as fast as counting, which is slow for short texts."""
+_RETURN_AFTER_OBJECT = re.compile(rb"\}\r+[^\r\n]")
 _NOT_JSON = (msgspec.DecodeError, UnicodeDecodeError)
 
 Decoded = TypeVar("Decoded")
@@ -107,7 +108,7 @@ def read_chunks(path: str, limits: Limits) -> Iterator[bytes]:
     The path may lead into an archive. An archive with one file stands for that file, and any other raises SeveralFiles.
     """
     try:
-        yield from _transcode_to_utf8(_unpack(path, open_archives_around(path, limits), limits))
+        yield from _convert_line_ends(_transcode_to_utf8(_unpack(path, open_archives_around(path, limits), limits)))
     except Damaged as error:
         raise InvalidInput(path, None, str(error)) from error
     except (OSError, ValueError) as error:
@@ -244,6 +245,14 @@ def _transcode_to_utf8(blocks: Iterator[bytes]) -> Iterator[bytes]:
             break
     yield next(blocks, b"").removeprefix(codecs.BOM_UTF8)
     yield from blocks
+
+
+def _convert_line_ends(blocks: Iterator[bytes]) -> Iterator[bytes]:
+    """Yield the text with newlines, if it starts with objects that only carriage returns separate."""
+    first = next(blocks, b"")
+    has_only_returns = first.find(b"\n", 0, -1) < 0 and b"\0" not in first and _RETURN_AFTER_OBJECT.search(first)
+    for block in chain((first,), blocks):
+        yield block.replace(b"\r", b"\n") if has_only_returns else block
 
 
 def measure_nesting(value: object) -> int:
