@@ -11,7 +11,8 @@ import re
 from collections import Counter
 from collections.abc import Container, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
+from contextvars import ContextVar
+from dataclasses import dataclass, replace
 from difflib import SequenceMatcher
 from typing import Any, NamedTuple
 
@@ -19,7 +20,6 @@ import msgspec
 
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.verdict import InvalidInput
 
 LOGGER_KEYS = frozenset(
     {"ts", "time", "timestamp", "level", "lvl", "severity", "msg", "message", "logger", "caller", "pid", "thread", "host"}
@@ -38,8 +38,8 @@ class Shape(NamedTuple):
     name: str
     """The kind, as messages call it."""
     fields: Mapping[str, Any]
-    """The keys whose omission could change a verdict, each with its type, or with `Any`."""
-    others: Container[str] = ()
+    """The keys whose omission could change a verdict, each with its type. With None, only a similar key stands for it."""
+    others: Container[object] = ()
     """The other keys that the format has, whether or not they are read."""
     synonyms: Mapping[str, str] = {}
     """Common names that do not resemble their field, such as `command` for `data`."""
@@ -57,15 +57,11 @@ class UnreadKey:
     """The omitted field that it resembles, or of which it is a synonym."""
     fields: list[str]
     """All fields that it may stand for."""
-    count: int = 0
 
     def describe(self) -> str:
         """Return a sentence that names the key and what it may stand for, but never its value."""
-        times = f" ({self.count:,} times)" if self.count > 1 else ""
-        unread = f"the key {self.key!r} of {self.kind} was not read{times}"
-        if self.nearest:
-            return f"{unread}: rename it if it means {self.nearest!r}, which is omitted"
-        return f"{unread}: rename it if it means the omitted {' or '.join(map(repr, self.fields))}"
+        fields = " or ".join(map(repr, self.fields))
+        return f"the key {self.key!r} of {self.kind} was not read: if it means {fields}, rename it"
 
     def make_gap(self, properties: tuple[str, ...] | None = None) -> Gap:
         """Return the gap that the key leaves in these properties, or in all."""
@@ -77,6 +73,8 @@ class UnreadKeys:
 
     def __init__(self) -> None:
         self._keys: dict[tuple[str, str], UnreadKey] = {}
+        self._dismissed: set[str] = set()
+        self._omissions: dict[str, Evidence] = {}
 
     def note(self, file: str, line: int | None, record: Mapping[Any, Any], shape: Shape) -> None:
         """Note the unknown keys of a record. Records within it need calls of their own."""
@@ -90,39 +88,69 @@ class UnreadKeys:
                     continue
                 unread = UnreadKey(file, line, shape.name, name, *_match_fields(name, value, record, shape))
                 self._keys[shape.name, name] = unread
-            unread.count += 1
             unread.fields = [field for field in unread.fields if field not in record]
-            if unread.nearest in record:
-                unread.nearest = None
+
+    def note_omission(self, file: str, line: int | None, field: str, effect: str) -> None:
+        """Note that a record omits a field, with a sentence about the effect. Only the first such line is named."""
+        self._omissions.setdefault(field, Evidence(file, line, effect))
+
+    def dismiss(self, field: str) -> None:
+        """Note that a field changes no verdict of this input, so that no key is suspected of standing for it."""
+        self._dismissed.add(field)
 
     def list_suspects(self) -> list[UnreadKey]:
         """Return the keys that could change a verdict, first those that resemble a field."""
+        keys = [
+            replace(unread, fields=[field for field in unread.fields if field not in self._dismissed])
+            for unread in self._keys.values()
+        ]
         # What stands for nothing in several kinds of record is context, such as the name of a cluster on every line.
-        harmless = Counter(unread.key for unread in self._keys.values() if not unread.fields)
-        suspects = [unread for unread in self._keys.values() if unread.nearest or (unread.fields and harmless[unread.key] < 2)]
+        harmless = Counter(unread.key for unread in keys if not unread.fields)
+        suspects = [unread for unread in keys if unread.fields and (unread.nearest or harmless[unread.key] < 2)]
         return sorted(suspects, key=lambda unread: unread.nearest is None)
 
     def list_warnings(self) -> list[Evidence]:
-        """Return the suspects as the `warnings` of a result."""
-        return [Evidence(unread.file, unread.line, unread.describe()) for unread in self.list_suspects()]
+        """Return the `warnings` of a result: each suspect once, and the omissions that no suspect explains."""
+        suspects = _keep_first(self.list_suspects())
+        explained = {field for unread in suspects for field in unread.fields}
+        omissions = [omission for field, omission in self._omissions.items() if field not in explained]
+        return [*(Evidence(unread.file, unread.line, unread.describe()) for unread in suspects), *omissions]
+
+    def list_gaps(self, field: str | None = None, properties: tuple[str, ...] | None = None) -> list[Gap]:
+        """Return a gap for each key that resembles this field, or any. A mere fit of types is too little for a gap."""
+        misnamed = [unread for unread in self.list_suspects() if unread.nearest and field in (None, unread.nearest)]
+        return [unread.make_gap(properties) for unread in _keep_first(misnamed)]
 
     @contextmanager
-    def annotate_errors(self) -> Iterator[None]:
-        """Add the main suspect to an InvalidInput, whose cause it may be."""
+    def collect(self) -> Iterator[None]:
+        """Receive what readers note meanwhile. So the keys reach the result even if a reader raises an error."""
+        token = _COLLECTING.set(self)
         try:
             yield
-        except InvalidInput as error:
-            if suspects := self.list_suspects():
-                main = min(suspects, key=lambda unread: unread.line != error.line)
-                place = "" if (main.file, main.line) == error.args[:2] else f"{main.file}:{main.line}: "
-                error.add_note(place + main.describe())
-            raise
+        finally:
+            _COLLECTING.reset(token)
+
+
+_COLLECTING = ContextVar[UnreadKeys]("unread keys")
+
+
+def get_unread_keys() -> UnreadKeys:
+    """Return the unread keys of the input that is being checked. Outside of a check, they are discarded."""
+    return _COLLECTING.get(None) or UnreadKeys()
+
+
+def _keep_first(keys: list[UnreadKey]) -> list[UnreadKey]:
+    """Return each key once, even if several kinds of record have it."""
+    first: dict[str, UnreadKey] = {}
+    for unread in keys:
+        first.setdefault(unread.key, unread)
+    return [*first.values()]
 
 
 def _match_fields(key: str, value: object, record: Container[str], shape: Shape) -> tuple[str | None, list[str]]:
     """Return the omitted field that a key resembles, if any, and all omitted fields that it may stand for."""
     omitted = [field for field in shape.fields if field not in record]
-    fitting = [field for field in omitted if _has_type(value, shape.fields[field])]
+    fitting = [field for field in omitted if shape.fields[field] and _has_type(value, shape.fields[field])]
     similar = [field for field in omitted if _measure_similarity(key, field) >= _LEAST_SIMILARITY]
     nearest = max(similar, key=lambda field: (field in fitting, _measure_similarity(key, field)), default=None)
     if shape.synonyms.get(key.lower()) in omitted:
@@ -144,5 +172,5 @@ def _has_type(value: object, type_: Any) -> bool:
     try:
         msgspec.convert(value, type_)
     except (ValueError, RecursionError):
-        return value is None
+        return False
     return True

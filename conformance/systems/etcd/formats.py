@@ -53,7 +53,7 @@ def _check_responses(path: str, blocks: Iterator[bytes], limits: Limits) -> Chec
     return judge(read_etcdctl_output(path, blocks), limits)
 
 
-_ENDPOINT = re.compile(rb'[\s\[{]*"Endpoint"\s*:')
+_ENDPOINT = re.compile(rb'[\s\[{]*"Endpoint"\s*:|\[\{.{0,200}"(Status|HashKV)": ?\{"header"')
 _TABLE = re.compile(rb"\|\s+ENDPOINT\s+\|")
 
 

@@ -20,6 +20,7 @@ from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 
@@ -55,6 +56,9 @@ class _Item(Struct, rename={"endpoint": "Endpoint", "status": "Status", "hash": 
     endpoint: str
     status: _Status | None = None
     hash: _Hash | None = None
+
+
+_SCHEMA = Schema(_Item, others=("raft_term", "raftIndex", "raftTerm", "leader", "dbSize", "dbSizeInUse", "dbSizeQuota"))
 
 
 class _Observation(NamedTuple):
@@ -141,6 +145,7 @@ def _parse_items(path: str, text: str) -> Iterator[tuple[int, _Item]]:
             if isinstance(value, dict) and "level" in value:
                 value = []  # This is a line of etcdctl's own log.
             items: list[Any] = value if isinstance(value, list) else [value]
+            KeyScanner(_SCHEMA).scan_records(path, [(line, item) for item in items])
             for item in items:
                 yield line, msgspec.convert(item, _Item, strict=False)
         except json.JSONDecodeError as error:

@@ -16,6 +16,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.unread import get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.jepsen.entries import Entry, choose_model, decode_text, pair_operations, read_edn_entries
 from kubeproof.conformance.systems.jepsen.json_entries import read_json_entries
@@ -46,6 +47,7 @@ def check_entries(path: str, entries: Iterable[Entry], model: Model | None, limi
                     path, operation.line, f"expected an operation of the model, got {all_entries[int(operation.call)]}"
                 )
     result = check_history_file(path, model, history, limits)
+    result.account.gaps += get_unread_keys().list_gaps("value")
     if model is not MODELS["transactions"] or result.account.outside:
         return result
     return result._replace(remarks=[ISOLATION], details=result.details | CheckDetails(isolation="strict-serializable"))

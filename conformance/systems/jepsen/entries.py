@@ -17,8 +17,10 @@ from kubeproof.conformance.histories import mutex
 from kubeproof.conformance.histories.history import NEVER, UNKNOWN, History, Operation
 from kubeproof.conformance.histories.known import MODELS, infer_model
 from kubeproof.conformance.histories.model import Model, format_edn
+from kubeproof.conformance.run.unread import get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.jepsen.edn import Keyword, Map, NotEdn, read
+from kubeproof.conformance.systems.jepsen.unread import EntryKeys
 from kubeproof.conformance.systems.jepsen.values import make_exact
 
 TYPES = ("invoke", "ok", "fail", "info")
@@ -77,25 +79,25 @@ def convert_entries(path: str, text: str, values: Iterable[tuple[int, Any]]) -> 
     """Convert the parsed values of a text, given with their positions, into entries with line numbers."""
     line = 1
     passed = 0
+    keys = EntryKeys(path)
     try:
         for at, value in values:
             line += text.count("\n", passed, at)
             passed = at
             if not isinstance(value, Map):
                 raise InvalidInput(path, line, f"expected a map with :process, :type and :f, got {shortened(format_edn(value))}")
-            entry = _convert_entry(path, line, value)
-            if entry is not None:
-                yield entry
+            if isinstance(value.get(Keyword("process")), Keyword):
+                continue  # This is the nemesis.
+            keys.note(line, value)
+            yield _convert_entry(path, line, value)
     except NotEdn as error:
         raise InvalidInput(path, 1 + text.count("\n", 0, error.at), str(error)) from error
 
 
-def _convert_entry(path: str, line: int, value: Map) -> Entry | None:
+def _convert_entry(path: str, line: int, value: Map) -> Entry:
     process: Any = value.get(Keyword("process"))
     type_: Any = value.get(Keyword("type"))
     function: Any = value.get(Keyword("f"))
-    if isinstance(process, Keyword):
-        return None  # This is the nemesis.
     result = value.get(Keyword("value"))
     if function is None and (type_ in ("fail", "info") or _is_transaction(result)):  # Elle needs no :f
         function = Keyword("txn")
@@ -108,6 +110,7 @@ def _convert_entry(path: str, line: int, value: Map) -> Entry | None:
             raise InvalidInput(path, line, f":{name}: expected {expected}, got {shortened(format_edn(got))}")
     if type_ == "ok" and function in READS and Keyword("value") not in value:
         type_ = Keyword("info")  # What it has read is unknown, which is not the same as nil.
+        get_unread_keys().note_omission(path, line, "value", "a completed read omits 'value', so its result was not checked")
     if Keyword("key") in value:
         result = (value[Keyword("key")], result)
     return Entry(line, process, type_, function, result)

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import Any
+from typing import Any, Literal
 
 import msgspec
 
@@ -19,10 +19,12 @@ from kubeproof.conformance.run.format import CheckedTrace, Checker, Format, Open
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import parse_leading_object
 from kubeproof.conformance.run.run import RunReader, make_run_format
+from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
 
 RULES = ("raft", "etcd")
 """The rule sets for a Run: only the Raft paper and thesis, or also the particular behaviour of etcd-io/raft."""
+_OPTIONS = Shape("'options'", {"rules": Literal["raft", "etcd"], "disable_conf_change_validation": None})
 
 
 def open_run(path: str, blocks: Iterator[bytes], _limits: Limits, rules: str | None = None) -> tuple[Reader, Checker]:
@@ -31,6 +33,7 @@ def open_run(path: str, blocks: Iterator[bytes], _limits: Limits, rules: str | N
 
     run = RunReader[raft_events.Event](path, raft_events.Event, blocks)
     header = run.header
+    get_unread_keys().note(path, 1, header.options, _OPTIONS)
     rules = rules or header.options.get("rules", "etcd" if header.source.startswith("kubeproof ") else "raft")
     if rules not in RULES:
         raise InvalidInput(path, 1, f"options.rules: expected {' or '.join(RULES)}, got {rules!r}")

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.duplicate_keys import may_have_lost_keys, require_single_keys
 from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.validation.evaluation.trace import is_constant
 from kubeproof.conformance.validation.events import Event, Header, Named, Step
@@ -26,6 +27,7 @@ ACTION = "mbt::actionTaken"
 PICKS = "mbt::nondetPicks"
 UNNAMED_ACTIONS = ("", "step", "next", "init")
 """What Quint records for a step that is in no action of its own."""
+_STEP = Shape("a state", {ACTION: str, PICKS: dict})
 _ITF_START = re.compile(rb'\s*\[?\s*\{\s*"(#meta|vars|params|states|loop)"\s*:')
 
 
@@ -90,7 +92,8 @@ def _read_states(reader: _Reader, path: str, states: Sequence[Named], sorts: Nam
             if index == 0:
                 yield Header(path, None, sorts, values, label=label)
             else:
-                yield Event(path, None, *reader.read_step(state), values, label=label)
+                get_unread_keys().note(path, None, {key: state[key] for key in state if key.startswith("mbt::")}, _STEP)
+                yield Event(path, None, *reader.read_step(path, state), values, label=label)
         except ValueError as error:
             raise InvalidInput(path, None, f"{label}: {shortened(str(error))}") from None
         except RecursionError:
@@ -121,7 +124,7 @@ class _Reader:
         self.keys: dict[str, dict[Any, None]] = {}
         """For each sort, the keys of the maps that are relations. They exist even if they are in no tuple."""
 
-    def read_step(self, state: Mapping[str, Any]) -> tuple[str | None, Named]:
+    def read_step(self, path: str, state: Mapping[str, Any]) -> tuple[str | None, Named]:
         """Return the action and its arguments. Quint lists the picks of all actions in each state."""
         taken = state.get(ACTION, "")
         if not isinstance(taken, str):
@@ -136,9 +139,15 @@ class _Reader:
             raise ValueError(f"{PICKS}: expected a record")
         parameters = [parameter.name for parameter in self._spec.actions[name].parameters]
         arguments = {}
+        unread = {}
         for pick, value in picks.items():
-            if (parameter := _match_name(pick, parameters)) and (chosen := _unwrap_option(value)):
+            if not (chosen := _unwrap_option(value)):
+                continue
+            if parameter := _match_name(pick, parameters):
                 arguments[parameter] = _name_element(chosen[0])
+            else:
+                unread[pick] = chosen[0]
+        get_unread_keys().note(path, None, arguments | unread, Shape(f"the picks of {name}", dict.fromkeys(parameters, Any)))
         return name, arguments
 
     def read_state(self, state: Mapping[str, Any]) -> dict[str, Any]:

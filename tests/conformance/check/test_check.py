@@ -97,8 +97,8 @@ def test_a_run_that_is_violated() -> None:
     lines = BAD.read_bytes().splitlines()
     assert (result["verdict"], result["property"]) == ("violated", "durable_state")
     assert result["line"] == 1 + result["events"] == len(lines)
-    assert result["properties"] == dict.fromkeys(IDS - result["not_judged"].keys(), "holds") | {"durable_state": "violated"}
-    assert result["not_judged"]["commit_quorum"] == "no entry that a leader has committed"
+    assert result["properties"] == {"durable_state": "violated"}
+    assert result["not_judged"] == dict.fromkeys(IDS - {"durable_state"}, "the check has stopped at the rejected event")
     assert [item["file"] for item in result["evidence"]] == [str(BAD)] * len(result["evidence"])
     assert result["evidence"][-1]["line"] == result["line"]
     assert "expected" in result["message"]

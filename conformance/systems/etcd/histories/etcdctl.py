@@ -13,7 +13,9 @@ from collections.abc import Iterator
 
 from msgspec import Struct, field
 
+from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.ndjson import LineDecoder
+from kubeproof.conformance.run.unread import get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NO_VALUE, PUT, Answer, Operation, Pair, Request, Value
 from kubeproof.conformance.systems.etcd.histories.order import InitialStore
@@ -60,6 +62,31 @@ class Line(Struct):
     result: Line | None = None
 
 
+_SCHEMA = Schema(
+    Line,
+    others=(
+        "count",
+        "more",
+        "deleted",
+        "succeeded",
+        "responses",
+        "keys",
+        "members",
+        "member",
+        "leases",
+        "alarms",
+        "fragment",
+        "canceled",
+        "Canceled",
+        "Created",
+        "cluster_id",
+        "member_id",
+        "raft_term",
+    ),
+    harmless=("Endpoint",),
+)
+
+
 def read_etcdctl_output(path: str, blocks: Iterator[bytes]) -> Recording:
     """Read the responses. Raises InvalidInput."""
     operations: list[Operation] = []
@@ -89,13 +116,24 @@ def read_etcdctl_output(path: str, blocks: Iterator[bytes]) -> Recording:
     _restore_values(returned_pairs, watched)
     states = build_timeline((), collect_watch_evidence(watches), watches)
     return Recording(
-        operations, [], watches, states, False, lambda item: (path, lines[id(item)]), start, shown=returned_pairs, lacking=lacking
+        operations,
+        [],
+        watches,
+        states,
+        False,
+        lambda item: (path, lines[id(item)]),
+        start,
+        shown=returned_pairs,
+        lacking=lacking,
+        unread=get_unread_keys().list_gaps(),
     )
 
 
 def _decode_lines(path: str, blocks: Iterator[bytes]) -> Iterator[tuple[int, Line]]:
     decoder = LineDecoder[Line](path, Line)
+    scanner = KeyScanner(_SCHEMA)
     for block in blocks:
+        scanner.scan_lines(path, decoder.line, block)
         for first, lines in decoder.decode(block):
             for number, line in enumerate(lines, first):
                 if line is not None:

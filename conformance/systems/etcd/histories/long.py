@@ -14,15 +14,19 @@ from kubeproof.conformance.run.folders import measure_file
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_chunks
+from kubeproof.conformance.run.unread import get_unread_keys
 from kubeproof.conformance.systems.etcd.histories.judge import check_guarantees
+from kubeproof.conformance.systems.etcd.histories.operations import Operation
 from kubeproof.conformance.systems.etcd.histories.report import (
     find_absent_fields,
     find_client_files,
     has_log,
     has_unique_revisions,
     lacks_is_create,
+    scan_first_keys,
 )
 from kubeproof.conformance.systems.etcd.histories.subjects import Coverage
+from kubeproof.conformance.systems.etcd.histories.watching import Watch
 
 LEAST_BYTES = 1 << 24
 """A shorter report is checked in about the time that it takes to load numba."""
@@ -39,6 +43,12 @@ def check_long_report(folder: Path, limits: Limits, least: int = LEAST_BYTES) ->
     if length < least or has_log(folder):
         return None
     if length < least * UNCACHED_FACTOR and not _is_cached():
+        return None
+    # The compiled parser skips unknown keys, and a second pass over all text would cost more than it saves.
+    for paths, type_ in zip(files, (Operation, Operation, Watch), strict=True):
+        for path in paths:
+            scan_first_keys(path, type_, limits)
+    if get_unread_keys().list_suspects():
         return None
     from kubeproof.conformance.systems.etcd.histories.compiled.confirm import examine
     from kubeproof.conformance.systems.etcd.histories.excerpt.excerpt import build_excerpt

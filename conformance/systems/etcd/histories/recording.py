@@ -81,7 +81,7 @@ class Recording(NamedTuple):
     member_events: Sequence[tuple[int, str]] = ()
     """The lines and actions of the events of a Run that are not of clients, such as `crash`."""
     unread: Sequence[Gap] = ()
-    """Why the history ends before its file does."""
+    """What the files have and the history lacks, such as all that follows a restore."""
     has_one_member: bool = False
     is_sequential: bool = False
     """Whether one client has sent all requests, also those of watches, one after the other."""

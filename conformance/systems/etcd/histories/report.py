@@ -12,6 +12,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from functools import cached_property, lru_cache
 from itertools import chain, islice, pairwise
 from pathlib import Path
@@ -21,8 +22,10 @@ import msgspec
 from msgspec.structs import replace
 
 from kubeproof.conformance.run.folders import find_paths
+from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explain_validation_error, is_regular_file, read_chunks, read_text
+from kubeproof.conformance.run.unread import get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NEVER, NO_COUNT, NO_VERSION, PUT, Operation, Request
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
@@ -38,6 +41,13 @@ class _Traffic(msgspec.Struct):
     """Whether every request changed at most one key."""
 
     expect_unique_revision: bool = msgspec.field(name="expectuniquerevision", default=False)
+
+
+_UNUSED_KEYS = ("Metadata", "Persisted", "PersistedRevision", "Defragment", "LeaseGrant", "LeaseRevoke", "Compact")
+_FIELDS_OF_RUNS = ("created", "lease", "count_only", "arranged", "end", "txn", "ttl", "previous", "omitted", "client")
+_SCHEMAS: dict[type, Schema] = {
+    type_: Schema(type_, others=_UNUSED_KEYS, harmless=_FIELDS_OF_RUNS) for type_ in (Operation, Request, Watch, _Traffic)
+}
 
 
 def find_client_files(folder: Path, name: str) -> list[Path]:
@@ -88,6 +98,7 @@ def read_report(folder: Path, limits: Limits) -> Recording:
         has_unique_revisions(folder, limits),
         locations,
         lacking={"watch_is_create": "no IsCreate in the events of this report"} if absent.is_create else {},
+        unread=get_unread_keys().list_gaps(),
     )
 
 
@@ -244,10 +255,25 @@ class _Locations:
 def read_objects(path: str, type_: type[Item], limits: Limits) -> list[Item]:
     """Decode all objects of a file. Raises InvalidInput."""
     text = read_text(path, limits)
+    if type_ in _SCHEMAS:
+        _scan_keys(path, text, KeyScanner(_SCHEMAS[type_]))
     try:
         return msgspec.json.Decoder(type_).decode_lines(text) if text.strip() else []
     except (ValueError, RecursionError) as error:
         raise _locate_error(path, text, type_, error) from error
+
+
+def scan_first_keys(path: Path, type_: type, limits: Limits) -> None:
+    """Note the unread keys in the first block of a file."""
+    _scan_keys(str(path), next(read_chunks(str(path), limits), b""), KeyScanner(_SCHEMAS[type_]))
+
+
+def _scan_keys(path: str, text: bytes, scanner: KeyScanner) -> None:
+    if scanner.has_news(text):
+        with suppress(ValueError, RecursionError):  # Decoding reports that.
+            for line, raw in split_objects(text.decode(errors="replace")):
+                if scanner.has_news(raw.encode()):
+                    scanner.scan_records(path, [(line, json.loads(raw))])
 
 
 def _locate_error(path: str, text: bytes, type_: type, error: Exception) -> InvalidInput:

@@ -20,6 +20,7 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.run import Event as RunEvent
 from kubeproof.conformance.run.run import RunReader
+from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.deadlines import Deadline, Deadlines, Period, find_missed, list_alive
 from kubeproof.conformance.systems.etcd.histories.exchanges import (
@@ -42,12 +43,21 @@ from kubeproof.conformance.systems.store.answers.recorded import Exchange
 DELIVERY_DEADLINE_MS = 5_000
 """The time within which an open watch must deliver a change."""
 OUTCOMES = ("resp", "err", "unknown")
+_OPTIONS = Shape("'options'", {"revision": None})
+_ARGUMENTS = {
+    "invoke": Shape("'invoke'", {"op": str, "req": dict, "member": str}),
+    "return": Shape("'return'", dict.fromkeys(OUTCOMES)),
+    "watch_request": Shape("'watch_request'", {"req": dict}),
+    "watch_response": Shape("'watch_response'", {"resp": dict}),
+    "fault": Shape("'fault'", {"seconds": int}),
+}
 
 
 def read_run(path: str, blocks: Iterator[bytes], *, across_restores: bool = False) -> Recording:
     """Read a Run, by default up to its first restore: the guarantees of a store hold only until then. Raises InvalidInput."""
     run = RunReader[RunEvent](path, RunEvent, blocks)
     options = run.header.options
+    get_unread_keys().note(path, 1, options, _OPTIONS)
     begin = InitialStore(options["revision"], is_shared=True) if isinstance(options.get("revision"), int) else InitialStore()
     reader = _Reader(path, begin)
     with suppress(Incomplete):  # In a truncated Run, the requests in flight have an unknown outcome.
@@ -68,6 +78,7 @@ class _Reader:
     def __init__(self, path: str, begin: InitialStore) -> None:
         self._path = path
         self._begin = begin
+        self._unread = get_unread_keys()
         self._operations: list[Operation] = []
         self._stale: list[Operation] = []
         self._rejected: list[Operation] = []
@@ -102,6 +113,8 @@ class _Reader:
         """Dispatch an event by its action. Those of members and faults only affect how long leases may live."""
         args = event.args or {}
         self._now = event.time_ms or self._now
+        if shape := _ARGUMENTS.get(event.action):
+            self._unread.note(self._path, line, args, shape)
         match event.action:
             case "invoke":
                 if event.actor in self._calls:

@@ -22,11 +22,12 @@ from kubeproof.conformance.systems.store.answers import recorded
 _FILTERED: dict[str | int, str] = {"NOPUT": PUT, 0: PUT, "NODELETE": DELETE, 1: DELETE}
 
 
-class _WatchRequest(Struct):
-    """What a watcher sends: one of these, or a request for progress."""
+class _WatchRequest(Struct, forbid_unknown_fields=True):
+    """What a watcher sends: one of these."""
 
     create_request: recorded.WatchCreateRequest | None = None
     cancel_request: recorded.WatchCancelRequest | None = None
+    progress_request: Any = None
 
 
 class Watchers:

@@ -20,11 +20,13 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     NO_PANIC,
     ONE_CHANGE_AT_A_TIME,
     READS_ARE_LINEARIZABLE,
+    STATE_MACHINE_SAFETY,
 )
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
 
 RECEIVED_VOTES = (Receive, "MsgVoteResp")
 RECEIVED_ACKNOWLEDGEMENTS = (Receive, "MsgAppResp")
+NO_DATA = "no payload was compared, since no two facts have the `data` of the same entry"
 _NEVER_CHECKABLE = {NO_PANIC.id: "no sign that a panic would be printed", READS_ARE_LINEARIZABLE.id: "no reads in this format"}
 
 
@@ -102,13 +104,14 @@ class FactServer(Server):
 class FactCluster(PaperCluster):
     """The state of the whole cluster.
 
-    `hooks` are the kinds of fact that are known to be printed. `has_real_order` says whether the facts of different nodes
-    arrive in the order in which they happened.
+    `hooks` are the kinds of fact that are known to be printed, and `ids` those of the known nodes. `has_real_order` says
+    whether the facts of different nodes arrive in the order in which they happened.
     """
 
-    def __init__(self, hooks: Set[object], *, has_real_order: bool) -> None:
+    def __init__(self, hooks: Set[object], ids: Set[Id], *, has_real_order: bool) -> None:
         super().__init__()
         self.hooks = set(hooks)
+        self.ids = set(ids)
         self.defers_writes = Stored in hooks
         self.has_real_order = has_real_order
         self.nodes: dict[str, FactServer] = {}
@@ -125,6 +128,13 @@ class FactCluster(PaperCluster):
         # The nodes that must have facts, each with the line that names it.
         self.expected: dict[str, int] = {}
         self.forgotten_through = 0
+        self.has_compared_data = False
+        self._data_lines: dict[tuple[int, int | None], int] = {}
+
+    def note_data(self, index: int, term: int | None) -> None:
+        """Note that the present fact has the data of an entry. It is compared if another fact has had it."""
+        if self._data_lines.setdefault((index, term), self.line) != self.line:
+            self.has_compared_data = True
 
     def not_judged(self) -> dict[str, str]:
         """Return the properties that this trace could not check, each with the reason.
@@ -132,6 +142,8 @@ class FactCluster(PaperCluster):
         Without a clock or messages, the trace proves that a majority existed, but not that it existed in time.
         """
         lacking = super().not_judged() | _NEVER_CHECKABLE
+        if not self.has_compared_data:
+            lacking.setdefault(STATE_MACHINE_SAFETY.id, NO_DATA)
         if not self.has_real_order:
             by_messages = {ELECTION_QUORUM: RECEIVED_VOTES, COMMIT_QUORUM: RECEIVED_ACKNOWLEDGEMENTS, ONE_CHANGE_AT_A_TIME: None}
             unordered = (guarantee.id for guarantee, hook in by_messages.items() if hook not in self.hooks)

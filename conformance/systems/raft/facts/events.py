@@ -6,7 +6,7 @@ vote, role, commit index and log after it. Nothing is checked here.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from contextlib import suppress
 from itertools import islice
 from typing import Any
@@ -33,10 +33,11 @@ def read_fact_events(path: str) -> Iterator[tuple[int, Event]]:
     commits: dict[str, int] = {}
     has_appends = _has_appends(path)
     with suppress(InvalidInput, CannotBeJudged):
-        for line, fact in FactReader(path, _read_unwrapped(path), Limits()).facts:
+        reader = FactReader(path, _read_unwrapped(path), Limits())
+        for line, fact in reader.facts:
             node = str(fact.node)
-            sentence = describe_fact(fact, has_run=node in states)
-            state = states[node] = _advance_state(states.get(node, {}), fact)
+            sentence = describe_fact(fact, reader.ids, has_run=node in states)
+            state = states[node] = _advance_state(states.get(node, {}), fact, reader.ids)
             if isinstance(fact, lines.Start):
                 commits[node] = fact.commit
             elif isinstance(fact, lines.Commit):
@@ -79,16 +80,16 @@ def _read_unwrapped(path: str) -> Iterator[bytes]:
     return unwrap(read_blocks(path)) if unwrap else iter(())
 
 
-def _advance_state(state: dict[str, Any], fact: lines.Fact) -> dict[str, Any]:
+def _advance_state(state: dict[str, Any], fact: lines.Fact, ids: Container[lines.Id]) -> dict[str, Any]:
     """Return a node's term, vote and role after a fact. A restart or a new term clears the role."""
     match fact:
         case lines.Start():
-            return {"term": fact.term, "vote": fact.vote or "none"}
+            return {"term": fact.term, "vote": fact.vote if lines.normalize_vote(fact, ids) else "none"}
         case lines.Term() | lines.Vote() | lines.Role():
             if fact.term is not None and fact.term != state.get("term"):
                 state = {"term": fact.term, "vote": "none"}
             if isinstance(fact, lines.Vote):
-                return state | {"vote": fact.vote or "none"}
+                return state | {"vote": fact.vote if lines.normalize_vote(fact, ids) else "none"}
             if isinstance(fact, lines.Role):
                 return state | {"role": fact.role}
     return state

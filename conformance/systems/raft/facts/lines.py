@@ -1,11 +1,12 @@
 """The schema of the trace format `raft-facts`, version 1: a msgspec type for each kind of line.
 
 A fact reports one state change of one Raft node, such as `{"node":1,"fact":"vote","term":2,"vote":3}`. The field `fact` selects
-the type. Unknown fields are ignored, since loggers add their own. docs/reference/traces.md describes the format for users.
+the type. Unknown keys are allowed, since loggers add their own. docs/reference/traces.md describes the format for users.
 """
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import Annotated, Any, Literal
 
 from msgspec import Meta, Struct
@@ -188,6 +189,18 @@ class Receive(_Fact, tag="receive", kw_only=True):
 Fact = Start | Term | Vote | Role | Append | Stored | Commit | Apply | Snapshot | Config | Crash | Panic | Send | Receive
 
 
-def normalize_vote(vote: Id | None) -> str:
-    """Return the id in a vote as a string, which is empty if there is no vote."""
-    return str(vote or "")
+def normalize_vote(fact: Start | Vote, ids: Container[Id]) -> str:
+    """Return the id in a vote as a string, which is empty if there is no vote.
+
+    Libraries write 0 or -1 for none, unless that is among the `ids` of their nodes. Term 0 has no election.
+    """
+    if fact.vote is None or (fact.vote in (0, -1) and not (fact.term and fact.vote in ids)):
+        return ""
+    return str(fact.vote)
+
+
+def list_ids(fact: Fact) -> tuple[Id, ...]:
+    """Return the node of a fact, and the voters that it names."""
+    if isinstance(fact, Start | Snapshot | Config):
+        return (fact.node, *(fact.voters or ()))
+    return (fact.node,)

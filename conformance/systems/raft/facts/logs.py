@@ -100,6 +100,8 @@ def extend_log(cluster: FactCluster, node: FactServer, log: Log, entries: Sequen
     segment = log.segment
     last = log.last
     for entry in entries:
+        if not cluster.has_compared_data and entry.data is not None:
+            cluster.note_data(last + 1, entry.term)
         # The fast path: an ordinary entry that continues the current segment.
         if entry.term == segment.term and entry.config is None is entry.changes and segment.match_payload(last + 1, entry.data):
             last += 1

@@ -57,7 +57,8 @@ class Order:
             self.skew = clock_skew
         self.is_exact = any(ordered for ordered, _ in versions)
         hooks = {hook for reader in readers for hook in reader.hooks}
-        self.cluster = FactCluster(hooks, has_real_order=not merges or self.skew is not None)
+        ids = {id_ for reader in readers for id_ in reader.ids}
+        self.cluster = FactCluster(hooks, ids, has_real_order=not merges or self.skew is not None)
         self._readers = readers
         self._merges = merges
         self._times: dict[lines.Id, float] = {}

@@ -7,23 +7,43 @@ it cannot hide an earlier violation.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from itertools import chain, compress, islice
-from typing import cast
+from typing import Any, cast
 
 from kubeproof.conformance.run.format import Incomplete
+from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import parse_leading_object
 from kubeproof.conformance.run.ndjson import LineDecoder
+from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.raft.facts.lines import Fact, Receive, Send, Version
+from kubeproof.conformance.systems.raft.facts.lines import Fact, Receive, Send, Version, list_ids
 
 LOOK_AHEAD = 10_000
 """How many facts at the start of a file are read to find out which of the optional hooks are connected."""
+_SCHEMA = Schema(
+    Fact,
+    others=("node", "term", "index", "role", "commit", "entries"),
+    harmless=("learners", "reason"),
+    types={"changes": list[Any] | dict[str, Any]},
+    synonyms={
+        **dict.fromkeys(("command", "cmd", "payload", "value"), "data"),
+        **dict.fromkeys(("peers", "members", "nodes"), "voters"),
+        **dict.fromkeys(("ts", "timestamp", "@timestamp"), "time"),
+        "log": "entries",
+    },
+)
+_FURTHER_FACT = re.compile(rb'.*"fact"\s*:')
+_VERSION = Shape("the version line", {"kubeproof": str, "version": int, "ordered": bool, "clock_skew": float}, ("source",))
 
 
 class FactReader(LineDecoder[Fact]):
-    """The reader of one file. `facts` yields line numbers and facts; `hooks` has the kinds of fact and message seen early on."""
+    """The reader of one file. `facts` yields line numbers and facts.
+
+    `hooks` has the kinds of fact and message that occur early on, and `ids` the nodes.
+    """
 
     def __init__(self, path: str, blocks: Iterator[bytes], limits: Limits) -> None:
         super().__init__(path, Fact)
@@ -34,12 +54,15 @@ class FactReader(LineDecoder[Fact]):
         ahead = list(islice(rest, LOOK_AHEAD))
         self.hooks: set[object] = {type(fact) for _, fact in ahead}
         self.hooks |= {(type(fact), fact.message.type) for _, fact in ahead if isinstance(fact, Send | Receive)}
+        self.ids = {id_ for _, fact in ahead for id_ in list_ids(fact)}
         self.facts: Iterator[tuple[int, Fact]] = chain(iter(ahead), rest, self._raise_deferred_error())
 
     def _read_batches(self, blocks: Iterator[bytes], limits: Limits) -> Iterator[Iterator[tuple[int, Fact]]]:
+        scanner = KeyScanner(_SCHEMA)
         try:
             for block in blocks:
                 limits.check()
+                scanner.scan_lines(self.name, self.line, block)
                 for first, facts in self.decode(block):
                     numbered = cast("Iterator[tuple[int, Fact]]", enumerate(facts, first))
                     yield compress(numbered, facts)
@@ -76,6 +99,10 @@ class FactReader(LineDecoder[Fact]):
             record, text = parse_leading_object(line)
             if record is None:
                 raise
+        if _FURTHER_FACT.match(line, len(text)):
+            raise InvalidInput(self.name, number, "expected one fact a line, got several: end each with a newline")
+        if "fact" not in record and "raft-facts" in record.values():
+            get_unread_keys().note(self.name, number, record, _VERSION)
         if record.get("kubeproof") == "raft-facts":
             version = LineDecoder[Version](self.name, Version).decode_line(text, number)
             assert version is not None

@@ -5,6 +5,8 @@ For example, `{"node":1,"fact":"apply","index":7}` becomes "node 1 applies entry
 
 from __future__ import annotations
 
+from collections.abc import Container
+
 from kubeproof.conformance.systems.raft.facts import lines
 from kubeproof.conformance.systems.raft.facts.cluster import membership
 from kubeproof.conformance.systems.raft.facts.steps import convert_message
@@ -13,22 +15,23 @@ from kubeproof.conformance.systems.raft.paper.sentences import describe_receive,
 from kubeproof.conformance.systems.raft.trace.node import format_voters
 
 
-def describe_fact(fact: lines.Fact, *, has_run: bool) -> str:
-    """Return the sentence for a fact. `has_run` says whether the node has started before."""
+def describe_fact(fact: lines.Fact, ids: Container[lines.Id], *, has_run: bool) -> str:
+    """Return the sentence for a fact. `ids` are those of all nodes, and `has_run` says whether the node has started before."""
     if isinstance(fact, lines.Start):
         last = fact.base + len(fact.entries or ())
-        vote = describe_vote(lines.normalize_vote(fact.vote))
+        vote = describe_vote(lines.normalize_vote(fact, ids))
         log = f"its last log index is {last}" if last else "its log is empty"
         return f"node {fact.node} {'restarts' if has_run else 'starts'} in term {fact.term} {vote}, and {log}"
-    return f"node {fact.node} {_describe_action(fact)}"
+    return f"node {fact.node} {_describe_action(fact, ids)}"
 
 
-def _describe_action(fact: lines.Fact) -> str:
+def _describe_action(fact: lines.Fact, ids: Container[lines.Id]) -> str:
     match fact:
         case lines.Term():
             return f"enters term {fact.term}"
         case lines.Vote():
-            return f"votes for node {fact.vote} in term {fact.term}" if fact.vote else f"has no vote in term {fact.term}"
+            vote = lines.normalize_vote(fact, ids)
+            return f"votes for node {vote} in term {fact.term}" if vote else f"has no vote in term {fact.term}"
         case lines.Role():
             return f"becomes {fact.role}" + ("" if fact.term is None else f" of term {fact.term}")
         case lines.Append(entries=[only]):

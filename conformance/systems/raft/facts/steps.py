@@ -46,13 +46,14 @@ def _start(cluster: FactCluster, fact: lines.Start) -> None:
     name = str(fact.node)
     if not name:
         raise CannotBeJudged("node: expected an id, got none")
+    cluster.ids.add(fact.node)
     is_first = name not in cluster.nodes
     node = FactServer(name, cluster.empty) if is_first else cluster.nodes[name]
     node.up = False
     log = _build_stored_log(cluster, node, fact, is_first=is_first)
     if not is_first:
         cluster.checked.add(DURABLE_STATE.id)
-        node.durable.require_vote(fact.term, _resolve_stored_vote(node, fact))
+        node.durable.require_vote(fact.term, _resolve_stored_vote(cluster, node, fact))
         if not log.has_prefix(node.durable.log):
             raise node.durable.explain_lost_entries(measure_common_prefix(log, node.durable.log))
     if fact.commit > log.last:
@@ -78,10 +79,10 @@ def _start(cluster: FactCluster, fact: lines.Start) -> None:
         cluster.expected = dict.fromkeys(node.members.voters, cluster.line) | cluster.expected
 
 
-def _resolve_stored_vote(node: FactServer, fact: lines.Start) -> str:
+def _resolve_stored_vote(cluster: FactCluster, node: FactServer, fact: lines.Start) -> str:
     """Return the vote with which a node starts. If the fact cannot name the candidate, take it from earlier facts."""
     if fact.vote != lines.UNNAMED:
-        return lines.normalize_vote(fact.vote)
+        return lines.normalize_vote(fact, cluster.ids)
     if fact.term == node.term:
         return node.vote
     if fact.term == node.durable.term:
@@ -102,7 +103,7 @@ def _build_stored_log(cluster: FactCluster, node: FactServer, fact: lines.Start,
 def _reset_node(cluster: FactCluster, node: FactServer, fact: lines.Start, log: Log, known_committed: int) -> None:
     """Set the node's state to what it has read from its storage."""
     line = cluster.line
-    vote = _resolve_stored_vote(node, fact)
+    vote = _resolve_stored_vote(cluster, node, fact)
     if fact.vote == lines.UNNAMED and not vote:
         node.unnamed_votes.add(fact.term)
     cluster.nodes[node.id] = cluster.running[fact.node] = node
@@ -157,7 +158,7 @@ def _enter_term(cluster: FactCluster, node: FactServer, term: int) -> None:
 
 
 def _vote(cluster: FactCluster, node: FactServer, fact: lines.Vote) -> None:
-    candidate = lines.normalize_vote(fact.vote)
+    candidate = lines.normalize_vote(fact, cluster.ids)
     if fact.term >= node.term or not candidate:  # another thread may have raised the term while the vote was written
         _handle_term(cluster, node, fact)
         rules.vote(cluster, node, candidate)
@@ -275,6 +276,8 @@ def _apply(cluster: FactCluster, node: FactServer, fact: lines.Apply) -> None:
     segment = log.segment
     if index < segment.start or fact.term != segment.term or not segment.match_payload(index, fact.data):
         segment = safety.require_own_entry(node, index, fact.term, fact.data, node.cite_last_append()).segment
+    if not cluster.has_compared_data and fact.data is not None:
+        cluster.note_data(index, log.take_prefix(index).get_last_term())
     node.applied = index
     node.applied_line = cluster.line
     # A node that applies its log once more may have a later membership already.

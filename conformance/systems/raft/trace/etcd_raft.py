@@ -3,7 +3,7 @@
 Each record is converted into one of kubeproof's own Raft events (`raft_events`), so that `kubeproof check` can use the same
 checker as for simulations. The structs below mirror etcd's JSON.
 
-There is one JSON object on each line. Lines without `"tag":"trace"` are other log records. Unknown fields are ignored, as by
+There is one JSON object on each line. Lines without `"tag":"trace"` are other log records. Unknown fields are allowed, as by
 etcd's own validator. Ids are decimal strings, and "0" means none.
 """
 
@@ -16,6 +16,7 @@ from typing import Any, Literal
 
 from msgspec import Struct
 
+from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.ndjson import LineDecoder
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.trace import raft_events as events
@@ -99,6 +100,7 @@ class Record(Struct, gc=False):
     ts: Any = None
 
 
+_SCHEMA = Schema(Record, harmless=("ts",), types={"tag": Literal["trace"], "prop": None})
 _EVENTS_WITHOUT_ARGUMENTS: dict[str, Callable[..., events.Event]] = {
     "InitState": events.Start,
     "BecomeFollower": events.BecomeFollower,
@@ -142,7 +144,9 @@ class EtcdRaftReader:
 
     def blocks(self) -> Iterator[tuple[int, list[events.Event | None]]]:
         """Yield batches as (first line number, events), with None for each line that has no event."""
+        scanner = KeyScanner(_SCHEMA)
         for block in self._blocks:
+            scanner.scan_lines(self._path, self._records.line, block)
             for first, records in self._records.decode(block):
                 yield from self._convert_batch(first, records)
 
