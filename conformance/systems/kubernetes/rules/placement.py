@@ -68,6 +68,7 @@ from kubeproof.conformance.systems.kubernetes.rules.volumes import ATTACHMENTS, 
 SCHEDULING = "concepts/scheduling-eviction/"
 ASSIGNMENT = f"{SCHEDULING}assign-pod-node/"
 PRIORITY = f"{SCHEDULING}pod-priority-preemption/"
+DEFAULT_SCHEDULER = "default-scheduler"
 EVERY_ADDRESS = "0.0.0.0"
 ZONE_LABEL_IGNORED = "zone_label_is_ignored"
 """Only the label of a volume excludes the node, and the plugin VolumeZone skips such a claim."""
@@ -112,9 +113,14 @@ def _select_placed(pods: Iterable[Object], besides: Object) -> list[Object]:
     return [pod for pod in pods if node_of(pod) and not has_ended(pod) and uid(pod) != uid(besides)]
 
 
+def get_scheduler_name(pod: Object) -> str:
+    """Return the scheduler that a pod names. A trace that no API server has written may omit the default."""
+    return str(at(pod, "spec", "schedulerName") or DEFAULT_SCHEDULER)
+
+
 def is_for_scheduler(pod: Object, history: History) -> bool:
     """Whether a pod names one of the checked scheduler's profiles, and has no scheduling gate."""
-    is_named = pod["spec"].get("schedulerName", "default-scheduler") in history.flags.scheduler_names
+    is_named = get_scheduler_name(pod) in history.flags.scheduler_names
     return is_named and not pod["spec"].get("schedulingGates")
 
 

@@ -85,6 +85,7 @@ class RecordedStore(Store):
         super().__init__()
         self.reading = Reading()
         self.listed: set[str] = set()
+        self.watched: set[str] = set()
         self.scopes: dict[tuple[str, str], bool] = {}
         """As in `Start`."""
         self.reduced: set[str] = set()
@@ -102,6 +103,11 @@ class RecordedStore(Store):
         self._resolved: deque[tuple[float, str, Key]] = deque()
         self._lines: dict[tuple[str, str], tuple[int, str]] = {}
         """The place and the kind of each version that a cache may have, by UID and resourceVersion."""
+
+    @property
+    def has_requests(self) -> bool:
+        """Whether the input has an audit log with writes. Otherwise no write has a sender or a time."""
+        return bool(self.audited.with_bodies or self.audited.without_bodies)
 
     def note_line(self, kind: str, value: Object, place: int) -> None:
         """Record the line that has this version of an object."""
@@ -225,6 +231,8 @@ class RecordedStore(Store):
             return  # The state precedes the object's first response.
         if self._has_all(kind, IN, key[0]) if key else self._has_all(kind, "", ""):
             return
+        if kind == "nodes" and kind in self.watched and not self.has_requests and key in self.latest[kind]:
+            return  # As with a list, no cache is taken to be older than the first version in a watch.
         if key is None or kind != "nodes" or not self.reading.seeks_excuse or (ON, key[1]) not in self._created:
             self._fail_query(kind)
         self.reading.doubt = kind, ("", key[1])  # The state precedes the node's creation.

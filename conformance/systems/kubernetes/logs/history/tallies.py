@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import cache
 from itertools import combinations
 from math import inf
 from typing import NamedTuple
@@ -37,10 +36,18 @@ from kubeproof.conformance.systems.kubernetes.logs.history.writes import Invalid
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, name, namespace, node_of, owners
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded, Version, iter_version_chain, make_object_key
-from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, WORKLOADS, Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, SCHEDULER, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated
-from kubeproof.conformance.systems.kubernetes.rules.placement import list_port_holders, ports_are_exclusive
-from kubeproof.conformance.systems.kubernetes.rules.rule import Mismatch, Rule
+from kubeproof.conformance.systems.kubernetes.rules.placement import (
+    DEFAULT_SCHEDULER,
+    FILTERS,
+    get_scheduler_name,
+    list_port_holders,
+    nodes_are_selected,
+    ports_are_exclusive,
+    taints_are_tolerated,
+)
+from kubeproof.conformance.systems.kubernetes.rules.rule import Check, Mismatch, Rule
 
 LAG_S = 5.0
 """The informer lag that is usually assumed."""
@@ -76,10 +83,11 @@ def _choose_postponed(in_flight: list[Version]) -> list[Sequence[Version]]:
     return [subset for size in range(len(in_flight)) for subset in combinations(in_flight, size + 1)]
 
 
-@cache
-def describe_missing(kind: str) -> str:
-    """Say that the logs lack objects of a kind, and what to do about it."""
-    return f"the logs lack {kind} that were created earlier, or bodies of writes: {RECORD}"
+def _may_rest_on_staleness(rule: Rule, write: Write, known_actor: str, finding: Check) -> bool:
+    """Whether the actor of a write in a watch is evident, and only an unknown cache may have kept a rule from rejecting it."""
+    if known_actor:
+        return finding is True and rule in (nodes_are_selected, taints_are_tolerated)
+    return finding is not True and write.kind == "pods" and write.creates and write.actor in WORKLOADS
 
 
 class Settings(NamedTuple):
@@ -136,6 +144,8 @@ class Tally:
     """The suspects with a doubt. They are kept apart, so that many of them displace no proof."""
     mutated: list[Suspect] = field(default_factory=list)
     """The first writes that break the rule only because of a webhook."""
+    unexplained: tuple[int, str] | None = None
+    """The place and the sentence of the first write in a watch that breaks the rule in the present state, but is not proven."""
 
 
 class Summary(NamedTuple):
@@ -145,6 +155,8 @@ class Summary(NamedTuple):
     complete: Completeness
     invalid: Mapping[str, Invalid] = {}
     """By rule, the first invalid object that has kept it from checking a write. Each is a gap."""
+    bindings: Mapping[str, int] = {}
+    """The place of the first binding, by why it is not held to the scheduler's filters, or by "" if it is."""
 
 
 class Tallies:
@@ -166,13 +178,14 @@ class Tallies:
         self._exhaustive = self._checker
         """Has the rules that count an unknown write as skipped."""
         self._store = RecordedStore(audited)
-        flags = Flags(scheduler_names=("default-scheduler", *settings.profiles))
+        flags = Flags(scheduler_names=tuple(dict.fromkeys((DEFAULT_SCHEDULER, *settings.profiles))))
         self._cluster = History(flags=flags, skew_s=CLOCKS_DIFFER_S, store=self._store)
         self._timing = Timing(self._cluster, self.spare_writes, name_process)
-        self._writes = WriteReconstructor(clocks, self._cluster, self._timing, self._check, self._skip)
+        self._writes = WriteReconstructor(clocks, self._cluster, self._timing, self._check, self._skip, settings.profiles)
         self._ports = HostPorts()
         self._tallies = {rule.id: Tally() for rule in settings.rules}
         self._invalid: dict[str, Invalid] = {}
+        self._bindings: dict[str, int] = {}
         self._renewed: dict[str, float] = {}
         self._disturbed_until = self._horizon = self._passed = 0.0
         self._revision = 0
@@ -206,7 +219,7 @@ class Tallies:
         for kind, invalid in self._writes.invalid.items():
             for rule in self._checker.about(kind, None, None):
                 self._invalid.setdefault(rule.id, invalid)
-        return Summary(self._tallies, self._writes.completeness, self._invalid)
+        return Summary(self._tallies, self._writes.completeness, self._invalid, self._bindings)
 
     def _check(self, write: Write, place: int) -> None:
         self._revision = write.revision or self._revision
@@ -221,6 +234,17 @@ class Tallies:
                 self._check_rule(rule, write._replace(actor=actor), place, write.actor)
         if write.kind == "pods":
             self._note_ports(write, place)
+            if write.change == BINDS:
+                self._bindings.setdefault(self._explain_exemption(write), place)
+
+    def _explain_exemption(self, binding: Write) -> str:
+        """Return why a binding is not held to the scheduler's filters, or ""."""
+        profile = get_scheduler_name(binding.value)
+        if profile not in self._cluster.flags.scheduler_names:
+            return f"the pods name another scheduler; add --scheduler-profile {profile}"
+        if binding.actor != SCHEDULER:
+            return f"the sender is not {SCHEDULER}; if it is a scheduler, add --scheduler-profile {profile}"
+        return ""
 
     def _note_ports(self, write: Write, place: int) -> None:
         try:
@@ -253,8 +277,13 @@ class Tallies:
                 self._store.require_previous(write, self._cluster.count)
             finding = rule.holds(write, self._cluster)
         except Unrecorded as error:
-            tally.skipped[describe_missing(str(error))] += 1
+            tally.skipped[self._describe_missing(str(error))] += 1
             return
+        is_unsure = not self._store.has_requests and _may_rest_on_staleness(rule, write, known_actor, finding)
+        if is_unsure and (wrong := self._check_present(rule, write)):
+            tally.unexplained = tally.unexplained or (place, wrong)
+            if finding is None:
+                tally.skipped[NO_SENDER] += 1
         if isinstance(finding, Mismatch):
             if (rule.actors and not known_actor) or not (write.time or write.change == BINDS):
                 tally.skipped[NO_SENDER] += 1
@@ -262,18 +291,40 @@ class Tallies:
             missing = reading.missing
             doubt = self._reconsider(rule, write)
             if missing and doubt != "":  # A part of a rule can only prove a violation.
-                tally.skipped[describe_missing(missing)] += 1
+                tally.skipped[self._describe_missing(missing)] += 1
                 return
             if doubt is not None:
                 self._add_suspect(rule, finding, write, place, doubt)
         if lacking := reading.doubt[0] if reading.doubt else reading.partial:
-            tally.skipped[describe_missing(lacking)] += 1
+            tally.skipped[self._describe_missing(lacking)] += 1
         for kind, _ in reading.queries:
             tally.kinds.add(kind)
         if finding is not None:
             tally.kinds.add(write.kind)
             tally.first = tally.first or self._revision
             tally.last = self._revision
+
+    def _check_present(self, rule: Rule, write: Write) -> str:
+        """Return how a write breaks a rule unless a cache was stale, or "". A watch has no times that would bound its age."""
+        cluster = self._cluster
+        usual = cluster.observed
+        cluster.observed = cluster.count
+        try:
+            finding = rule.holds(write, cluster)
+        except Unrecorded:
+            return ""
+        finally:
+            cluster.observed = usual
+        return self._describe_violation(finding, write) if isinstance(finding, Mismatch) else ""
+
+    def _describe_missing(self, kind: str) -> str:
+        """Say what the input lacks of the objects of a kind, and what to do about it."""
+        store = self._store
+        if store.has_requests:
+            return f"the logs lack {kind} that were created earlier, or bodies of writes: {RECORD}"
+        if kind in store.reduced or kind in store.listed:
+            return f"the input lacks fields or versions of {kind}: {RECORD}"
+        return f"the input has no watch that starts with a list of all {kind}: {RECORD}"
 
     def _reconsider(self, rule: Rule, write: Write) -> str | None:
         """Check a write that breaks a rule again, with all that the durations of requests allow.
@@ -295,7 +346,7 @@ class Tallies:
                 return None
             doubt = self._try_orders(rule, write)
         except Unrecorded as missing:
-            return describe_missing(str(missing))
+            return self._describe_missing(str(missing))
         finally:
             cluster.observed = cluster.read = usual
         if doubt != "":
@@ -368,7 +419,7 @@ class Tallies:
             first=self._timing.get_revision(reading.observed) or tally.first or self._revision,
             last=self._revision,
             lag_s=self._compute_current_lag_s(),
-            about=self._find_line(violation.about),
+            about=self._find_line(violation.about or self._find_filtered_node(rule, write)),
             kinds={write.kind, *[kind for kind, _ in reading.queries]},
             scopes={*map(name_scope, keys)},
             sender=request.actor if request else NO_ACTOR,
@@ -382,6 +433,10 @@ class Tallies:
         suspects.append(suspect)
 
     def _describe_violation(self, violation: Mismatch, write: Write) -> str:
+        if write.change == BINDS and not self._store.has_requests:
+            write = write._replace(actor=get_scheduler_name(write.value))
+        elif write.change == BINDS and (request := self._timing.get_request()):
+            write = write._replace(actor=request.sender)
         return describe(violation, write)
 
     def _is_about_ports(self, rule: Rule, violation: Mismatch) -> bool:  # noqa: ARG002
@@ -400,6 +455,10 @@ class Tallies:
             return violation, doubt or MAY_BE_FREED
         return violation, doubt
 
+    def _find_filtered_node(self, rule: Rule, write: Write) -> Object | None:
+        """Return the node of a binding that has failed one of the scheduler's filters."""
+        return self._store.latest["nodes"]["", node_of(write.value)].write.new if rule in FILTERS else None
+
     def _find_line(self, value: Object | None) -> list[tuple[int, str]]:
         if not value or (line := self._store.find_line(value)) is None:
             return []
@@ -411,7 +470,7 @@ class Tallies:
         if kind == "pods":
             self._ports.last_skipped = self._cluster.now
         for id_ in {rule.id for change in changes for rule in self._exhaustive.about(kind, actor or None, change)}:
-            self._tallies[id_].skipped[describe_missing(kind)] += 1
+            self._tallies[id_].skipped[self._describe_missing(kind)] += 1
 
     def _compute_current_lag_s(self) -> float:
         return max(self.lag_s, self._cluster.now - self._horizon) if self._cluster.now < self._disturbed_until else self.lag_s

@@ -54,10 +54,12 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import (
     WORKLOADS,
     Write,
 )
+from kubeproof.conformance.systems.kubernetes.rules.placement import get_scheduler_name
 from kubeproof.impl.apiserver.messages import Request
 
 METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE", "deletecollection": "DELETE"}
 _DELETION = DELETES, REMOVES
+_BESIDES_BINDING = CREATES, UPDATES, *_DELETION
 _CHANGES = {
     "create": (CREATES,),
     "binding": (BINDS,),
@@ -80,7 +82,8 @@ class Invalid(NamedTuple):
 class WriteReconstructor:
     """Adds writes to a history, and gives each to `check` with its line.
 
-    `skip` gets the kind, the actor and the possible changes of a write whose object is unknown.
+    `skip` gets the kind, the actor and the possible changes of a write whose object is unknown. Any client that binds a pod of
+    the `profiles` that the user has named counts as the scheduler.
     """
 
     def __init__(
@@ -90,12 +93,14 @@ class WriteReconstructor:
         timing: Timing,
         check: Callable[[Write, int], None],
         skip: Callable[[str, str, Sequence[str]], None],
+        profiles: Sequence[str],
     ) -> None:
         assert isinstance(history.store, RecordedStore)
         self._history = history
         self._store = history.store
         self._check = check
         self._skip = skip
+        self._profiles = profiles
         self._clocks = clocks
         self._timing = timing
         self._inferred: dict[str, list[Outcome]] = {}
@@ -137,6 +142,8 @@ class WriteReconstructor:
             return
         self._history.now = version.time
         kind = version.resource
+        if version.is_watched:
+            self._store.watched.add(kind)
         try:
             self._add_version(version, version.request)
             if self._may_lack_reactions(kind, version.request) and version.change != facts.DELETED and not version.is_watched:
@@ -364,8 +371,11 @@ class WriteReconstructor:
         """Add the first known version of an object that is older than the logs, or whose creation they lack."""
         kind = version.resource
         key = _split_name(version.name)
-        if request is not None or version.is_watched:
+        if request is not None:
             self._skip_request(kind, request)
+        elif version.is_watched:
+            may_bind = new is None or node_of(new)
+            self._skip(kind, "", (*_BESIDES_BINDING, BINDS) if may_bind else _BESIDES_BINDING)
         should_be_known = kind in self._store.listed or self._store.is_created(IN, key[0])
         if request is not None and should_be_known and self._timed_out[kind, key[0]]:
             self._timed_out[kind, key[0]] -= 1
@@ -401,12 +411,16 @@ class WriteReconstructor:
         store = self._store
         if request is None:
             write = Write("", kind, old, new, NO_REQUEST, revision, history.now, False)
-            write = write._replace(actor=self._presume_actor(write))
+            actor = self._presume_actor(write)
+            # Only an audit log could show that a scheduler has missed the response to its binding.
+            write = write._replace(actor=actor, is_acknowledged=actor == SCHEDULER and not store.has_requests)
         else:
             sent = _make_request(request.verb, request.subresource)
             if request.options:
                 sent = Request(sent.method, sent.path, body=request.options)
             write = Write(request.sender, kind, old, new, sent, revision, history.now, is_acknowledged)
+            if self._profiles and self._find_profile(write) in self._profiles:
+                write = write._replace(actor=SCHEDULER)
             if request.is_new and not self._begin:
                 self._begin = revision
         added = self._timing.add(write, request)
@@ -444,9 +458,16 @@ class WriteReconstructor:
             if its_kind not in self._store.listed and (old := self._get_latest(its_kind, its_key)):
                 self._remove_unlogged(its_kind, its_key, old, is_watched=False)
 
+    def _find_profile(self, write: Write) -> str | None:
+        """Return the profile whose pod a write binds, if that is one of the checked scheduler."""
+        if write.kind != "pods" or write.change != BINDS:
+            return None
+        profile = get_scheduler_name(write.value)
+        return profile if profile in self._history.flags.scheduler_names else None
+
     def _presume_actor(self, write: Write) -> str:
         """Return the actor of a write that no audit log has, if only one is possible, or else ""."""
-        if write.change == BINDS and at(write.new, "spec", "schedulerName") == "default-scheduler":
+        if self._find_profile(write):
             return SCHEDULER
         return "kube-apiserver" if write.new is None and self._begin and _is_deleted_by_server(write.kind) else ""
 
@@ -458,7 +479,7 @@ class WriteReconstructor:
 
     def _skip_request(self, kind: str, request: facts.Request | None) -> None:
         if request is None:
-            self._skip(kind, "", (CREATES, BINDS, UPDATES, DELETES, REMOVES))
+            self._skip(kind, "", (*_BESIDES_BINDING, BINDS))
         else:
             self._skip(kind, request.sender, _find_changes(request))
 

@@ -24,7 +24,6 @@ from kubeproof.conformance.systems.kubernetes.logs.history.tallies import (
     Suspect,
     Tallies,
     Tally,
-    describe_missing,
 )
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import LOST_WRITES, Controllers
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
@@ -151,7 +150,7 @@ class _Tallies(Tallies):
                 self._store.require_previous(write, self._cluster.count)
             check = rule.holds(write, self._cluster)
         except Unrecorded as error:
-            tally.skipped[describe_missing(str(error))] += 1
+            tally.skipped[self._describe_missing(str(error))] += 1
             return
         decision = self._decision
         if check is None:
@@ -167,7 +166,7 @@ class _Tallies(Tallies):
             if decision.hypothesis and tally.list_latest(place):
                 tally.excluded[place] = decision.hypothesis
         elif lacking := reading.doubt[0] if reading.doubt else reading.partial:
-            tally.skipped[describe_missing(lacking)] += 1
+            tally.skipped[self._describe_missing(lacking)] += 1
         else:
             tally.accepted += 1
             tally.actions.update(self._decision.actions)
@@ -181,7 +180,7 @@ class _Tallies(Tallies):
         try:
             doubt = self._try_orders(rule, write)
         except Unrecorded as missing:
-            return describe_missing(str(missing))
+            return self._describe_missing(str(missing))
         return self._describe_doubt() if doubt == "" else doubt
 
     def _is_about_ports(self, rule: Rule, violation: Mismatch) -> bool:
@@ -234,7 +233,7 @@ class Writers(Controllers):
                 what, _, why = suspect.sentence.rpartition(_BUT)
                 about = ObjectName(suspect.resource, suspect.name)
                 rejection = Rejection(suspect.place, about, what, why, suspect.code, suspect.about)
-                former_leaders = set() if self._allows_for_rivals(score, suspect) else self._list_former_leaders(suspect)
+                former_leaders = {} if self._allows_for_rivals(score, suspect) else self._list_former_leaders(suspect)
                 excuse = self._find_excuse(name, suspect, former_leaders).excuse
                 score.reject(
                     rejection,
