@@ -55,7 +55,7 @@ def find_checks() -> Iterator[Check]:
         yield from (Check(rule.id, command) for rule in rules)
     for each in (*PROPERTIES, *OF_TESTS, EXPLAINED):
         source = f"[{each.guard[0]}](../specifications/{each.guard[0]}.md)" if each.guard else ""
-        yield Check(each.id, "check", each.sentence, source, get_advice(each.id))
+        yield Check(each.id, "check", each.sentence, source, f"Fix: {get_advice(each.id).fix}.")
     refined = {name for subject in SUBJECTS if subject.name in EXPLORED for name in subject.maps}
     for name in sorted(refined):
         spec = catalogue.load(name)

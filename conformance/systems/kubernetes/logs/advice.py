@@ -1,130 +1,192 @@
-"""The advice that is shown to an administrator with each violation found in logs.
+"""The cause and the fix that are shown to an administrator with each violation found in logs.
 
-Not every violation is a bug: Kubernetes allows, for example, that a paused leader acts for a moment after it was replaced. So
-each text says whether Kubernetes allows the violation, and what to do about it.
+Not every violation is a bug: Kubernetes allows, for example, that two schedulers overcommit a node. But that is the cause only if
+the logs show two, which the rules decide. So such a property has one advice for a hazard, and one for a plain violation.
 """
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
+from kubeproof.conformance.run.format import TraceFinding
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 
-_STORE = (
-    "Kubernetes does not allow this, except after a restore of etcd. Check whether etcd's members differ: "
-    "`etcdctl endpoint hashkv --cluster -w json | kubeproof check -`"
+
+class Advice(NamedTuple):
+    """Why a violation has happened, as far as its property tells, and what to do about it."""
+
+    cause: str
+    fix: str
+
+
+_STORE = Advice(
+    "Kubernetes does not allow this, except after a restore of etcd",
+    "check whether etcd's members differ: `etcdctl endpoint hashkv --cluster -w json | kubeproof check -`",
 )
-_WATCH = "Kubernetes does not allow this. Restart the API server of this watch, then the controllers that have used it."
-_SERVER = "Kubernetes does not allow this. Unless something else writes to its store, report it to the makers of the API server."
-_BACKUP = "First take a backup: a snapshot of a healthy member, and a copy of each data directory."
-"""Advice that destroys data starts with this, and then names the evidence to get from the running cluster."""
-_DISK = (
-    f"Raft does not allow this: the member's data is old, empty or damaged. {_BACKUP} "
+_WATCH = Advice(
+    "the watch differs from what was stored, unless its recording has lost or reordered lines",
+    "restart the API server of this watch, then the controllers that have used it",
+)
+_SERVER = Advice(
+    "the API server has a bug, unless another program writes to its store", "report these lines to the makers of the API server"
+)
+# Advice that destroys data starts with a backup, and then names the evidence to get from the running cluster.
+_DISK = Advice(
+    "the member's data is old, empty or damaged",
+    "first take a backup: a snapshot of a healthy member, and a copy of each data directory. "
     "Replace the member only if it still fails or differs, and the others have a quorum without it: "
-    "`etcdctl endpoint status --cluster -w json | kubeproof check -`"
+    "`etcdctl endpoint status --cluster -w json | kubeproof check -`",
 )
+_RACE = "a known race of kube-apiserver, which decides on a removal and deletes in a second step"
+_FIND_PAUSE = "find the pause (throttling, swapping, a frozen machine)"
+FORMER_LEADER = Advice(
+    "a former leader was still active, and Kubernetes has no fencing", f"{_FIND_PAUSE}, or make the lease longer than it"
+)
+COORDINATED = Advice(
+    "in a coordinated election, the API server compares the holder's renewTime with its own clock",
+    "check the holder's clock, and whether it was slow or paused, or turn off the gate CoordinatedLeaderElection",
+)
+_OF_HAZARDS = {
+    "one_active_leader": FORMER_LEADER,
+    "bind_within_capacity": Advice(
+        "two schedulers were active, and neither waits for the other's bindings; the kubelet rejects such a pod",
+        "let only one scheduler at a time bind pods to this node",
+    ),
+    "bind_to_existing_node": Advice(
+        "the scheduler may not have observed the deletion yet, and Kubernetes does not validate a binding",
+        "cordon a node before you delete it",
+    ),
+    "no_evict_healthy": Advice(
+        "a controller manager was interrupted, and takes its own pause for a failure of the nodes",
+        f"{_FIND_PAUSE}, or raise --node-monitor-grace-period",
+    ),
+}
 _ADVICE = {
-    "one_active_leader": (
-        "Kubernetes allows this: it has no fencing, so a leader that was paused resumes for a moment. Find the cause of the "
-        "pause (throttling, swapping, a frozen machine), or make the lease duration longer than it."
+    "one_active_leader": Advice(
+        "the process writes without the Lease, and the logs do not show that it has held it before",
+        "make it wait for the Lease (--leader-elect), or add the earlier logs if it was leader",
     ),
-    "bind_within_capacity": (
-        "Kubernetes allows this while two schedulers are active. The kubelet rejects the pod, and its controller replaces it."
+    "bind_once": Advice(
+        "Kubernetes does not allow this: a binding is final, except after a restore of etcd",
+        f"move a pod only by replacing it. If an API server has accepted this, {_STORE.fix}",
     ),
-    "bind_to_existing_node": "Kubernetes allows this: a binding is not validated. The pod is deleted by the garbage collector.",
-    "no_evict_healthy": (
-        "Kubernetes allows this: a controller manager takes its own pause for a failure of the nodes. "
-        "Find the cause of the pause, or raise --node-monitor-grace-period. "
-        "It also ignores the renewals of a node whose clock was set back."
+    "bind_within_capacity": Advice(
+        "the pod does not fit, and the input shows no second scheduler that explains it",
+        "make the scheduler count the requests of all pods on the node, also of those that it has just bound",
     ),
-    "quota_never_exceeded": (
-        "Kubernetes allows this while a quota is computed: a recount can erase a fresh reservation. "
-        "If it recurs, check that the ResourceQuota plugin is enabled."
+    "bind_to_existing_node": Advice(
+        "the input shows no recent deletion of that node, which a cache could have missed",
+        "make the scheduler choose among the nodes that exist",
     ),
-    "revision_not_reused": (
-        "Kubernetes does not allow this. If etcd was restored, restart all components, whose caches are stale. "
-        "At the next restore, take a backup first, and give etcdutl --bump-revision and --mark-compacted."
+    "no_evict_healthy": Advice(
+        "the node was alive, and the logs show no pause of a controller manager",
+        "find out what has set the taint, whether its watch of Leases has stalled, and whether the node's clock was set back",
     ),
-    "writes_are_explained": (
-        "Kubernetes' own controller, as kubeproof models it, does not send this write. If yours is customised or has other "
-        "feature gates, declare it with --custom-controller. If its cache may have been older, say so with --cache-lag. "
-        "Otherwise the controller or the model has a bug: report these lines."
+    "quota_never_exceeded": Advice(
+        "admission has accepted too much, and no audit log shows a recount of the quota that explains it",
+        "check that the ResourceQuota plugin is enabled on each API server",
     ),
-    "release_only_own": "client-go does not intend this. Update it in this component, or turn off ReleaseOnCancel.",
-    "lease_takeover_after_expiry": (
-        "client-go does not allow this. Give all candidates the same lease duration, and find out who has edited the Lease."
+    "revision_not_reused": Advice(
+        "the store has gone back to an earlier revision, as after a restore of etcd",
+        "restart all components, whose caches are stale. "
+        "At the next restore, take a backup first, and give etcdutl --bump-revision and --mark-compacted",
     ),
-    "lease_transitions_counted": "client-go does not allow this. Find out who else writes this Lease.",
-    "watch_makes_progress": (
-        "Kubernetes sets no deadline, but the clients of this watch act on a stale cache. Restart its API server."
+    "writes_are_explained": Advice(
+        "Kubernetes' own controller, as kubeproof models it, does not send this write",
+        "declare a customised controller or other feature gates with --custom-controller, and an older cache with --cache-lag. "
+        "Otherwise report these lines: the controller or the model has a bug",
     ),
-    "write_takes_effect": (
-        "Kubernetes allows this only if admission has changed the object. Look for MutatingAdmissionPolicies and admission "
-        "plugins, which the audit log does not name."
+    "release_only_own": Advice(
+        "the elector releases the Lease without checking that it still holds it",
+        "update the elector of this component, or turn off client-go's ReleaseOnCancel",
     ),
-    "generation_counts_changes": (
-        "Kubernetes does not allow this: controllers may ignore the change. Find out who writes to etcd without an API server."
+    "lease_takeover_after_expiry": Advice(
+        "the new holder has not waited for the Lease to expire",
+        "make each candidate wait for the same lease duration after the last renewal, or find out who has edited the Lease",
     ),
-    "last_finalizer_removes_successor": (
-        "Kubernetes does not intend this, but kube-apiserver has this race. Remove finalizers with an update that has the uid, "
-        "and not with a patch."
+    "lease_transitions_counted": Advice(
+        "the writer does not count as client-go does",
+        "raise leaseTransitions by one with each new holder, or find out who else writes this Lease",
     ),
-    "last_finalizer_ignores_version": (
-        "Kubernetes does not intend this, but kube-apiserver has this race. Do not rely on writes to a terminating object."
+    "watch_makes_progress": Advice(
+        "Kubernetes sets no deadline, but the clients of this watch act on a stale cache", "restart the API server of this watch"
     ),
-    "deletion_ignores_new_finalizer": (
-        "Kubernetes does not intend this, but kube-apiserver has this race (kubernetes#77988). Create objects with their "
-        "finalizers, or delete them with the precondition of a resourceVersion."
+    "write_takes_effect": Advice(
+        "only admission may change what was sent, and the audit log names no webhook",
+        "look for MutatingAdmissionPolicies and admission plugins, which it never names",
     ),
-    "namespace_selector_breaks_pages": (
-        "Kubernetes does not intend this, but kube-apiserver has this bug. Name the namespace in the path of the request."
+    "generation_counts_changes": Advice(
+        "an API server counts each change of a spec, and controllers may ignore one that is not counted",
+        "find out what writes to etcd without an API server",
     ),
+    "last_finalizer_removes_successor": Advice(_RACE, "remove finalizers with an update that has the uid, and not with a patch"),
+    "last_finalizer_ignores_version": Advice(_RACE, "do not rely on writes to a terminating object"),
+    "deletion_ignores_new_finalizer": Advice(
+        f"{_RACE} (kubernetes#77988)",
+        "create objects with their finalizers, or delete them with the precondition of a resourceVersion",
+    ),
+    "namespace_selector_breaks_pages": Advice("a known bug of kube-apiserver", "name the namespace in the path of the request"),
     "removal_is_requested": _SERVER,
-    "finalizers_delay_removal": (
-        "Kubernetes does not allow this. Add the audit logs of all API servers, which tell whether it is a known race. "
-        "If it is none, report it to the makers of the API server."
+    "finalizers_delay_removal": Advice(
+        "the logs show no known race of kube-apiserver that explains it",
+        "add the audit logs of all API servers. If they show none either, report it to the makers of the API server",
     ),
-    "requests_succeed": "Kubernetes does not allow this. Look in the server's log for the cause, which may be an old store.",
-    "no_unsafe_progress_request": "Kubernetes does not intend this. Update etcd to at least 3.4.31 or 3.5.13.",
+    "requests_succeed": Advice("no fault was active", "look in the server's log for the cause, which may be an old store"),
+    "no_unsafe_progress_request": Advice(
+        "this etcd may report progress before earlier events", "update etcd to at least 3.4.31 or 3.5.13"
+    ),
     "patch_keeps_other_fields": _SERVER,
-    "watch_starts_fresh": (
-        "Kubernetes does not allow this, but older releases start from their cache (kubernetes#114845). "
-        "List first, and watch from the version of the list."
+    "watch_starts_fresh": Advice(
+        "older releases start a watch from their cache (kubernetes#114845)", "list first, and watch from the version of the list"
     ),
-    "future_version_is_too_large": (
-        "Kubernetes does not allow this, but older releases pass on etcd's error (kubernetes#132374). Update the API server."
+    "future_version_is_too_large": Advice("older releases pass on etcd's error (kubernetes#132374)", "update the API server"),
+    "unique_cluster_ip": Advice(
+        "the address was allocated twice",
+        "first take a backup of both Services with `kubectl get -o yaml`. "
+        "If they still have the same address, create one of them again",
     ),
-    "unique_cluster_ip": (
-        "Kubernetes does not allow this. First take a backup of both Services with `kubectl get -o yaml`. "
-        "If they still have the same address, create one of them again."
+    "election_safety": Advice(
+        "the usual cause is --force-new-cluster or peers.json on one member while the others run",
+        "first take a backup of both sides: each may have writes that the other lacks. Only if their member lists "
+        "confirm the split, stop one side and add its members to the other again",
     ),
-    "election_safety": (
-        "Raft does not allow this in one cluster. The usual cause is --force-new-cluster or peers.json on one member while the "
-        "others run. First take a backup of both sides: each may have writes that the other lacks. Only if their member lists "
-        "confirm the split, stop one side and add its members to the other again."
+    "same_hash": Advice(
+        "the members have different data, and the one that reports it may be intact",
+        "first take a backup of each member. "
+        "Replace a member only if its hash differs from that of a majority: `etcdctl endpoint hashkv --cluster`",
     ),
-    "same_hash": (
-        "etcd does not allow this. First take a backup of each member: the one that reports it may be intact. "
-        "Replace a member only if its hash differs from that of a majority: `etcdctl endpoint hashkv --cluster`"
+    "vote_up_to_date": Advice(
+        "Raft does not allow this, since such a leader may lack committed entries",
+        "update etcd, and compare members with `etcdctl endpoint hashkv --cluster`",
     ),
-    "vote_up_to_date": "Raft does not allow this. Update etcd, and compare members with `etcdctl endpoint hashkv --cluster`.",
     "monotone_term": _DISK,
     "one_vote_per_term": _DISK,
     "durable_state": _DISK,
 }
-_FOR_ANY_USER = frozenset({"bind_within_capacity", "bind_to_existing_node", "write_takes_effect", "unique_cluster_ip"})
+_FOR_ANY_USER = frozenset({"write_takes_effect", "unique_cluster_ip"})
 """The advice on these needs no access to the control plane."""
-_OF_ANY_ELECTOR = frozenset({"one_active_leader", "release_only_own", "lease_takeover_after_expiry", "lease_transitions_counted"})
-"""These may also be about the user's own operators."""
+_OF_ANY_COMPONENT = frozenset(
+    {"one_active_leader", "release_only_own", "lease_takeover_after_expiry", "lease_transitions_counted"}
+    | {"bind_within_capacity", "bind_to_existing_node"}
+)
+"""These may also be about the user's own operators and schedulers."""
 
 
-def get_advice(property_: str, provider: str = "") -> str:
-    """Return the advice for the id of a violated property or a hazard. The control plane may be managed by a `provider`."""
+def get_advice(property_: str, provider: str = "", *, is_hazard: bool = False) -> Advice:
+    """Return the advice for the id of a violated property or a known flaw. The control plane may be managed by a `provider`."""
     if rule := load_all_rules().get(property_):
-        action = "Unless the component was changed on purpose, report these lines to its makers."
-        return f"Kubernetes does not allow this. Its guarantee: {rule.sentence} {rule.reason} {action} See {rule.source}"
-    advice = _ADVICE.get(property_, _WATCH if property_.startswith("watch_") else _STORE)
+        fix = f"correct the component that has made this write, or report it to its makers; see {rule.source}"
+        return Advice(f'it breaks the rule "{rule.sentence}"', fix)
+    table = _OF_HAZARDS if is_hazard else _ADVICE
+    advice = table.get(property_, _WATCH if property_.startswith("watch_") else _STORE)
     if not provider or property_ in _FOR_ANY_USER:
         return advice
-    if property_ in _OF_ANY_ELECTOR:
-        return f"{advice} If {provider} runs this component, send these lines to its support."
-    verdict, _, _ = advice.partition(". ")
-    return f"{verdict}. {provider} runs this control plane, so send these lines to its support."
+    if property_ in _OF_ANY_COMPONENT:
+        return advice._replace(fix=f"{advice.fix}. If {provider} runs this component, send these lines to its support")
+    return advice._replace(fix=f"send these lines to the support, since {provider} runs this control plane")
+
+
+def add_advice(finding: TraceFinding, provider: str) -> TraceFinding:
+    """Return a finding with a cause and a fix. Those that its rule has given stay."""
+    advice = get_advice(finding.code or finding.property, provider, is_hazard=finding.is_hazard)
+    return finding._replace(cause=finding.cause or advice.cause, advice=finding.advice or advice.fix)

@@ -293,4 +293,5 @@ def _build_violation(write: UnexplainedWrite, files: Sources, edges: Edges) -> T
     what = edges.qualify("no recent state of the objects leads the reference to this write", write.time)
     evidence = Evidence(write.file, write.line, what)
     objects = (write.request or write.reference,)
-    return TraceFinding(EXPLAINED.id, write.what, write.status, objects, step, [evidence], advice=get_advice(EXPLAINED.id))
+    cause, fix = get_advice(EXPLAINED.id)
+    return TraceFinding(EXPLAINED.id, write.what, write.status, objects, step, [evidence], advice=fix, cause=cause)

@@ -9,9 +9,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from kubeproof.conformance.run.format import CheckedTrace
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.format import CheckedTrace, Recap
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
+from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.systems.kubernetes.logs.advice import COORDINATED, add_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
 from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, coordinated, errors, faults, leases, starts, terms
@@ -37,7 +39,6 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.unplaced i
     doubt_unplaced,
     list_concerned,
 )
-from kubeproof.conformance.systems.kubernetes.logs.rules.elections import COORDINATED_ADVICE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 NEEDS = {
@@ -111,7 +112,9 @@ def add_ordinary_logs(
     # Either kind of log suffices to check a property, unless the other one has an obstacle.
     of_elections = {belief.last for lease in elections for belief in by_lease.get(lease, ())}
     account.findings[:0] = [
-        finding._replace(advice=COORDINATED_ADVICE if entry in of_elections else get_advice(finding.property, provider))
+        finding._replace(cause=COORDINATED.cause, advice=COORDINATED.fix)
+        if entry in of_elections
+        else add_advice(finding, provider)
         for entry, finding in outcomes.violations
     ]
     account.gaps += [Gap(GapKind.UNSETTLED, why, (id_,)) for id_, why in outcomes.doubts.items()]
@@ -124,11 +127,14 @@ def add_ordinary_logs(
     remarks = [*vacancies, *found.remarks, *[why for id_, why in reservations if id_ not in violated]]
     remarks += [f"{log.name} {LOSES_EVENTS}" for log in logs if any(entry.hint == LOSES_EVENTS for entry in log.entries)]
     if not violated:
-        remarks.insert(0, _quote_main_error(timeline, Severity.OUTAGE if account.checked else Severity.WARNING))
+        remarks.insert(0, Recap(_quote_main_error(timeline, Severity.OUTAGE if account.checked else Severity.WARNING)))
+    if any(finding.property == ONE_LEADER for _, finding in outcomes.violations):
+        remarks.append("only an audit log tells whether both leaders have written")
     if components.skipped:
         remarks.append(f"{format_count(components.skipped, 'line')} could not be used")
     lines = sum(entry.count for log in all_logs for entry in log.entries + log.errors) + components.skipped
-    return CheckedTrace(found.events + lines, account, remarks=remarks)
+    contents = f"{format_count(lines, 'line')} of {join_names(sorted(log.name for log in all_logs))}" if all_logs else ""
+    return CheckedTrace(found.events + lines, account, remarks=remarks, details=CheckDetails(contents=contents))
 
 
 def _quote_main_error(timeline: Timeline, least: Severity) -> str:

@@ -16,13 +16,14 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails, LeaseHolder
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.format import CheckedTrace, TraceFinding, cite_finding
+from kubeproof.conformance.run.format import CheckedTrace, Recap, TraceFinding, cite_finding
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.names import JOINED, join_names
 from kubeproof.conformance.run.verdict import shortened
-from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
+from kubeproof.conformance.systems.kubernetes.logs.advice import FORMER_LEADER, add_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Findings, LogFinding
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import (
     KEPT,
     OF_API_SERVERS,
@@ -41,6 +42,7 @@ from kubeproof.conformance.systems.kubernetes.logs.policy import suggest_policy_
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import TOLERATED, UNFENCED
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 ONLY_EVENTS = "Events name new leaders, but not when former ones stop: add the audit log, or the logs of the components"
 WITHOUT_WATCH = "without a recorded watch, invariants are checked only for the objects that the logs have"
@@ -96,8 +98,11 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     hazards = [
         PropertyViolation(
             finding.property,
-            f"{finding.message}. Kubernetes allows this: a former leader is still active",
+            finding.message,
             [*_locate(finding, files).evidence],
+            advice=FORMER_LEADER.fix,
+            cause=FORMER_LEADER.cause,
+            is_hazard=True,
         )
         for finding in controllers.excused
     ]
@@ -107,6 +112,8 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
         result = result._replace(remarks=[*result.remarks, WITHOUT_WATCH])
     return result._replace(
         details=CheckDetails(
+            contents=", and ".join(filter(None, (_describe_objects(checker), result.details.contents or ""))),
+            resources=_list_resources(checker),
             leaders=leaders,
             incident=timeline.build_incident(files.paths),
             comparisons={property_.id: checker.findings.checked.get(property_.id, 0) for property_ in counted},
@@ -114,6 +121,7 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
             provider=provider or UNSET,
             unconfirmed=unconfirmed,
             former_leaders=hazards,
+            warnings=[Evidence(*files.locate(place), what) for place, what in controllers.list_warnings()] or UNSET,
             cache_lag_s=controllers.lag_s if is_lag_assumed else None,
         ),
     )
@@ -129,9 +137,24 @@ def list_findings(checker: LogChecker, files: Sources, invariants: Sequence[str]
             continue
         guard = FailedGuard(*property_.guard) if property_.guard else None
         for finding in found[property_.id]:
-            advice = "" if finding.code in TOLERATED else get_advice(finding.code or finding.property, provider)
-            findings.append(_locate(finding, files)._replace(guard=guard, advice=finding.advice or advice))
+            located = _locate(finding, files)._replace(guard=guard)
+            findings.append(located if finding.code in TOLERATED else add_advice(located, provider))
     return findings + [_locate(finding, files) for name in invariants for finding in found[name]]
+
+
+def _list_resources(checker: LogChecker) -> list[str]:
+    """Return the resources of the history, those with most objects first."""
+    latest = checker.history.latest
+    return sorted((resource for resource in latest if latest[resource]), key=lambda resource: (-len(latest[resource]), resource))
+
+
+def _describe_objects(checker: LogChecker) -> str:
+    """Return what the history is about. A long one has forgotten the names of deleted objects."""
+    history = checker.history
+    names = _list_resources(checker)
+    if history.count < REMEMBERED and sum(map(len, history.latest.values())) <= JOINED:
+        names = [describe_named_object(resource, name) for resource in names for name in history.latest[resource]]
+    return f"{format_count(history.count, 'version')} of {shortened(join_names(names))}" if names else ""
 
 
 def _recognize_provider(checker: LogChecker) -> str:
@@ -227,7 +250,7 @@ def _describe_limits(checker: LogChecker, files: Sources) -> Iterator[str]:
         yield from obstacles
         for found in checker.findings.found.values():
             excused = [(each, each.excuse) for each in found if each.excuse and each.code != UNFENCED]
-            yield from [f"{cite_finding(_locate(finding, files))}: {excuse.effect}" for finding, excuse in excused[:1]]
+            yield from [Recap(f"{cite_finding(_locate(finding, files))}: {excuse.effect}") for finding, excuse in excused[:1]]
     if (skew_s := checker.history.clocks.shown_s) >= 1:
         yield f"clocks differ by at least {skew_s:,.1f} s, so times within {skew_s + CLOCKS_DIFFER_S:,.1f} s prove nothing"
     if late := checker.history.too_late:
@@ -239,5 +262,14 @@ def _locate(finding: LogFinding, files: Sources) -> TraceFinding:
     *earlier, last = [Evidence(*files.locate(place), what) for place, what in finding.evidence]
     step = None if files.are_several else last.line
     return Finding(
-        finding.property, finding.message, finding.code, finding.objects, step, [last, *earlier], excuse=finding.excuse
+        finding.property,
+        finding.message,
+        finding.code,
+        finding.objects,
+        step,
+        [last, *earlier],
+        advice=finding.advice,
+        excuse=finding.excuse,
+        cause=finding.cause,
+        is_hazard=finding.is_hazard,
     )

@@ -7,7 +7,7 @@ the clocks, or on a store that has lost nothing, and are withdrawn if later line
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Callable, Collection, Hashable
+from collections.abc import Callable, Collection, Hashable, Sequence
 from itertools import count
 from typing import NamedTuple, Protocol
 
@@ -39,6 +39,8 @@ Citation = tuple[int, str]
 """The place of a line, and what it says."""
 LogFinding = Finding[ObjectName, Citation]
 """The last line of its evidence completes it. Its code is the id of the hazard that fits it, if one does."""
+CiteHazard = Callable[[], Sequence[Citation]]
+"""Returns, after the last fact, the lines that show why Kubernetes allows a violation. Without any, it is no hazard."""
 
 
 def make_finding(id_: str, about: Named, reason: str, *evidence: Citation) -> LogFinding:
@@ -55,6 +57,15 @@ class _Pending(NamedTuple):
     number: int
     finding: LogFinding
     is_certain: Callable[[], bool]
+    cite_hazard: CiteHazard
+
+    def complete(self) -> LogFinding:
+        """Return the finding, as a hazard with further evidence if the logs have that."""
+        lines = dict(self.cite_hazard())
+        if not lines:
+            return self.finding
+        own = [(place, lines.pop(place, what)) for place, what in self.finding.evidence]
+        return self.finding._replace(evidence=[*lines.items(), *own], is_hazard=True)
 
 
 class Findings:
@@ -78,19 +89,25 @@ class Findings:
         self._numbers = count()
         self._groups: dict[Hashable, list[_Pending]] = defaultdict(list)
         self._full: dict[Hashable, str] = {}
-        self._suspected: deque[tuple[LogFinding, Callable[[], bool], str]] = deque()
+        self._suspected: deque[tuple[LogFinding, Callable[[], bool], str, CiteHazard]] = deque()
 
     def count(self, id_: str, comparisons: int = 1) -> None:
         """Record comparisons that could have failed."""
         self.checked[id_] += comparisons
 
     def report_violation(
-        self, id_: str, about: Named, reason: str, *evidence: Citation, is_certain: Callable[[], bool] = always
+        self,
+        id_: str,
+        about: Named,
+        reason: str,
+        *evidence: Citation,
+        is_certain: Callable[[], bool] = always,
+        cite_hazard: CiteHazard = tuple,
     ) -> None:
-        """Record a violation that no hazard can explain."""
-        self.add(make_finding(id_, about, reason, *evidence), is_certain)
+        """Record a violation that no known flaw can excuse."""
+        self.add(make_finding(id_, about, reason, *evidence), is_certain, cite_hazard)
 
-    def add(self, finding: LogFinding, is_certain: Callable[[], bool] = always) -> None:
+    def add(self, finding: LogFinding, is_certain: Callable[[], bool] = always, cite_hazard: CiteHazard = tuple) -> None:
         """Record a finding. It is withdrawn if later lines make `is_certain` false."""
         self.checked.setdefault(finding.property, 0)
         if not is_certain():
@@ -105,12 +122,19 @@ class Findings:
         if len(group) >= MAX_SUSPECTED and not group[0].is_certain():
             group[:] = [pending for pending in group if pending.is_certain()]
         if len(group) < MAX_SUSPECTED:
-            group.append(_Pending(next(self._numbers), finding, is_certain))
+            group.append(_Pending(next(self._numbers), finding, is_certain, cite_hazard))
         else:
             self._full[key] = finding.property
 
     def report_suspicion(
-        self, id_: str, about: Named, reason: str, *evidence: Citation, is_proven: Callable[[], bool], lacks: str
+        self,
+        id_: str,
+        about: Named,
+        reason: str,
+        *evidence: Citation,
+        is_proven: Callable[[], bool],
+        lacks: str,
+        cite_hazard: CiteHazard = tuple,
     ) -> None:
         """Record a violation that later lines may prove.
 
@@ -118,9 +142,9 @@ class Findings:
         """
         finding = make_finding(id_, about, reason, *evidence)
         if is_proven():
-            self.add(finding)
+            self.add(finding, cite_hazard=cite_hazard)
             return
-        self._suspected.append((finding, is_proven, lacks))
+        self._suspected.append((finding, is_proven, lacks, cite_hazard))
         if len(self._suspected) > MAX_SUSPECTED:
             self._decide_oldest_suspicion()
 
@@ -142,15 +166,15 @@ class Findings:
         groups = {key: [*filter(is_kept, group)][:KEPT] for key, group in self._groups.items()}
         self.overflowed += [id_ for key, id_ in self._full.items() if not groups[key]]
         self.found.clear()
-        for _, finding, _ in sorted(pending for group in groups.values() for pending in group):
-            self.found[finding.property].append(finding)
+        for kept in sorted(pending for group in groups.values() for pending in group):
+            self.found[kept.finding.property].append(kept.complete())
         # Each finding was a comparison, even where its rule has not counted one.
         for id_, found in self.found.items():
             self.checked[id_] = max(self.checked[id_], len(found))
 
     def _decide_oldest_suspicion(self) -> None:
-        finding, is_proven, lacks = self._suspected.popleft()
+        finding, is_proven, lacks, cite_hazard = self._suspected.popleft()
         if is_proven():
-            self.add(finding)
+            self.add(finding, cite_hazard=cite_hazard)
         else:
             self.obstacles.setdefault(finding.property, f"no {lacks} to tell whether {finding.message}")

@@ -9,8 +9,6 @@ from typing import NamedTuple
 
 ONE_LEADER = "one_active_leader"
 """The id of the property that both audit logs and the ordinary logs of components can violate."""
-HAZARDS = frozenset({ONE_LEADER, "bind_within_capacity", "bind_to_existing_node", "no_evict_healthy", "quota_never_exceeded"})
-"""Kubernetes does not guarantee these: a cluster can violate them although each component works as designed."""
 KEPT = 20
 """At most this many violations of a property are reported."""
 MAX_SUSPECTED = 1000

@@ -12,9 +12,10 @@ from functools import partial
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
-from kubeproof.conformance.systems.kubernetes.logs.facts.findings import always
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import always, make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Pod
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, Version
+from kubeproof.conformance.systems.kubernetes.logs.history.tallies import LONGEST_LAG_S
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
 ONCE = "bind_once"
@@ -152,14 +153,15 @@ class Bindings(Rule):
             life = versions[0].life
             deletion = versions[-1].write if life.removal else life.absence and life.absence.request
             if deletion and deletion.verb == "delete" and request.began - deletion.ended > CLOCKS_DIFFER_S:
-                self.violated(
+                finding = make_finding(
                     EXISTING,
                     binding,
                     f"pod {binding.name} is bound to {binding.node}, which was deleted",
                     (deletion.place, f"{binding.node} is deleted at {format_timestamp(deletion.ended)}"),
                     line,
-                    is_certain=partial(self.clocks.precedes, deletion, request),
                 )
+                may_be_cached = request.began - deletion.ended <= LONGEST_LAG_S
+                self.findings.add(finding._replace(is_hazard=may_be_cached), partial(self.clocks.precedes, deletion, request))
 
 
 def get_logged_node(version: Version) -> str | None:

@@ -1,17 +1,20 @@
 """Checks `bind_within_capacity` in logs: a binding does not make a node's pods request more than it can allocate.
 
-That happens, for example, while two schedulers are active. A ledger for each node (ledger.py) sums the requests of its pods.
+That is a hazard if the logs show two schedulers (rivals.py). A ledger for each node (ledger.py) sums the requests of its pods.
 The logs may lack a pod's deletion, so an excess is a violation only once they prove that enough of these pods were still there.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
+from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import TERMINAL, Node, Object, Pod
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, TERMINAL, Lease, Node, Object, Pod
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.ledger import Ledger
+from kubeproof.conformance.systems.kubernetes.logs.rules.rivals import Placement, cite_rival
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, format_amount, parse_amounts, take_maxima
 
@@ -25,7 +28,8 @@ class Capacity(Rule):
     counts such a pod only once it runs, and uses a node's largest size and a pod's smallest.
     """
 
-    resources = ("pods", "nodes")
+    resources = ("pods", "nodes", "leases")
+    on_heartbeat = ""
 
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
@@ -33,15 +37,34 @@ class Capacity(Rule):
         """By node, the most that it has had."""
         self._ledgers: dict[str, Ledger] = defaultdict(Ledger)
         self._nodes: dict[Life, str] = {}
+        self._holders: dict[str, str] = {}
+        """By the Lease of a scheduler, its last holder."""
+        self._pending: set[Life] = set()
+        self._takeovers: dict[Life, Citation] = {}
+        """By pod, the last change of such a holder while it was pending."""
 
     def changed(self, version: Version, known: Version | None) -> None:
         new = version.object
         if type(new) is Pod:
             if new.spec.node_name:
+                self._pending.discard(version.life)
                 self._take_pod(version, new, known.object if known is not None else None)
+            else:
+                self._pending.add(version.life)
+        elif type(new) is Lease and new.spec.holder_identity:
+            self._take_lease(version, new.spec.holder_identity)
         elif type(new) is Node and new.status.allocatable:
             allocatable = self._allocatable.setdefault(version.life.name[1:], {})
             allocatable |= take_maxima(allocatable, parse_amounts(new.status.allocatable))
+
+    def _take_lease(self, version: Version, holder: str) -> None:
+        lease = version.life.name
+        if "scheduler" not in lease or lease.startswith(IN_NODE_LEASES):
+            return
+        former = self._holders.get(lease, holder)
+        self._holders[lease] = holder
+        if former != holder:
+            self._takeovers |= dict.fromkeys(self._pending, (version.place, f"{holder} takes Lease {lease} from {former}"))
 
     def _take_pod(self, version: Version, new: Pod, old: Object | None) -> None:
         life = version.life
@@ -66,6 +89,8 @@ class Capacity(Rule):
                     self._check(version, node, requests)
 
     def retired(self, life: Life) -> None:
+        self._pending.discard(life)
+        self._takeovers.pop(life, None)
         if (node := self._nodes.pop(life, None)) is not None:
             self._ledgers[node].remove(life)
             if not self._ledgers[node].claims:
@@ -82,6 +107,12 @@ class Capacity(Rule):
         for resource in ledger.find_exceeded(requests, limits):
             total = ledger.totals[resource]
             proven = ledger.make_proven_sum(self.history, resource, version.at)
+            others = [
+                (Placement(claim.since, self._takeovers.get(life)), claim.amounts[resource])
+                for life, claim in ledger.claims.items()
+                if life is not version.life and claim.amounts.get(resource)
+            ]
+            own = Placement(version, self._takeovers.get(version.life))
             self.findings.report_suspicion(
                 ID,
                 version.life,
@@ -90,8 +121,20 @@ class Capacity(Rule):
                 *ledger.cite_users(resource, lambda claim: f"{claim.version.life.name} is on {node}"),
                 is_proven=lambda: proven() > limits[resource],  # noqa: B023 - the loop ends here
                 lacks="recorded watch of pods",
+                cite_hazard=partial(self._cite_rivals, own, others, total - limits[resource]),
             )
             return
+
+    def _cite_rivals(self, own: Placement, others: list[tuple[Placement, int]], excess: int) -> list[Citation]:
+        """Return the lines that show a second scheduler, if a pod would fit without what that one has placed."""
+        lines = []
+        for other, amount in reversed(others):
+            if cited := cite_rival(own, other, self.processes):
+                lines += cited
+                excess -= amount
+            if excess <= 0:
+                return lines
+        return []
 
     def _check_unlisted(self, version: Version, node: Version | None, requests: Amounts, limits: Amounts) -> None:
         """Suspect a pod that requests a resource which its node does not list.

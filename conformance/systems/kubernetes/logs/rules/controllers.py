@@ -16,7 +16,7 @@ from functools import cached_property, partial
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Outcome, Request
-from kubeproof.conformance.systems.kubernetes.logs.facts.findings import LogFinding, make_finding
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation, LogFinding, make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Pod
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED, ONE_LEADER, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
@@ -59,7 +59,12 @@ from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.rules.nodes import SUCCESSOR_EVICTED
 from kubeproof.conformance.systems.kubernetes.rules.ownership import SUCCESSOR_LOSES_TOKEN
-from kubeproof.conformance.systems.kubernetes.rules.placement import ZONE_LABEL_IGNORED, only_own_pods_are_bound
+from kubeproof.conformance.systems.kubernetes.rules.placement import (
+    FILTERS,
+    ZONE_LABEL_IGNORED,
+    only_own_pods_are_bound,
+    taints_are_tolerated,
+)
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, FORBIDDEN, RESPONSE, Rule
 from kubeproof.conformance.workers.pipeline import Consumer, fork_consumer
 
@@ -67,6 +72,7 @@ RENEW_DEADLINE_S = 10.0
 """A leader remains active for this long after its renewal has failed (--leader-elect-renew-deadline)."""
 COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
 NEAR_HANDOVER = "a former leader may still have been active, and may have made this write or confused its sender"
+MAY_BE_STALE = "only an audit log tells whether a stale cache or another client explains it"
 LOST_WRITES = "the store has lost writes"
 CODED_HAZARDS = ZONE_LABEL_IGNORED, SUCCESSOR_EVICTED, SUCCESSOR_LOSES_TOKEN, SHARED_PORTS_FREED
 """The code of a suspect says whether one of these has caused it."""
@@ -182,7 +188,7 @@ class Controllers(of_logs.Rule):
                 self._report(rule, tally, suspect)
             if max(len(tally.suspects), len(tally.doubtful)) >= MAX_SUSPECTED:
                 self.findings.overflowed.append(rule.id)
-            if why := self._find_lack(tally):
+            if why := self._find_lack(rule, tally):
                 self.unchecked[rule.id] = why
             else:
                 self.checked(rule.id)
@@ -203,6 +209,24 @@ class Controllers(of_logs.Rule):
     def filter(self) -> Filter:
         """What the audit logs may omit. It may be used only after the last fact."""
         return find_filter(self.audited, self.processes)
+
+    def list_warnings(self) -> list[Citation]:
+        """Return the writes that a reader would expect to be checked, each with why it was not."""
+        warnings = []
+        tallies = self._summary.tallies
+        for id_, tally in tallies.items():
+            if tally.unexplained and not self.findings.is_violated(id_):
+                place, sentence = tally.unexplained
+                warnings.append((place, f"{sentence}. That breaks {id_}, but {MAY_BE_STALE}"))
+        if taints_are_tolerated.id not in tallies:
+            return warnings
+        # An audit log that starts after its nodes is the normal case, unlike a watch of only a scheduler's pods.
+        lacks_nodes = not tallies[taints_are_tolerated.id].last and not self.audited.requested
+        lack = self.unchecked.get(taints_are_tolerated.id) if lacks_nodes else ""
+        for exemption, place in self._summary.bindings.items():
+            if why := exemption or lack:
+                warnings.append((place, f"bindings were not checked against taints and selectors: {why}"))
+        return warnings
 
     def has_skipped(self, rule: Rule) -> bool:
         """Whether the logs have a write that a rule is about, but lack what it needs."""
@@ -244,21 +268,25 @@ class Controllers(of_logs.Rule):
             self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=doubt))
         else:
             justifies = f"no state of the {suspect.lag_s:.0f} s before justifies this write; --cache-lag sets that time"
-            if rule is only_own_pods_are_bound:
+            if not suspect.time:
+                justifies = "no earlier state justifies this write"
+            elif rule is only_own_pods_are_bound:
                 justifies = "if kube-scheduler has a profile of that name, say so with --scheduler-profile"
             justifies = self.edges.qualify(justifies, suspect.time)
             self.violated(rule.id, suspect, suspect.sentence, *suspect.about, (suspect.place, justifies))
 
-    def _find_excuse(self, id_: str, suspect: Suspect, former_leaders: set[str]) -> LogFinding:
+    def _find_excuse(self, id_: str, suspect: Suspect, former_leaders: Mapping[str, Citation]) -> LogFinding:
         """Return the finding of a suspect, with an excuse if a former leader, a webhook or a known flaw has caused it."""
         involved = {self.processes.actors[actor].process for actor in (suspect.sender, *suspect.writers)}
-        handover = Handover(involved, former_leaders)
+        handover = Handover(involved, {*former_leaders})
         finding = match_former_leader(make_finding(id_, suspect, suspect.sentence, (suspect.place, "this write")), handover)
         if finding.excuse:
-            return finding
+            lines = dict(line for process, line in former_leaders.items() if process in involved)
+            last = suspect.place, lines.pop(suspect.place, "this write")
+            return finding._replace(evidence=[*lines.items(), last])
         return match_hazards(blame_webhooks(finding, suspect.webhooks), suspect.code, *CODED_HAZARDS)
 
-    def _find_doubt(self, suspect: Suspect, former_leaders: set[str]) -> str:
+    def _find_doubt(self, suspect: Suspect, former_leaders: Mapping[str, Citation]) -> str:
         """Return why the logs do not prove that a suspect is wrong, or ""."""
         if doubt := suspect.doubt or self._find_incomplete(suspect.kinds, suspect.first, suspect.last, suspect.scopes):
             return doubt
@@ -286,26 +314,31 @@ class Controllers(of_logs.Rule):
             return leases != {f"kube-system/{SCHEDULER}"}
         return self.processes.actors[sender].user != f"system:{SCHEDULER}"
 
-    def _list_former_leaders(self, suspect: Suspect) -> set[str]:
-        """Return the processes of a write's component that were active around its time, although they had lost their Lease."""
+    def _list_former_leaders(self, suspect: Suspect) -> dict[str, Citation]:
+        """Return the processes of a write's component that were active around its time without their Lease, each with a line."""
         margin = suspect.lag_s + CLOCKS_DIFFER_S
         component = _name_component(suspect)
         rejected = {
-            self.processes.actors[renewal.request.actor].process
+            self.processes.actors[renewal.request.actor].process: (
+                renewal.request.place,
+                "a former leader fails to renew its Lease",
+            )
             for renewal in self._rejected
             if renewal.name.endswith(component) and abs(suspect.time - renewal.ended) <= margin + RENEW_DEADLINE_S
         }
         return rejected | {
-            leader.process
+            leader.process: (min(leader.writes).place, f"{leader.process} writes while {leader.holder} holds the Lease")
             for leader in self.unfenced.values()
             if leader.lease.endswith(component) and min(leader.writes).time - margin <= suspect.time <= leader.latest + margin
         }
 
     def _may_hide_former_leader(self, suspect: Suspect) -> bool:
         """Whether a write follows a change of the leader, in logs that cannot tell the candidates apart."""
+        tenures = [tenure for tenure in self.tenures if tenure.lease.endswith(_name_component(suspect))]
+        if not suspect.time:  # A watch does not tell which leader has bound the other pods.
+            return suspect.has_bound_pods and len(tenures) > 1
         if ONE_LEADER not in self.findings.obstacles:
             return False
-        tenures = [tenure for tenure in self.tenures if tenure.lease.endswith(_name_component(suspect))]
         return any(0 <= suspect.time - tenure.first.time <= LONGEST_LAG_S for tenure in tenures[1:])
 
     def _find_incomplete(self, kinds: Set[str], first: int, last: int, scopes: Set[str] | None = None) -> str:
@@ -320,7 +353,7 @@ class Controllers(of_logs.Rule):
             return f"the times in the logs do not order the writes of {lacking}: add a recorded watch"
         return f"the logs lack writes of {lacking}: add the audit logs of all API servers, or a recorded watch"
 
-    def _find_lack(self, tally: Tally) -> str:
+    def _find_lack(self, rule: Rule, tally: Tally) -> str:
         """Return why a rule cannot be reported as holding, or ""."""
         if not self.history.has_lost_nothing():
             return LOST_WRITES
@@ -330,6 +363,8 @@ class Controllers(of_logs.Rule):
             return f"{count:,} {'write' if count == 1 else 'writes'} could not be checked: {why}"
         if self.history.count < 2:
             return TOO_FEW_VERSIONS
+        if not tally.last and rule in FILTERS and (exempt := [*filter(None, self._summary.bindings)]):
+            return exempt[0]
         if not tally.last:
             return "the logs have no write of the kind in question"
         return self._find_incomplete(tally.kinds, tally.first, tally.last)

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from functools import partial
 
+from kubeproof.conformance.systems.kubernetes.logs.advice import COORDINATED
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import (
     CLOCKS_DIFFER_S,
     Moment,
@@ -23,11 +24,6 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.processes import API_SE
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import ELECTION_S, Line, Tenure, Vacancy
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
-
-COORDINATED_ADVICE = (
-    "Coordinated leader election allows this, and two leaders with it: the API server compares the holder's renewTime with its "
-    "own clock. Check the holder's clock, and whether it was slow or paused, or turn off the gate CoordinatedLeaderElection."
-)
 
 
 class Elections(Rule):
@@ -172,8 +168,9 @@ class Elections(Rule):
                 (known.place, f"{old.holder_identity} renews it at {old.renew_time}"),
                 (version.place, f"{new.holder_identity} {takes} it at {new.renew_time}"),
             )
-            advice = COORDINATED_ADVICE if new.strategy else ""
-            self.findings.add(finding._replace(advice=advice), partial(self.clocks.is_within, duration_s, begin, end))
+            if new.strategy:
+                finding = finding._replace(cause=COORDINATED.cause, advice=COORDINATED.fix)
+            self.findings.add(finding, partial(self.clocks.is_within, duration_s, begin, end))
 
 
 def _keeps_renewal(old: LeaseSpec | None, new: LeaseSpec) -> bool:

@@ -2,7 +2,7 @@
 
 The taint unreachable:NoExecute evicts the node's pods. A controller manager that was paused can mistake its own pause for a
 failure of the nodes. This rule remembers each node's last two renewals, and compares them with the time at which the taint
-appears.
+appears. A violation is a hazard only if the Lease of the controller managers shows such a pause.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from functools import partial
 from msgspec import Struct
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Moment, measure_seconds_between
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, Lease, LeaseSpec, Node
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
@@ -23,6 +24,9 @@ UNREACHABLE = "node.kubernetes.io/unreachable"
 RENEWALS_PER_DURATION = 4
 """A kubelet renews its Lease so often within the Lease's duration (nodeLeaseRenewIntervalFraction)."""
 JITTER_S = 1
+MANAGERS_LEASE = "kube-system/kube-controller-manager"
+LONGEST_PAUSE_S = 300
+"""An interruption of that Lease explains taints for so long: a former leader may stay paused well after it was replaced."""
 
 
 def is_overdue(age_s: float, duration_s: int) -> bool:
@@ -43,6 +47,14 @@ class _Renewal(Struct, gc=False):
     lease: LeaseSpec
     at: Moment
 
+    def measure_age_s(self, time: str | None) -> float:
+        """Return how long before a time it was made, or 0 if that is unknown."""
+        return measure_seconds_between(self.lease.renew_time or "", time or "") or 0
+
+    def is_followed_by_pause(self, until: str | None) -> bool:
+        """Whether an elector has missed renewals up to a time. It sends several within half the duration of its Lease."""
+        return self.measure_age_s(until) > (self.lease.lease_duration_seconds or 0) / 2
+
 
 class Evictions(Rule):
     """A node is alive if it has renewed its Lease twice within the Lease's duration: one renewal may not have been observed yet.
@@ -59,6 +71,10 @@ class Evictions(Rule):
         self._tainted: set[str] = set()
         self._unknown: dict[str, _Heartbeat] = {}
         """The nodes whose state is unknown, and how they renewed their Leases when that was noted."""
+        self._of_manager: _Renewal | None = None
+        """The last renewal by a controller manager."""
+        self._after_pause: _Renewal | None = None
+        """The last of these that was overdue."""
 
     def changed(self, version: Version, _known: Version | None) -> None:
         new = version.object
@@ -66,6 +82,11 @@ class Evictions(Rule):
             if version.life.name.startswith(IN_NODE_LEASES):
                 renewal = _Renewal(version.fullest.place, new.spec, self.clocks.bound_change_time(version.write))
                 self._renewals[version.life.name].append(renewal)
+            elif version.life.name == MANAGERS_LEASE:
+                renewal = _Renewal(version.fullest.place, new.spec, self.clocks.bound_change_time(version.write))
+                if self._of_manager and self._of_manager.is_followed_by_pause(new.spec.renew_time):
+                    self._after_pause = renewal
+                self._of_manager = renewal
         elif type(new) is Node:
             self._take_node(version, new)
 
@@ -102,6 +123,14 @@ class Evictions(Rule):
             return _Heartbeat.SILENT
         return _Heartbeat.OVERDUE if is_overdue(last_age_s, duration_s) else _Heartbeat.PUNCTUAL
 
+    def _cite_pause(self, time: str | None) -> list[Citation]:
+        """Return the line which shows that a controller manager was interrupted at a time or shortly before, if any."""
+        if self._of_manager and self._of_manager.is_followed_by_pause(time):
+            return [(self._of_manager.place, "the controller manager renews its Lease, and then pauses")]
+        if self._after_pause and self._after_pause.measure_age_s(time) <= LONGEST_PAUSE_S:
+            return [(self._after_pause.place, "the Lease of the controller managers is renewed after a pause")]
+        return []
+
     def _check(self, name: str, version: Version, time: str | None) -> None:
         renewals = self._renewals.get(IN_NODE_LEASES + name, deque())
         if len(renewals) < 2:
@@ -123,4 +152,5 @@ class Evictions(Rule):
                 (latest.place, f"{name} renews its Lease again"),
                 (version.place, f"{name} gets the taint at {time}"),
                 is_certain=partial(self.clocks.is_within, seconds, renewal.at, self.clocks.bound_change_time(version.write)),
+                cite_hazard=self._cite_pause(time).copy,
             )

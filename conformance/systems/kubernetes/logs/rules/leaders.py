@@ -15,6 +15,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import LeaseSpec, describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Role
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
@@ -37,6 +38,32 @@ class Candidates(Rule):
 
     For a process with several Leases, holding any of them suffices: no log tells which one guards a write.
     """
+
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self._claims: dict[tuple[str, str], int] = {}
+        """By Lease and process, the place of its first update that has failed."""
+
+    def note_claim(self, outcome: Outcome) -> None:
+        """Record a failed update of a Lease. A former leader sends one when it resumes, even if the logs lack its tenure."""
+        if (
+            outcome.resource == "leases"
+            and outcome.result in (facts.CONFLICT, facts.UNKNOWN)
+            and outcome.request.verb == "update"
+        ):
+            self._claims.setdefault((outcome.name, self.processes.actors[outcome.request.actor].process), outcome.request.place)
+
+    def cite_former_tenure(self, write: Request, lease: str) -> list[Citation]:
+        """Return a line which shows that the sender of a write is a former leader, and not one that ignores the election."""
+        process = self.processes.actors[write.actor].process
+        role = self.processes.find_role(write.actor, lease)
+        names = {process, *(role.identities if role else ())}
+        for tenure in reversed(self.tenures):
+            if tenure.lease == lease and tenure.holder in names and tenure.first.time <= write.ended:
+                return [(tenure.last.place, f"{tenure.holder} is still leader")]
+        if place := self._claims.get((lease, process)):
+            return [(place, f"{process} fails to update the Lease")]
+        return []
 
     def note_holder(self, role: Role) -> None:
         """Record that a process has written while it held its Lease. That counts as a check only if it has a rival."""
@@ -97,6 +124,7 @@ class Leaders(Candidates):
 
     def responded(self, outcome: Outcome, _window: Window) -> None:
         request = outcome.request
+        self.note_claim(outcome)
         if outcome.result in facts.SUCCESSES and outcome.resource not in UNGUARDED and self.processes.roles(request.actor):
             what = describe_named_object(outcome.resource, outcome.name)
             self._check(_Write(request, f"binds pod {outcome.name}" if outcome.node else phrase_write(request.verb, what)))
@@ -159,6 +187,7 @@ class Leaders(Candidates):
                     (lease.place, f"{holder} holds the Lease at resourceVersion {lease.at}"),
                     (request.place, f"{actor} {write.what} after that"),
                     is_certain=partial(self.clocks.confirms, window),
+                    cite_hazard=partial(self.cite_former_tenure, request, lease.life.name),
                 )
 
     def _find_foreign_tenure(self, role: Role, request: Request, first: int, last: int | None) -> Version | None:

@@ -102,6 +102,7 @@ class Renewals(Candidates):
             self._check(version.write, version.life.resource, version.life.name)
 
     def responded(self, outcome: Outcome, _window: Window) -> None:
+        self.note_claim(outcome)
         if outcome.result in facts.SUCCESSES and outcome.resource not in UNGUARDED:
             self._check(outcome.request, outcome.resource, outcome.name, outcome.subresource)
 
@@ -131,6 +132,7 @@ class Renewals(Candidates):
             (updates.last.place, f"only {holder} updates it up to {format_timestamp(updates.last.ended)}"),
             (write.place, f"{actor} {what} at {format_timestamp(write.ended)}"),
             is_certain=always if is_ordered else partial(self.clocks.precedes, updates.first, write, is_trusting=True),
+            cite_hazard=partial(self.cite_former_tenure, write, lease),
         )
 
     def _find_foreign_updates(self, role: Role, write: Request) -> _Updates | None:

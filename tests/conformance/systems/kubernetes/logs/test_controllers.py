@@ -152,7 +152,9 @@ def test_the_write_of_a_former_leader_is_a_hazard():
     assert [each.property for each in found.violations] == ["one_active_leader"]
     [hazard] = found.details["former_leaders"]
     assert hazard["property"] == "fast_disks"
-    assert "Kubernetes allows this" in hazard["message"]
+    assert hazard["is_hazard"]
+    assert "a former leader was still active" in hazard["cause"]
+    assert any("writes while two holds the Lease" in line["what"] for line in hazard["evidence"])
     assert "former leader" in found.not_judged["fast_disks"]
 
 

@@ -44,7 +44,7 @@ def test_a_handover_is_no_violation_and_no_vacancy(tmp_path, pattern):
 def test_two_leaders_are_found(tmp_path, pattern, violated):
     [violation] = check(tmp_path, "clock_behind", pattern).details.violations
     assert violation.property == violated
-    assert "Check the holder's clock" in violation.advice
+    assert "check the holder's clock" in violation.advice
 
 
 @pytest.mark.parametrize(

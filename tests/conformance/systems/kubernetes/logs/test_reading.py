@@ -29,7 +29,7 @@ from tests.conformance.systems.kubernetes.logs.test_exports import SOUND
 from tests.timing import expire_after
 
 BEGIN = datetime(2025, 12, 22, 18, 30, tzinfo=UTC)
-TWO_LEADERS = r"\S*cp-a.* believes that it holds Lease kube-system/kcm for at least 15.0 s after .*cp-b"
+TWO_LEADERS = r"\S*cp-a.* believes it is leader 15.0 s after .*cp-b"
 
 
 def at(second):
@@ -349,7 +349,7 @@ def test_lines_pasted_to_an_audit_log_are_read(tmp_path, monkeypatch, content, i
     with open(tmp_path / "all") as file:
         monkeypatch.setattr("sys.stdin", file)
         result = check_file("-" if is_piped else file.name, None, Limits())
-    assert "believes that it holds Lease kube-system/kcm for at least 15.0 s after" in result.message
+    assert "believes it is leader 15.0 s after" in result.message
     assert result.details["properties"]["cas_no_lost_update"] == "holds"
     lines = content.splitlines()
     assert all("lease" in lines[each["line"] - 1] for each in result.details["violations"][0]["evidence"])

@@ -171,11 +171,11 @@ def check_lease(beliefs: Sequence[Belief], outcomes: Outcomes, audited: tuple[fl
         successor = "another process of this name" if next_.name == former.name else next_.name
         outcomes.report_violation(
             ONE_LEADER,
-            f"{former.name} believes that it holds Lease {former.lease} for at least {seconds:.1f} s "
-            f"after {successor} has acquired it; only an audit log tells whether both have written",
-            (former.first, f"{former.name} is leader"),
+            f"{former.name} believes it is leader {seconds:.1f} s after {successor} has taken over",
+            (former.first, f"{former.name} holds Lease {former.lease}"),
             (next_.first, f"{next_.name} acquires the Lease"),
             (former.last, f"{former.name} {'steps down' if former.last.kind in _ENDS else 'is still leader'}"),
+            hazard=f"{former.name} was paused or stalled, and Kubernetes has no fencing",
         )
 
 

@@ -34,9 +34,12 @@ class Outcomes:
     violations: list[tuple[Entry, TraceFinding]] = field(default_factory=list)
     suspects: list[tuple[Entry, str]] = field(default_factory=list)
 
-    def report_violation(self, id_: str, reason: str, *lines: tuple[Entry, str]) -> None:
-        """Note a violation, which the last of the lines completes."""
+    def report_violation(self, id_: str, reason: str, *lines: tuple[Entry, str], hazard: str = "") -> None:
+        """Note a violation, which the last of the lines completes. A `hazard` is a cause that Kubernetes allows."""
         self.checked.add(id_)
         evidence = [entry.to_evidence(what) for entry, what in (lines[-1], *lines[:-1])]
         last = lines[-1][0]
-        self.violations.append((last, Finding(id_, reason, objects=(last.log.name,), evidence=evidence)))
+        finding: TraceFinding = Finding(
+            id_, reason, objects=(last.log.name,), evidence=evidence, cause=hazard, is_hazard=bool(hazard)
+        )
+        self.violations.append((last, finding))

@@ -1,0 +1,201 @@
+"""The traces of other schedulers and controllers, and the evidence that makes a violation a hazard."""
+
+import json
+
+import pytest
+
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.commands.check.hazards import is_hazard
+from kubeproof.conformance.run.limits import Limits
+from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, pod_spec, time
+
+AUDIT = ("audit.log",)
+WATCH = ("watches.ndjson",)
+BOTH = AUDIT + WATCH
+TAINTED = {"taints": [{"key": "reserved", "effect": "NoSchedule"}]}
+CAPACITY = "bind_within_capacity"
+TERM = {"topologyKey": "zone", "labelSelector": {"matchLabels": {"app": "web"}}}
+APART = {"affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [TERM]}}}
+
+
+def start(**spec):
+    logs = Logs()
+    logs.write("admin", "nodes", "/n", metadata={"labels": {"zone": "a"}}, spec=spec, status={"allocatable": {"cpu": "1"}})
+    return logs
+
+
+def create(logs, name, cpu="100m", **spec):
+    logs.write("admin", "pods", f"team/{name}", metadata={"labels": {"app": "web"}}, spec=pod_spec(cpu, **spec), status={})
+
+
+def place(logs, name, cpu="100m", user="packer", **spec):
+    create(logs, name, cpu, **spec)
+    logs.bind(user, f"team/{name}", "n")
+    return logs
+
+
+def list_events(logs):
+    """Return the changes as one watch."""
+    kinds = {"a1/nodes": "Node", "a1/pods": "Pod"}
+    return [
+        {"type": line["type"], "object": {"apiVersion": "v1", "kind": kinds[line["stream"]]} | line["object"]}
+        for line in logs.watches
+        if line["stream"] in kinds and line.get("type") in ("ADDED", "MODIFIED")
+    ]
+
+
+@pytest.fixture
+def check(tmp_path):
+    def check_logs(logs, form, *profiles):
+        if isinstance(form, tuple):
+            logs.bookmarks()
+            path = logs.save(tmp_path, form)
+        else:
+            path = tmp_path / "trace.json"
+            lines = [event if form == "events" else event["object"] for event in list_events(logs)]
+            path.write_text("".join(json.dumps(line) + "\n" for line in lines))
+        return check_file(str(path), None, Limits(), scheduler_profiles=profiles)
+
+    return check_logs
+
+
+@pytest.mark.parametrize("form", ["objects", "events", WATCH], ids=str)
+@pytest.mark.parametrize(
+    ("node", "pod", "violated"),
+    [
+        (TAINTED, {}, "taints_are_tolerated"),
+        ({"unschedulable": True}, {}, "taints_are_tolerated"),
+        ({}, {"nodeSelector": {"zone": "b"}}, "nodes_are_selected"),
+        ({}, APART, "anti_affinity_is_kept"),
+    ],
+)
+def test_a_watch_proves_a_wrong_binding(check, form, node, pod, violated):
+    result = check(place(place(start(**node), "a", **pod), "b", **pod), form)
+    assert result.property == violated
+    assert "Node n" in result.details.violations[0].evidence[1].what
+
+
+@pytest.mark.parametrize("form", ["objects", "events", WATCH], ids=str)
+def test_a_right_binding_is_checked(check, form):
+    result = check(place(start(**TAINTED), "a", tolerations=[{"key": "reserved", "operator": "Exists"}]), form)
+    assert result.details.properties["taints_are_tolerated"] == "holds"
+    assert not result.details.warnings
+
+
+@pytest.mark.parametrize("form", ["objects", WATCH, BOTH], ids=str)
+def test_another_scheduler_is_checked_if_it_is_named(check, form):
+    logs = place(start(**TAINTED), "a", schedulerName="packer")
+    unnamed = check(logs, form)
+    assert unnamed.verdict == "holds"
+    assert "--scheduler-profile packer" in unnamed.details.not_judged["taints_are_tolerated"]
+    [warning] = unnamed.details.warnings
+    assert "not checked against taints and selectors" in warning.what
+    named = check(logs, form, "packer")
+    assert named.property == "taints_are_tolerated"
+    assert "packer binds" in named.message
+
+
+def test_a_watch_without_nodes_says_that_it_lacks_them(check):
+    [warning] = check(place(Logs(), "a"), "objects").details.warnings
+    assert "taints and selectors" in warning.what
+    assert "list of all nodes" in warning.what
+
+
+def test_a_binding_that_only_a_stale_cache_justifies_is_named(check):
+    logs = start()
+    logs.write("admin", "nodes", "/n", spec=TAINTED, status={})
+    result = check(place(logs, "a"), "objects")
+    assert result.verdict == "holds"
+    [warning] = result.details.warnings
+    assert warning.line == 4
+    assert "taints_are_tolerated" in warning.what
+
+
+def test_the_surplus_pod_of_an_unknown_sender_is_named(check):
+    logs = Logs()
+    logs.write("admin", "replicasets", "team/web", spec={"replicas": 1, "selector": {}, "template": {}}, status={})
+    uid = logs.objects["replicasets", "team/web"]["metadata"]["uid"]
+    owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": uid, "controller": True}
+    for name in "team/a", "team/b":
+        logs.write("toy", "pods", name, metadata={"ownerReferences": [owner]}, spec=pod_spec())
+    details = check(logs, WATCH).details
+    assert "no audit log tells who has written" in details.not_judged["replicas_not_exceeded"]
+    assert any("at most 1 active pods, got 2" in warning.what for warning in details.warnings)
+
+
+def cite(result, property_):
+    [violation] = [each for each in result.details.violations if each.property == property_]
+    return "\n".join(line.what for line in violation.evidence)
+
+
+@pytest.mark.parametrize("form", ["objects", WATCH, BOTH], ids=str)
+def test_one_scheduler_has_no_excuse(check, form):
+    result = check(place(place(start(), "a", "600m"), "b", "600m"), form)
+    assert result.property == CAPACITY
+    assert not is_hazard(result, CAPACITY)
+    assert "no second scheduler" in result.details.violations[0].cause
+
+
+@pytest.mark.parametrize(("cpu", "pause_s", "is_excused"), [("600m", 0, True), ("600m", 600, False), ("2", 0, False)])
+def test_a_second_scheduler_excuses_only_what_it_explains(check, cpu, pause_s, is_excused):
+    logs = place(start(), "a", "600m", "spreader")
+    logs.now += pause_s
+    result = check(place(logs, "b", cpu), BOTH)
+    assert is_hazard(result, CAPACITY) == is_excused
+    assert ("spreader binds team/a" in cite(result, CAPACITY)) == is_excused
+
+
+def test_a_watch_shows_two_schedulers_by_their_names(check):
+    result = check(place(place(start(), "a", "600m", schedulerName="spreader"), "b", "600m"), WATCH)
+    assert is_hazard(result, CAPACITY)
+    assert "team/a is bound by spreader" in cite(result, CAPACITY)
+
+
+@pytest.mark.parametrize("is_pending", [True, False])
+def test_a_takeover_excuses_only_pods_that_were_pending(check, is_pending):
+    logs = start()
+    logs.lease("first", LEASE, "one", 5)
+    if not is_pending:
+        logs.lease("second", LEASE, "two", 5)
+    create(logs, "b", "600m")
+    logs.lease("second", LEASE, "two", 5)
+    place(logs, "a", "600m").bind("first", "team/b", "n")
+    result = check(logs, WATCH)
+    assert is_hazard(result, CAPACITY) == is_pending
+    assert ("two takes Lease" in cite(result, CAPACITY)) == is_pending
+
+
+@pytest.mark.parametrize(("pause_s", "is_excused"), [(0, True), (600, False)])
+def test_only_a_recently_deleted_node_can_be_cached(check, pause_s, is_excused):
+    logs = start()
+    logs.delete("admin", "nodes", "/n")
+    logs.now += pause_s
+    result = check(place(logs, "a"), BOTH)
+    assert result.property == "bind_to_existing_node"
+    assert is_hazard(result, result.property) == is_excused
+
+
+@pytest.mark.parametrize("was_leader", [True, False])
+def test_only_a_former_leader_is_excused_for_its_write(check, was_leader):
+    logs = start()
+    if was_leader:
+        logs.lease("scheduler-1", LEASE, "one", 5)
+    logs.lease("scheduler-2", LEASE, "two", 5)
+    logs.read("scheduler-1", "leases", LEASE)
+    place(logs, "a", user="scheduler-1").lease("scheduler-2", LEASE, "two", 5)
+    result = check(logs, AUDIT)
+    assert result.property == "one_active_leader"
+    assert is_hazard(result, result.property) == was_leader
+
+
+@pytest.mark.parametrize("is_paused", [True, False])
+def test_only_a_paused_manager_is_excused_for_a_taint(check, is_paused):
+    logs = start()
+    logs.lease("manager", "kube-system/kube-controller-manager", "one", 15 if is_paused else 120)
+    for _ in range(2):
+        logs.lease("kubelet", "kube-node-lease/n", "n", 40)
+    taint = {"key": "node.kubernetes.io/unreachable", "effect": "NoExecute", "timeAdded": time(logs.now)}
+    logs.write("manager", "nodes", "/n", spec={"taints": [taint]})
+    result = check(logs, BOTH)
+    assert is_hazard(result, "no_evict_healthy") == is_paused
+    assert ("pauses" in cite(result, "no_evict_healthy")) == is_paused
