@@ -40,10 +40,12 @@ SOURCE = re.compile(rb"^# Source: *(\S.*?)\r?$", re.MULTILINE)
 """`helm template` writes this before each document."""
 JSON = re.compile(rb'\s*(?:\{\s*["}]|\[)')
 TEMPLATE = re.compile(rb"^[^#\n]*\{\{")
+TAB = re.compile(rb" *\t")
 DEPTH_MAX = 200
 REMEMBERED_BYTES_MAX = 1 << 20
 TOO_DEEP = "expected objects, got too deeply nested values"
 UNRENDERED = "expected manifests, got a template: give the output of `helm template`"
+TABBED = "expected spaces in the indentation, got a tab, which YAML forbids"
 _DECODER = json.JSONDecoder()
 _BETWEEN = re.compile(r"[\s,:]*")
 _SPACE = re.compile(r"\s*")
@@ -222,6 +224,8 @@ def _parse_yaml(path: str, first_line: int, part: bytes) -> Iterator[Document]:
     except NotYaml as error:
         if template := _find_template_near(part, error.line):
             raise InvalidInput(path, first_line + template - 1, UNRENDERED) from None
+        if error.line and any(map(TAB.match, part.splitlines()[error.line - 1 : error.line])):
+            raise InvalidInput(path, first_line + error.line - 1, TABBED) from None
         # The name of an unknown anchor may be a password that starts with *.
         problem = "unknown anchor; a text that starts with * needs quotes" if "unknown anchor" in error.problem else error.problem
         raise InvalidInput(path, error.line and first_line + error.line - 1, f"expected JSON or YAML: {problem}") from None
