@@ -29,7 +29,7 @@ from kubeproof.conformance.manifests.reading import Inputs, decode_rendered
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.manifests import BaseDetails, Place
+from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestWarning
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result
@@ -90,7 +90,7 @@ class Base:
         """The changed applications that were checked."""
         self.unchecked: list[str] = []
         """The changed applications and objects that neither side can check, each with the reason."""
-        self.warnings: list[Place] = []
+        self.warnings: list[ManifestWarning] = []
         """The warnings of the applications that have no result."""
         self.gaps: list[Gap] = []
         """The gaps that belong to no application."""
@@ -196,7 +196,9 @@ class Base:
         for name, old in removed.items():
             if is_accepted(old, WITHDRAWN, accepted):
                 continue
-            warning = Place(f"the change removes the application {name}", old.owner.origin.file if old.owner else name, None)
+            warning = ManifestWarning(
+                f"the change removes the application {name}", old.owner.origin.file if old.owner else name, None
+            )
             if self._forbids_removal:
                 advice = advise_acceptance(WITHDRAWN, refer_to_application(old))
                 account.gaps.append(Gap(GapKind.UNREAD, f"{warning.what}. {advice}"))

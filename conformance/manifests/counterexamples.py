@@ -166,9 +166,11 @@ class _Replay:
         reconciling = self._search.reconciling
         group = tuple([workload.ref for workload in world.group.workloads])
         obstacles = dict.fromkeys(self.narration.list_obstacles(reconciling, workloads or group))
+        violation = violation._replace(evidence=tuple(obstacles))
+        causes = self._search.judge.list_causes(state, self._search.stages[self._stage], violation, workloads)
         return Counterexample(
             self._event,
-            violation._replace(evidence=tuple(obstacles)),
+            violation,
             workloads,
             group,
             self._start,
@@ -176,6 +178,7 @@ class _Replay:
             (*self.narration.list_blocked(reconciling), *self._search.moves[self._stage].list_rejected(state)),
             loop,
             digests=tuple(sorted(world.templates.digests.items())),
+            causes=tuple(dict.fromkeys(causes)),
             webhooks=tuple(
                 [(ref, name) for ref, name, service in world.group.webhooks if world.endpoints.is_down(state, service)]
             ),

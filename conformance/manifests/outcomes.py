@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import Literal, NamedTuple
 
-from kubeproof.conformance.manifests.causes import CAUSE_PREFIX
+from kubeproof.conformance.manifests.causes import CAUSE_PREFIX, Cause
 from kubeproof.conformance.manifests.cluster.obstacles import Obstacle
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.findings import Finding
@@ -165,6 +165,8 @@ class Counterexample:
     """The configuration and name of each webhook that no pod serves in the last state."""
     digests: tuple[tuple[str, str], ...] = field(default=(), compare=False)
     """The digests of the pod templates, from which the names in the steps derive."""
+    causes: tuple[Cause, ...] = field(default=(), compare=False)
+    """Why pods or evictions wait in the last state, or which field is wrong."""
 
     @classmethod
     def from_violation(cls, event: str, violation: Violation) -> Counterexample:

@@ -14,7 +14,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 
-from kubeproof.conformance.manifests.causes import Cause, Reason
+from kubeproof.conformance.manifests.causes import Cause, Reason, decode_cause
 from kubeproof.conformance.manifests.cluster.obstacles import find_failing_probe
 from kubeproof.conformance.manifests.cluster.webhooks import REPORT_POD
 from kubeproof.conformance.manifests.cluster.workloads import ROLLING, Workload, get_pod_template
@@ -244,6 +244,21 @@ class PropertyChecker:
             yield from found.values()
         if self._invariants:
             yield from self._check_invariants(state, self._invariants, is_converged=True)
+
+    def list_causes(self, state: State, stage: Stage, violation: Violation, workloads: Collection[Ref]) -> Iterator[Cause]:
+        """Yield the causes of a violation, and then what else stops the pods of its workloads, such as a budget's replacement."""
+        if cause := decode_cause(violation.code):
+            yield cause
+        pods = self._world.hosts.list_pods(state)
+        for number, own in enumerate(self._reconciling.group_by_workload(pods)):
+            if self._group.workloads[number].ref not in workloads:
+                continue
+            if violation.property in WITH_CAUSES:
+                for found, causes in self._check_workload(state, stage, number, own, pods):
+                    if found.property == violation.property:
+                        yield from causes
+            if violation.property == "drain_ends" or violation.evidence:
+                yield from self._diagnosis.diagnose_rollout(state, number, own)
 
     def _check_workload(self, state: State, stage: Stage, number: int, own: Pods, pods: Pods) -> Iterator[Diagnosed]:
         workload = self._group.workloads[number]

@@ -11,7 +11,7 @@ on. A *saved* object is one from a dump of a live cluster.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from kubeproof.conformance.manifests.accepted import (
@@ -30,13 +30,15 @@ from kubeproof.conformance.manifests.changing import (
     keeps_replicas,
     merge_workloads,
 )
+from kubeproof.conformance.manifests.citing import WrittenField
 from kubeproof.conformance.manifests.cluster.needs import validate_needs
 from kubeproof.conformance.manifests.left_out import describe, find_unaccepted, report_left_out
 from kubeproof.conformance.manifests.problem import Change
 from kubeproof.conformance.manifests.replacements import replace_by_hand, require_accepted
-from kubeproof.conformance.manifests.review import review
-from kubeproof.conformance.manifests.risks import Risk
+from kubeproof.conformance.manifests.review import Review, review
+from kubeproof.conformance.manifests.risks import Effect, Risk
 from kubeproof.conformance.manifests.settings import Settings
+from kubeproof.conformance.manifests.slips import find_slips
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import is_real, read_release
@@ -66,7 +68,6 @@ from kubeproof.conformance.systems.kubernetes.invariants.static import (
 from kubeproof.conformance.systems.kubernetes.manifests.releases import find_unmodelled, validate_unread
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
-from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 NAMED_MAX = 5
@@ -118,6 +119,9 @@ class Inputs:
     inherited: Collection[Hashable] = ()
     """The keys of the risks, and the owners that are left out, which the deployed version has equally."""
     has_invented_nodes: bool = False
+    cluster_assumption: str = ""
+    """The one of `assumptions` that counts the invented nodes."""
+    node_size: str | None = None
     has_workloads: bool = True
     changed: Collection[Ref] = ()
     """The objects that are written otherwise than in the deployed version."""
@@ -241,6 +245,7 @@ def read_inputs(
     left_out += find_unmodelled(decoder)
     left_out += find_unmodelled(old_decoder)
     limits.check()
+    sentences: list[str] = []
     if has_workloads and not has_nodes:
         machines, sentences = generate_nodes(nodes, [*find_demanding(old, new)])
         shared = [*machines, *shared]
@@ -259,6 +264,9 @@ def read_inputs(
     current = review(versions[0] if deployed else None, versions[1], deployer, decoder, is_external, unscaled)
     former = review(versions[0], versions[0], deployer, decoder, is_external, formerly_unscaled)
     assumptions += current.assumptions
+    slips = [*_select_slips(find_slips(versions[1], objects), current, is_external)]
+    if left_out or not has_workloads:  # A selector may be meant for the pods that are not explored.
+        slips = [slip._replace(effect=Effect.REMARK) for slip in slips]
     written = {ref: manifest.value for ref, manifest in decoder.given}
     deployed_as = {ref: manifest.value for ref, manifest in old_decoder.given}
     changed = {ref for ref in written | deployed_as if written.get(ref) != deployed_as.get(ref)}
@@ -266,7 +274,7 @@ def read_inputs(
         tuple(admission.strip_addresses(found.value) for found in objects),
         tuple(admission.strip_addresses(found.value) for found in (*shared, *old)) if deployed else None,
         {found.ref: found.origin for found in (*old, *new) if found.origin},
-        (*assumptions, *_summarize_assumed(added), *_note_missing_kinds([*old, *new]), *_note_empty_selectors(objects)),
+        (*assumptions, *_summarize_assumed(added), *_note_missing_kinds([*old, *new])),
         (*_list_omitted(decoder), *map(describe, left_out)),
         tuple(accepted),
         change=current.change,
@@ -275,9 +283,11 @@ def read_inputs(
         left_out=tuple(left_out),
         notes=tuple(f"{found.ref} {text}" for found, text in find_strategy_conflicts(*versions)),
         deployer=deployer,
-        risks=(*current.risks, *replaced),
-        inherited={*[risk.key for risk in former.risks], *(written.keys() - changed)},
+        risks=(*current.risks, *replaced, *slips),
+        inherited={*[risk.key for risk in (*former.risks, *find_slips(versions[0], old))], *(written.keys() - changed)},
         has_invented_nodes=not has_nodes,
+        cluster_assumption=sentences[0] if sentences else "",
+        node_size=nodes.size,
         has_workloads=has_workloads,
         changed=changed,
         given=decoder.given,
@@ -419,20 +429,16 @@ def _note_missing_kinds(objects: Sequence[Found]) -> Iterator[str]:
             yield f"the cluster has no {' and no '.join(missing)}, since the dump has none"
 
 
-def _note_empty_selectors(objects: Sequence[Found]) -> Iterator[str]:
-    """Yield a note for each Service or budget that selects no pod. With a misspelt selector, nothing could violate it."""
-    labels: dict[str, list[Mapping[str, str]]] = {}
-    for found in objects:
-        if template := find_pod_template(found.value):
-            labels.setdefault(found.ref.namespace, []).append(template.get("metadata", {}).get("labels", {}))
-    for found in objects:
-        selector = found.value.get("spec", {}).get("selector")
-        if found.is_saved or not (found.kind.name == "PodDisruptionBudget" or (found.kind.name == "Service" and selector)):
+def _select_slips(slips: Iterable[Risk], known: Review, is_external: Callable[[Ref, Ref], bool]) -> Iterator[Risk]:
+    """Yield the slips that the review has not reported, and whose targets the user has not declared as external."""
+    locations = {risk.location for risk in known.risks}
+    missing = {entry.reference.target for entry in known.change.missing}
+    for slip in slips:
+        field = slip.location
+        if isinstance(field, WrittenField) and locations & {field, field._replace(keys=field.keys[:2])}:
             continue
-        if found.kind.name == "Service":  # Controllers add labels to pods, such as the name of a pod of a StatefulSet.
-            selector = {"matchLabels": {key: value for key, value in selector.items() if "statefulset.kubernetes.io/" not in key}}
-        if not any(map(selector_of(selector).matches, labels.get(found.ref.namespace, ()))):
-            yield f"{found.origin}: {found.ref} selects no pod in the namespace {found.ref.namespace} of these manifests"
+        if not (slip.target and (slip.target in missing or is_external(slip.target, slip.ref))):
+            yield slip
 
 
 def _list_omitted(decoder: Decoder) -> Iterator[str]:

@@ -123,7 +123,7 @@ def _is_alike(one: Ref, other: Ref) -> bool:
 
 
 def _make_risk(user: Found, target: Ref) -> Risk:
-    location = locate(user.origin, "spec", *next(_find_paths(user.value["spec"], target.name), ()))
+    location = locate(user.origin, "spec", *next(find_naming_paths(user.value["spec"], target.name), ()))
     text = f"{target} may not exist: the change starts to use it, and neither version has it"
     risk = Risk(user.ref, location, text, "absent", Effect.WARNING, target=target, accepted_as=EXTERNAL)
     if user.kind.name == AUTOSCALER:
@@ -131,7 +131,7 @@ def _make_risk(user: Found, target: Ref) -> Risk:
     return risk
 
 
-def _find_paths(value: object, name: str) -> Iterator[tuple[Key, ...]]:
+def find_naming_paths(value: object, name: str) -> Iterator[tuple[Key, ...]]:
     """Yield the paths of the fields that refer to a name. The `name` of a list's element only names that element."""
     for keys, child in walk(value):
         if child == name and (str(keys[-1]).endswith("Name") or (keys[-1] == "name" and isinstance(keys[-2], str))):

@@ -10,7 +10,10 @@ from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
+from msgspec import structs
+
 from kubeproof.conformance.manifests.accepted import ANNOTATION, UNMODELLED, WITHDRAWN, format_entry
+from kubeproof.conformance.manifests.citing import WrittenField, cite
 from kubeproof.conformance.manifests.left_out import NAMED_MAX, list_event_names
 from kubeproof.conformance.manifests.outcomes import Outcome
 from kubeproof.conformance.manifests.properties import PROPERTIES
@@ -18,6 +21,7 @@ from kubeproof.conformance.manifests.traffic import HAZARDS
 from kubeproof.conformance.manifests.wiring import WIRING
 from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Location, Origin
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
@@ -52,7 +56,7 @@ class Risk(NamedTuple):
     """Something in the object `ref` on which some properties depend in the given `events`, or in all if there are none."""
 
     ref: Ref
-    location: Location | None
+    location: Location | WrittenField | None
     text: str
     code: Hashable
     """Tells it from the other risks of its objects."""
@@ -65,7 +69,7 @@ class Risk(NamedTuple):
     is_of_guess: bool = False
     """Whether the explored objects may not be the deployed ones. Then nothing holds, even if the base has this risk, too."""
     fix: str = ""
-    """What removes a fact, unless its text says so."""
+    """What removes a fact or a warning, unless its text says so."""
 
     @property
     def key(self) -> Hashable:
@@ -81,26 +85,40 @@ class Risk(NamedTuple):
         """Return its location, with a title."""
         if self.location is None:
             return Place(what, "", None)
-        return Place(what, *self.location)
+        return Place(what, self.location.file, self.location.line)
+
+    def cite(self, what: str, application: Application | None) -> Place:
+        """Return the line to change, with a title, and quoted if it has a known field."""
+        cited = cite(self.location, application) if isinstance(self.location, WrittenField) else None
+        return structs.replace(cited, what=what) if cited else self.make_place(what)
 
     def __str__(self) -> str:
         where = f"{self.location.file}:{self.location.line}: " if self.location else ""
         return f"{where}{self.ref}: {self.text}"
 
 
-def locate(origin: Origin | None, *keys: Key) -> Location | None:
-    """Return the file and line of a field."""
-    return Location(origin.file, origin.find_line(*keys)) if origin else None
+def locate(origin: Origin | None, *keys: Key) -> WrittenField | None:
+    """Return a field of an object, if that is in the input."""
+    return WrittenField(origin, keys) if origin else None
 
 
 def make_fact(
-    property_: str, ref: Ref, location: Location | None, text: str, code: Hashable, target: Ref | None = None, *, fix: str = ""
+    property_: str,
+    ref: Ref,
+    location: Location | WrittenField | None,
+    text: str,
+    code: Hashable,
+    target: Ref | None = None,
+    *,
+    fix: str = "",
 ) -> Risk:
     """Return a certain fact that violates a property."""
     return Risk(ref, location, text, code, Effect.FACT, (property_,), target=target, fix=fix)
 
 
-def make_withdrawal(ref: Ref, location: Location | None, action: str, code: Hashable, target: Ref | None = None) -> Risk:
+def make_withdrawal(
+    ref: Ref, location: Location | WrittenField | None, action: str, code: Hashable, target: Ref | None = None
+) -> Risk:
     """Return the warning for what a change takes away. The `action` starts with a verb."""
     return Risk(ref, location, f"the change {action}", code, Effect.WARNING, target=target, accepted_as=WITHDRAWN)
 
@@ -119,7 +137,9 @@ def report_risks(outcome: Outcome, risks: Iterable[Risk], forbidden: Collection[
             relevant.append(risk)
             names += affected
     if relevant:
-        yield Gap(GapKind.UNREAD, _explain(relevant), tuple(dict.fromkeys(names)), relevant[0].location)
+        first = relevant[0].location
+        place = Location(first.file, first.line) if first else None
+        yield Gap(GapKind.UNREAD, _explain(relevant), tuple(dict.fromkeys(names)), place)
 
 
 def _explain(risks: Sequence[Risk]) -> str:

@@ -8,6 +8,7 @@ The conditions of autoscalers are those of pkg/controller/podautoscaler.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from kubeproof.conformance.manifests.causes import Cause, Reason
@@ -64,9 +65,9 @@ def build_counterexamples(inventory: Inventory, event: str, checks: Sequence[Che
     """Yield a counterexample for each check that has failed."""
     for name, subject, workloads, defect in checks:
         if defect:
-            code = Cause(Reason.FIELD, defect.field).code
-            violation: Violation = Finding(name, f"{subject} {defect.problem}", code, (subject,), advice=defect.advice)
-            yield build_static_counterexample(inventory, event, violation, workloads)
+            cause = Cause(Reason.FIELD, defect.field)
+            violation: Violation = Finding(name, f"{subject} {defect.problem}", cause.code, (subject,), advice=defect.advice)
+            yield replace(build_static_counterexample(inventory, event, violation, workloads), causes=(cause,))
 
 
 def check_wiring(inventory: Inventory) -> Iterator[Check]:

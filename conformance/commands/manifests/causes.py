@@ -1,18 +1,17 @@
-"""Groups the violations of `kubeproof manifests` by their cause, for the terminal, annotations and SARIF.
+"""Groups the violations of `kubeproof manifests` by their cause.
 
 One budget that allows no eviction violates two properties in two events, in each environment that has it. Two violations of a
-workload have one cause if they have the same steps or the same fix. Two workloads have one cause if their violations read the
-same without names and numbers. Likewise, a reason for `unknown` or `invalid` stands once for all its events and applications.
+workload have one cause if they have the same steps, line or fix. Two workloads have one cause if their violations have the same
+traits. Likewise, a reason for `unknown` or `invalid` stands once for all its events and applications.
 """
 
 from __future__ import annotations
 
-import re
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestViolation, Place
+from kubeproof.conformance.run.details.manifests import BaseDetails, Brief, ManifestsDetails, ManifestViolation, ManifestWarning
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 
@@ -28,9 +27,10 @@ class Symptom(NamedTuple):
         return self.result.get_details(ManifestsDetails).event
 
     @property
-    def place(self) -> Place | None:
-        """The changed line if one is known, and otherwise the workload."""
-        return self.violation.change or next(iter(self.violation.places), None)
+    def brief(self) -> Brief:
+        """The short form of the violation."""
+        violation = self.violation
+        return violation.brief or Brief(violation.message, violation.ending, [], None, [])
 
 
 class Cause(NamedTuple):
@@ -82,14 +82,10 @@ def find_obstacles(results: Iterable[Result]) -> list[Obstacle]:
     return sorted(obstacles.values(), key=lambda obstacle: obstacle.summary.verdict is Verdict.UNKNOWN)
 
 
-def find_warnings(results: Iterable[Result]) -> dict[Place, Result]:
-    """Return each warning of some results once, with the first result that has it."""
-    warnings: dict[Place, Result] = {}
-    for result in results:
-        if isinstance(result.details, ManifestsDetails | BaseDetails):
-            for place in result.details.warnings:
-                warnings.setdefault(place, result)
-    return warnings
+def find_warnings(results: Iterable[Result]) -> list[ManifestWarning]:
+    """Return each warning of some results once."""
+    details = [result.details for result in results if isinstance(result.details, ManifestsDetails | BaseDetails)]
+    return [*dict.fromkeys(warning for each in details for warning in each.warnings)]
 
 
 def find_causes(results: Iterable[Result]) -> list[Cause]:
@@ -102,7 +98,7 @@ def find_causes(results: Iterable[Result]) -> list[Cause]:
     causes: dict[Hashable, Cause] = {}
     for symptoms in by_workload.values():
         for related in _connect(symptoms):
-            key = frozenset(map(_generalize, Cause([related]).violations))
+            key = frozenset((each.violation.property, *each.brief.traits) for each in related)
             causes.setdefault(key, Cause([])).workloads.append(related)
     return [*causes.values()]
 
@@ -126,18 +122,8 @@ def _list_traits(symptom: Symptom) -> Iterator[Hashable]:
     if violation.suggestions:
         yield violation.suggestions[0].what
     else:
-        yield violation.property, violation.object
+        yield violation.property, violation.object, None if violation.steps else violation.message
     if violation.change:
         yield violation.change
-
-
-def _generalize(violation: ManifestViolation) -> tuple[str, str]:
-    """Return what a violation says and advises, without the names of its objects and without numbers."""
-    text = violation.message
-    if violation.suggestions:  # The first remedy removes the cause, and further ones only make up for its side effects.
-        text += "; " + violation.suggestions[0].what.partition("; ")[0]
-    for title in filter(None, [violation.object, *[place.what for place in violation.places]]):
-        name = re.split("[ /]", title)[-1]
-        kind = title.partition(" ")[0]
-        text = re.sub(rf"{re.escape(kind)} (\S+/)?{re.escape(name)}(?![\w.-])|pod (\S+/)?{re.escape(name)}-\w+", "", text)
-    return violation.property, re.sub(r"\d+( ready)?( pods?)?", "", text)
+    if symptom.brief.place and symptom.brief.place.quote:
+        yield symptom.brief.place

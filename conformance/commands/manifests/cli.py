@@ -1,8 +1,6 @@
 """`kubeproof manifests`: explores what a rollout, a drain or a lost zone can do to the workloads of a chart or of YAML files.
 
-This module combines the options with the repository's configuration, and prints a result for each event, followed by the notes
-and patches that the events share. The search starts in
-conformance/manifests/checking.py.
+This module combines the options with the repository's configuration. The search starts in conformance/manifests/checking.py.
 """
 
 from __future__ import annotations
@@ -106,4 +104,4 @@ def manifests(out: Path | None, jobs: int | None, cluster: Cluster | None, repor
         return check_manifests(options, execution, invariants, accepted, limits)
 
     found = collect_results(options.subject, explore_events, report.make_limits())
-    return report.end(report.take(job.run(Limits()), job.present) for job in generate_event_jobs(found, options.subject))
+    return report.end(report.take(job.run(Limits()), job.present) for job in generate_event_jobs(found))

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
-from kubeproof.conformance.commands.manifests.causes import find_causes, find_obstacles
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.commands.manifests.presenter import ManifestsPresenter
 from kubeproof.conformance.commands.options import list_assignments
@@ -76,18 +75,10 @@ def collect_results(subject: str, check: Callable[[Limits], list[Result]], limit
         return [report_gap(subject, "manifests", Gap(GapKind.INTERNAL_ERROR, report_internal_error(error)))]
 
 
-def generate_event_jobs(results: Sequence[Result], subject: str = "") -> Iterator[Job]:
-    """Yield a job that prints each result. Results name their application unless it is `subject`, which the user has typed."""
-    causes = find_causes(results)
-    obstacles = find_obstacles(results)
+def generate_event_jobs(results: Sequence[Result]) -> Iterator[Job]:
+    """Yield a job that presents each result."""
     for result in results:
-        present = partial(
-            ManifestsPresenter,
-            is_named=result.subject != subject,
-            causes=causes,
-            obstacles=obstacles,
-        )
-        yield Job("manifests", result.subject, partial(lambda known, *_: known, result), present)
+        yield Job("manifests", result.subject, partial(lambda known, *_: known, result), ManifestsPresenter)
 
 
 def _make_counter(execution: Execution) -> Callable[[int, int], None]:

@@ -35,7 +35,7 @@ def locate_result(result: Result, place: Place | None = None) -> Location:
 
 def _list_candidates(result: Result, named: Location, place: Place) -> Iterator[Location]:
     yield named
-    if place.what:  # The manifests came through a pipe or from a command.
+    if place.what or place.source:  # The manifests came through a pipe or from a command.
         kind, _, name = place.what.partition(" ")
         yield from _find_object(kind, name.rpartition("/")[2], place.source)
     if error := result.input_error:

@@ -1,40 +1,25 @@
-"""Presents the results of `kubeproof manifests`. text.py has their wording, and causes.py what several of them share."""
+"""Presents the results of `kubeproof manifests`. problems.py tells what is wrong, and text.py what has passed, and how far."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import Self
 
-from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
-from kubeproof.conformance.commands.manifests.text import (
-    choose_heading,
-    explain_missing_hazards,
-    format_closing_notes,
-    format_events,
-    format_manifests_result,
-    format_patches,
-    format_title,
-    list_other_workloads,
-)
-from kubeproof.conformance.report.annotations import Annotation, annotate_violation
+from kubeproof.conformance.commands.manifests import problems, text
+from kubeproof.conformance.commands.manifests.causes import find_causes, find_obstacles, find_warnings
+from kubeproof.conformance.commands.manifests.patches import format_best_patches, note_other_patches
+from kubeproof.conformance.report.diagnosis import Diagnosis, Problem
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.presenter import AnyPresenter, Presenter
-from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Place
-from kubeproof.conformance.run.verdict import Details, Verdict
+from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestViolation
+from kubeproof.conformance.run.properties import list_violated
+from kubeproof.conformance.run.verdict import Details, Result
 
 
 @dataclass
 class ManifestsPresenter(Presenter[Details]):
     """One event of an application, the comparison with a base, or an input that cannot be read."""
-
-    is_named: bool = False
-    """Whether the heading names the application."""
-    causes: Sequence[Cause] | None = None
-    """These and the obstacles are those of all results that are printed together with this one."""
-    obstacles: Sequence[Obstacle] = ()
-
-    template = "commands/manifests/section.html"
-    shares_causes = True
 
     @property
     def event(self) -> ManifestsDetails | None:
@@ -42,12 +27,16 @@ class ManifestsPresenter(Presenter[Details]):
         return self.details if isinstance(self.details, ManifestsDetails) else None
 
     @property
-    def heading(self) -> Heading:
-        return choose_heading(self.result)
+    def hazard_ids(self) -> Sequence[str]:
+        return [*(self.event.hazards or ())] if self.event else ()
+
+    @property
+    def has_only_forbidden_hazards(self) -> bool:
+        return problems.are_hazards(list_violated(self.result))
 
     @property
     def title(self) -> str:
-        return format_title(self.result)
+        return ": ".join(filter(None, (self.result.subject, self.event.event if self.event else "")))
 
     @property
     def page_title(self) -> str:
@@ -63,46 +52,35 @@ class ManifestsPresenter(Presenter[Details]):
             return None
         return self.event.counterexample or None
 
-    def format_text(self) -> list[str]:
-        return format_manifests_result(self.result, is_named=self.is_named, causes=self.causes, obstacles=self.obstacles)
-
-    def format_alone(self) -> list[str]:
-        return [*format_manifests_result(self.result), *format_closing_notes([self.result]), *format_patches([self.result])]
-
-    def list_explanations(self) -> Sequence[str]:
-        return explain_missing_hazards(self.event) if self.event else ()
-
-    def list_annotations(self) -> list[Annotation]:
-        violations = self.violations
-        if self.result.verdict is Verdict.VIOLATED and violations and all(violation.file for violation in violations):
-            return [_annotate(Symptom(self.result, violation)) for violation in violations]
-        return super().list_annotations()
+    def diagnose(self) -> Diagnosis:
+        return self.diagnose_together([self], is_named=False)
 
     @classmethod
-    def merge_annotations(cls, failed: Sequence[AnyPresenter]) -> list[Annotation]:
-        """Return one annotation for each cause."""
-        results = [presenter.result for presenter in failed]
-        merged = []
-        for cause in find_causes(results):
-            annotation = _annotate(cause.first)
-            story = [*[f"{other.property}: {other.message}" for other in cause.violations[1:]], *annotation.story]
-            story += [*format_events(cause), *[f"the same happens to: {other}" for other in list_other_workloads(cause)]]
-            merged.append(annotation._replace(story=story, events=cause.events))
-        return merged + [Annotation(cls(obstacle.summary), events=obstacle.events) for obstacle in find_obstacles(results)]
+    def diagnose_together(cls, presenters: Sequence[Self], *, is_named: bool) -> Diagnosis:
+        results = [presenter.result for presenter in presenters]
+        causes = find_causes(results)
+        found = [
+            *[problems.describe_cause(cause, is_named=is_named) for cause in causes],
+            *presenters[0].describe_obstacles(results, is_named=is_named),
+            *problems.describe_hazards(results),
+            *problems.describe_warnings(find_warnings(results)),
+        ]
+        comparison = tuple(text.state_comparison(results))
+        is_only_compared = not found and all(isinstance(result.details, BaseDetails) for result in results)
+        return Diagnosis(
+            problems=tuple(found),
+            passed=comparison if is_only_compared else tuple(text.list_passed(results, is_named=is_named, is_brief=bool(found))),
+            scope=(*(() if is_only_compared else comparison), *text.list_scope(results, is_brief=bool(causes))),
+            notes=(note_other_patches(causes), *text.list_notes(results)),
+            counts=tuple(text.list_counts(results)),
+            patch=format_best_patches(causes),
+            heading=Heading.SKIPPED if is_only_compared else Heading.HOLDS,
+        )
 
-    def list_warnings(self) -> Sequence[Place]:
-        return [*find_warnings([self.result])]
-
-    def locate(self, place: Place | None = None) -> tuple[str, int]:
-        from kubeproof.conformance.commands.manifests.places import locate_result
-
-        return locate_result(self.result, place)
-
-
-def _annotate(symptom: Symptom) -> Annotation:
-    violation = symptom.violation
-    presenter = ManifestsPresenter(symptom.result)
-    story = [item.what for item in violation.evidence if item.line is None]
-    story += [f"fix: {suggestion.what}" for suggestion in violation.suggestions or ()]
-    story += [f"fix: {violation.advice}"] if violation.advice else []
-    return annotate_violation(presenter, violation.property, violation.message, story, symptom.place)
+    def describe_obstacles(self, results: Sequence[Result], *, is_named: bool) -> list[Problem]:
+        """Return a problem for each reason why something is undecided in the results of this presenter's command."""
+        found = []
+        for obstacle in find_obstacles(results):
+            [problem] = Presenter[Details](obstacle.summary, given_limits=self.given_limits).list_problems()
+            found.append(problems.add_extent(problem, obstacle, is_named=is_named))
+        return found

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, name_application
 
 CLAIMS = {
     "available": "Services keep a ready pod",
@@ -22,23 +22,18 @@ CLAIMS = {
 }
 """What it means that a property holds."""
 OCCASIONS = {
-    "install": "during the installation",
-    "rollout": "during a rollout",
-    "next_rollout": "during the rollout after this change",
-    "bad_rollout": "during a rollout whose pods never become ready",
-    "drain": "if any one node is drained",
-    "upgrade": "while the nodes are drained one by one",
-    "node_loss": "if any one node fails",
-    "zone_loss": "if any one zone fails",
-    "scale": "while autoscalers scale",
-    "failover": "if the leading scheduler or controller manager crashes",
+    "install": "the installation",
+    "rollout": "a rollout",
+    "next_rollout": "the rollout after this change",
+    "bad_rollout": "a rollout whose pods never become ready",
+    "drain": "a drain",
+    "upgrade": "a node upgrade",
+    "node_loss": "the loss of a node",
+    "zone_loss": "the loss of a zone",
+    "scale": "autoscaling",
+    "failover": "a failover of the scheduler or controller manager",
 }
-"""What happens in an event."""
-
-
-def state_claims(properties: Iterable[str]) -> str:
-    """Return in a few words what some properties guarantee."""
-    return "; ".join(CLAIMS[name] for name in properties if name in CLAIMS)
+"""What happens in an event. Helm's users would take a bare `upgrade` for that of their release."""
 
 
 def join_claims(properties: Iterable[str]) -> str:
@@ -52,6 +47,17 @@ def name_claims(properties: Collection[str]) -> str:
     return join_claims(properties) + (f" ({ids})" if ids else "")
 
 
-def name_event(event: str) -> str:
-    """Return the name of an event. Helm's users would take a bare `upgrade` for that of their release."""
-    return "upgrade (of the nodes)" if event == "upgrade" else event
+def name_occasions(events: Iterable[str]) -> str:
+    """Return some events as words that can follow "during"."""
+    return join_with_and(OCCASIONS.get(event, event) for event in events)
+
+
+def name_few(names: Iterable[str]) -> str:
+    """Return one or two names, or the first of more."""
+    first, *others = dict.fromkeys(names)
+    return join_with_and([first, *others] if len(others) < 2 else [first, format_count(len(others), "other")])
+
+
+def name_applications(subjects: Iterable[str]) -> str:
+    """Return the same for the subjects of results."""
+    return name_few(map(name_application, subjects))

@@ -12,7 +12,7 @@ from collections.abc import Collection, Hashable, Iterator, Sequence
 from kubeproof.conformance.manifests.accepted import LEFT_OUT, advise_acceptance
 from kubeproof.conformance.manifests.cluster.webhooks import find_fail_closed
 from kubeproof.conformance.manifests.incidents.inherited import Inheritance
-from kubeproof.conformance.manifests.incidents.narratives import abbreviate_names, format_ref
+from kubeproof.conformance.manifests.incidents.narratives import abbreviate_names
 from kubeproof.conformance.manifests.left_out import depends_on, find_unaccepted, report_left_out
 from kubeproof.conformance.manifests.outcomes import Counterexample, Outcome, Violation
 from kubeproof.conformance.manifests.properties import OF_CONVERGED_STATES, PROPERTIES
@@ -90,7 +90,15 @@ def build_account(
     return account
 
 
-def _describe_acceptance(subject: Ref | None, reason: str) -> str:
+def list_accepted_properties(account: Account) -> list[str]:
+    """Return the properties that are outside the claim because of an acceptance, and for no other reason."""
+    reasons = {
+        _describe_acceptance(next(iter(each.objects), None), each.excuse.effect) for each in account.findings if each.excuse
+    }
+    return [name for name, reason in account.outside.items() if reason in reasons]
+
+
+def _describe_acceptance(subject: object, reason: str) -> str:
     """Return why a property has no verdict. It names the object, since another one may violate the property."""
     violation = f"its violation for {subject}" if subject else "its violation"
     return f"{violation} is accepted: {reason}"
@@ -142,7 +150,7 @@ def list_open_risks(inputs: Inputs, event: str, inherited: Collection[Hashable])
 
 
 def _account_for_facts(outcome: Outcome, inputs: Inputs, inherited: Collection[Hashable]) -> Account:
-    """Return the findings for the certain facts. The evidence of each is its place."""
+    """Return the findings for the certain facts. The evidence of each is its risk."""
     account = Account()
     for risk in inputs.risks:
         if risk.effect is not Effect.FACT:
@@ -152,7 +160,7 @@ def _account_for_facts(outcome: Outcome, inputs: Inputs, inherited: Collection[H
             name,
             f"{risk.ref}: {risk.text}",
             objects=risk.objects,
-            evidence=[risk.make_place(format_ref(risk.ref))],
+            evidence=[risk],
             advice=risk.fix,
         )
         reasons = [inputs.find_acceptance_reason(given, outcome.event, risk.objects) for given in (name, risk.accepted_as)]

@@ -17,6 +17,9 @@ from difflib import SequenceMatcher
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from msgspec import UNSET
+
+from kubeproof.conformance.manifests.citing import WrittenField, cite
 from kubeproof.conformance.manifests.incidents.narratives import format_ref
 from kubeproof.conformance.manifests.reading import POLICY_KINDS, Inputs
 from kubeproof.conformance.manifests.risks import FACTS
@@ -115,7 +118,8 @@ def _locate(violation: ManifestViolation, fields: Sequence[_Field], lines: Seque
     origin = inputs.origins[field.ref]
     what = " of ".join(filter(None, [".".join(map(str, field.keys)), format_ref(field.ref)]))
     if not origin.is_rendered and (field.keys or field.value is not None):
-        return Place(what, origin.file, origin.find_line(*field.keys), origin.foreign_source)
+        cited = cite(WrittenField(origin, field.keys), inputs.application)
+        return Place(what, origin.file, origin.find_line(*field.keys), origin.foreign_source, cited.quote if cited else UNSET)
     if field.keys:
         templates = {other.file for other in inputs.origins.values() if other.source} - {origin.file}
         lines = [line for line in lines if line.file not in templates] or lines

@@ -53,7 +53,7 @@ _STATES = {
 def describe_incident(counterexample: Counterexample, places: Sequence[Place]) -> ManifestViolation:
     """Return a counterexample as it stands under `violations` in a result."""
     violation = counterexample.violation
-    start, steps = _skip_installation(counterexample)
+    start, steps = skip_installation(counterexample)
     placements = [start, *[step.placement for step in steps]]
     texts = [*map(narrate_step, steps)]
     first = _describe_start(start, counterexample.workloads, is_at_minimum=counterexample.is_at_minimum)
@@ -185,7 +185,7 @@ def _describe_failure(writes: Sequence[Write]) -> str:
     return f"{_format_short(first)} fails" + (f": {abbreviate_names([node.name for node in others])}" if others else "")
 
 
-def _skip_installation(counterexample: Counterexample) -> tuple[Placement, Sequence[Step]]:
+def skip_installation(counterexample: Counterexample) -> tuple[Placement, Sequence[Step]]:
     """Return where the event starts, and its steps. The installation is told only if the violation happens in it."""
     steps = counterexample.steps
     count = next((at for at, step in enumerate(steps) if step.stage != INSTALL), len(steps))

@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json, Re
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
 from kubeproof.impl.apiserver.patches.merge import merged
 
-VERBATIM = ("assumptions_made", "assumptions_of_search", "counterexample")
+VERBATIM = ("assumptions_made", "assumptions_of_search", "main_assumptions", "counterexample")
 """The fields of a result that say what stands for what, or name a file."""
 
 

@@ -13,9 +13,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from zlib import crc32
 
-from msgspec import UNSET
+from msgspec import UNSET, structs
 
 from kubeproof.conformance.manifests.accepted import LEFT_OUT, Acceptance, format_entry
+from kubeproof.conformance.manifests.caveats import EVEN_LOAD
 from kubeproof.conformance.manifests.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
 from kubeproof.conformance.manifests.explorer import Explorer
 from kubeproof.conformance.manifests.fields.rejections import VALIDATED
@@ -23,9 +24,12 @@ from kubeproof.conformance.manifests.incidents import runs
 from kubeproof.conformance.manifests.incidents.accounts import (
     build_account,
     find_user_reason,
+    list_accepted_properties,
     list_concerned,
     list_open_risks,
 )
+from kubeproof.conformance.manifests.incidents.briefs import summarize_counterexample, summarize_fact
+from kubeproof.conformance.manifests.incidents.change_remedies import advise_on_change
 from kubeproof.conformance.manifests.incidents.inherited import Inheritance, find_inherited
 from kubeproof.conformance.manifests.incidents.narratives import (
     abbreviate_names,
@@ -38,7 +42,8 @@ from kubeproof.conformance.manifests.incidents.values import ValuesFinder
 from kubeproof.conformance.manifests.outcomes import Counterexample, Exploration, Note, Outcome
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading import Inputs
-from kubeproof.conformance.manifests.risks import FACTS, OBJECTS_ACCEPTED, RENDERED, Effect
+from kubeproof.conformance.manifests.risks import FACTS, OBJECTS_ACCEPTED, RENDERED, Effect, Risk
+from kubeproof.conformance.manifests.settings import spell_option
 from kubeproof.conformance.manifests.starts import derive_problem, is_installed_at_minimum
 from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails
@@ -47,6 +52,7 @@ from kubeproof.conformance.run.details.manifests import (
     ClusterStep,
     ManifestsDetails,
     ManifestViolation,
+    ManifestWarning,
     Place,
     RenderedChart,
     collect_suggestions,
@@ -59,6 +65,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
+from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
@@ -118,7 +125,10 @@ def check_manifests(
     remarks = [str(risk) for risk in inputs.risks if risk.effect is not Effect.FACT and risk not in warnings]
     notes_of_search = _format_notes(dict.fromkeys([*notes, *exploration.notes]))
     basis = ManifestsDetails(
-        warnings=[risk.make_place(f"{risk.ref}: {risk.text}") for risk in warnings],
+        warnings=[_report_warning(risk, inputs) for risk in warnings],
+        workloads=[*dict.fromkeys(format_ref(ref) for group in exploration.groups for ref in group)],
+        main_assumptions=_list_main_assumptions(inputs, exploration.guesses),
+        main_notes=[*inputs.notes, *_format_notes(exploration.notes)],
         release=problem.release.label,
         chart=RenderedChart(chart.folder, [*chart.values]) if chart else None,
         notes=[*inputs.notes, *notes_of_search],
@@ -134,19 +144,30 @@ def check_manifests(
     inheritance = find_inherited(problem, inputs.former_change, unaccepted, limits, explorer)
     outcomes[0] = _add_assessment(outcomes[0], inputs.assessment, inheritance if only_new else Inheritance())
     stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
-    reporter = _Reporter(
-        subject,
-        inputs,
-        problem,
-        out,
-        Adviser(problem, exploration.outcomes, limits, explorer, finder, stand_ins) if suggest and inputs.has_workloads else None,
-        offers_entries=only_new,
-    )
+    adviser = None
+    if suggest and inputs.has_workloads:
+        adviser = Adviser(problem, exploration.outcomes, limits, explorer, finder, stand_ins, inputs.application)
+    reporter = _Reporter(subject, inputs, problem, out, adviser, offers_entries=only_new)
     results = []
     for outcome in outcomes:
         account = build_account(outcome, inputs, inheritance, only_new=only_new, is_configured=problem.is_configured)
         results.append(name_owners(reporter.build_result(outcome, account, basis), inputs.stand_ins))
     return results
+
+
+def _report_warning(risk: Risk, inputs: Inputs) -> ManifestWarning:
+    place = risk.cite(f"{risk.ref}: {risk.text}", inputs.application)
+    return ManifestWarning(**structs.asdict(place), advice=risk.fix or UNSET)
+
+
+def _list_main_assumptions(inputs: Inputs, guesses: Sequence[str]) -> list[str]:
+    texts = [*dict.fromkeys([*inputs.assumptions, *guesses])]
+    if not inputs.cluster_assumption:
+        return texts
+    zones = [value["metadata"]["labels"].get(ZONE) for value in inputs.objects if value["kind"] == "Node"]
+    nodes = format_count(len(zones), "equally loaded node" if EVEN_LOAD in guesses else "node")
+    cluster = f"{nodes} in {format_count(len({*zones}), 'zone')}, each with {inputs.node_size or 'ample capacity'}"
+    return [cluster, *[text for text in texts if text not in (inputs.cluster_assumption, EVEN_LOAD)]]
 
 
 def _choose_events(problem: Problem, events: Sequence[str]) -> list[str]:
@@ -209,7 +230,7 @@ class _Reporter:
         accepted = []
         for finding in account.findings:
             if finding.property in FACTS:
-                fact = _report_fact(finding)
+                fact = _report_fact(finding, self.inputs)
                 if finding.excuse:
                     accepted.append(AcceptedViolation(fact.property, fact.object, fact.message, finding.excuse.effect))
                 else:
@@ -230,6 +251,7 @@ class _Reporter:
         details.violations = violations
         details.suggestions = collect_suggestions(violations)
         details.accepted_violations = accepted
+        details.accepted_properties = list_accepted_properties(account)
         if violations:
             first = violations[0]
             details.counterexample = first.counterexample or None
@@ -268,6 +290,12 @@ class _Reporter:
         violation.suggestions = advice.suggestions
         violation.suggestions_complete = advice.suggestions_complete
         violation.why_no_suggestion = advice.why_no_suggestion
+        violation.brief = summarize_counterexample(counterexample, self.inputs)
+        if self._find_invariants(counterexample):
+            violation.invariant = places[-1]
+        if counterexample.group and not self.adviser:
+            option = spell_option("no_suggestions", is_configured=self.problem.is_configured)
+            violation.advice = next(advise_on_change(counterexample, self.problem), f"run it without {option} for a tested fix")
         return violation
 
     def _name_run_file(self, counterexample: Counterexample) -> str:
@@ -289,9 +317,10 @@ class _Reporter:
         return [invariant for invariant in invariants if invariant.name == counterexample.violation.property]
 
 
-def _report_fact(finding: AnyFinding) -> ManifestViolation:
+def _report_fact(finding: AnyFinding, inputs: Inputs) -> ManifestViolation:
     """Return a certain fact as a violation without steps."""
-    [place] = [item for item in finding.evidence if isinstance(item, Place)]
+    [risk] = [item for item in finding.evidence if isinstance(item, Risk)]
+    place = risk.make_place(format_ref(risk.ref))
     return ManifestViolation(
         property=finding.property,
         message=finding.message,
@@ -308,6 +337,7 @@ def _report_fact(finding: AnyFinding) -> ManifestViolation:
         suggestions=[],
         suggestions_complete=None,
         why_no_suggestion=None,
+        brief=summarize_fact(risk, inputs),
     )
 
 

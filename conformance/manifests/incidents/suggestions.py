@@ -20,7 +20,9 @@ from itertools import count
 from typing import NamedTuple
 
 import yaml
+from msgspec import UNSET, structs
 
+from kubeproof.conformance.manifests.citing import WrittenField, cite
 from kubeproof.conformance.manifests.cluster.inventory import find_autoscaler_limits
 from kubeproof.conformance.manifests.events import DEFAULT_EVENTS
 from kubeproof.conformance.manifests.explorer import Explorer
@@ -43,10 +45,12 @@ from kubeproof.conformance.manifests.incidents.values import ValuesFinder
 from kubeproof.conformance.manifests.outcomes import Counterexample, Outcome
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.traffic import HAZARDS
-from kubeproof.conformance.run.details.manifests import Suggestion
+from kubeproof.conformance.run.details.manifests import Place, Suggestion
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field, walk
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
@@ -88,7 +92,9 @@ class Adviser:
         explorer: Explorer | None = None,
         finder: ValuesFinder | None = None,
         stand_ins: Collection[Ref] = (),
+        application: Application | None = None,
     ) -> None:
+        self._application = application
         self._guesses = finder.guesses if finder else Guesses()
         self._finder = finder
         self._stand_ins = stand_ins
@@ -237,7 +243,18 @@ class Adviser:
             patch="---\n".join(documents),
             values=self._find_values(counterexample, changes, is_harmless=bool(chosen[-1].objects)),
             explored_with=finished,
+            place=next(self._cite_changes(changes, origins), UNSET),
         )
+
+    def _cite_changes(self, changes: Changes, origins: Mapping[Ref, Origin]) -> Iterator[Place]:
+        """Yield the written fields that get another value."""
+        for ref, new in self._leave_replicas_to_autoscalers(changes).items():
+            if new is None or ref not in origins:
+                continue
+            for keys, value in walk(self._objects.get(ref)):
+                is_changed = not isinstance(value, dict | list) and get_field(new, keys) != value
+                if is_changed and (place := cite(WrittenField(origins[ref], keys), self._application)):
+                    yield structs.replace(place, what=format_ref(ref))
 
     def _find_values(self, counterexample: Counterexample, changes: Changes, *, is_harmless: bool) -> str | None:
         """Return the changes as the chart's values in YAML, if what it renders with them works as well."""

@@ -61,6 +61,30 @@ class Suggestion(Struct):
     """The same change as values of the chart in YAML, if these can express it."""
     explored_with: list[str] = field(default_factory=list)
     """The events that were explored again with the change."""
+    place: Place | UnsetType = UNSET
+    """The first written field that it changes."""
+
+
+class Brief(Struct):
+    """What a reader needs first of a violation."""
+
+    sentence: str
+    """What is wrong, in a few words."""
+    why: list[str]
+    """The cause."""
+    steps: list[str]
+    """The steps that matter."""
+    place: Place | None
+    """The field that causes it, with its object as `what`; null if none is known, as for an omission."""
+    traits: list[str]
+    """Texts that are equal for the same mistake in another workload. They may change in any release."""
+
+
+class ManifestWarning(Place, frozen=True):
+    """Something that looks like a mistake, but fails no check. `what` is the text."""
+
+    advice: str | UnsetType = UNSET
+    """What to do."""
 
 
 class ManifestViolation(PropertyViolation, kw_only=True):
@@ -92,6 +116,10 @@ class ManifestViolation(PropertyViolation, kw_only=True):
     """With `--base` or `--from`, the changed line that has most likely caused it."""
     accept: str | UnsetType = UNSET
     """With `--base` or `--only-new`, the entry of `accept` in kubeproof.toml that covers it."""
+    invariant: Place | UnsetType = UNSET
+    """The one of `places` that has the violated invariant."""
+    brief: Brief | UnsetType = UNSET
+    """Its short form, which the text prints."""
 
 
 class AcceptedViolation(Struct):
@@ -147,7 +175,7 @@ class ManifestsDetails(EvidenceDetails):
     """The limit that has stopped that search, if one has. Then `hazards` may lack some, or be absent."""
     hazards_states_max: int | UnsetType = UNSET
     """The fewest states that this search was allowed for a workload and a fault. It can miss a hazard beyond them."""
-    warnings: list[Place] = field(default_factory=list)
+    warnings: list[ManifestWarning] = field(default_factory=list)
     """The notes that CI shows at their lines, such as what a change takes away. `what` is the text."""
     assumptions_made: list[str] = field(default_factory=list)
     """What was assumed where the manifests do not decide."""
@@ -159,6 +187,14 @@ class ManifestsDetails(EvidenceDetails):
     """The release of Kubernetes that the reference has stood in for."""
     kept: str | UnsetType = UNSET
     """The time of the search in UTC, if the result comes from the cache."""
+    accepted_properties: list[str] = field(default_factory=list)
+    """The properties that have no verdict only because their violations are accepted."""
+    workloads: list[str] = field(default_factory=list)
+    """The workloads that were explored."""
+    main_assumptions: list[str] = field(default_factory=list)
+    """The assumptions about this input, with those about invented nodes in one phrase."""
+    main_notes: list[str] = field(default_factory=list)
+    """Those of `notes` that neither a warning nor an unchecked property repeats."""
 
 
 class BaseDetails(Details):
@@ -170,7 +206,7 @@ class BaseDetails(Details):
     """How many of them were checked."""
     not_modelled: list[str] = field(default_factory=list)
     """The changed applications and objects that were not checked, each with the reason."""
-    warnings: list[Place] = field(default_factory=list)
+    warnings: list[ManifestWarning] = field(default_factory=list)
     """The removed applications. `what` is the text."""
 
 

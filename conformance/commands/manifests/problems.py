@@ -1,0 +1,179 @@
+"""Makes the Problems of `kubeproof manifests`: one for each cause of violations, obstacle, hazard of a failover, and warning."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Collection, Iterator, Sequence
+
+from msgspec import structs
+
+from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom
+from kubeproof.conformance.commands.manifests.wording import name_applications, name_few, name_occasions
+from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.problems import make_fixes
+from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestWarning, Place
+from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, name_application
+
+HEADLINE_LENGTH_MAX = 87
+"""With the verdict and the brackets, the sentence and its ids then fill 100 columns."""
+WARNINGS_MAX = 8
+"""Further warnings need `-v`."""
+
+
+def are_hazards(violated: Collection[str]) -> bool:
+    """Return whether there are violated properties, and each is a hazard that the user has forbidden."""
+    if not violated:
+        return False
+    from kubeproof.conformance.manifests.traffic import HAZARDS  # The command starts without the search.
+
+    return HAZARDS.keys() >= {*violated}
+
+
+def describe_cause(cause: Cause, *, is_named: bool) -> Problem:
+    """Return the problem of one cause. If `is_named`, it names its application, unless that is the file that it cites."""
+    first = cause.first
+    violation = first.violation
+    ids = tuple(dict.fromkeys(each.property for each in cause.violations))
+    places = _list_places(cause.workloads[0])
+    sentence = first.brief.sentence
+    why = [*first.brief.why]
+    circumstances = []
+    if violation.steps and first.event != "install":  # What goes wrong from the start depends on no event.
+        during = f"during {name_occasions(cause.events)}"
+        if len(f"{sentence} {during}{', '.join(ids)}") <= HEADLINE_LENGTH_MAX and len(cause.events) == 1:
+            sentence += f" {during}"
+        else:
+            circumstances.append(during)
+    if is_named and first.result.subject not in (".", *[place.file for place in places]):
+        circumstances.append(f"in {name_application(first.result.subject)}")
+    if circumstances:
+        why.append(", ".join(circumstances))
+    if others := cause.workloads[1:]:
+        why.append(f"the same happens to {format_count(len(others), 'other workload')}")
+    if violation.why_no_suggestion and not any(each.suggestions for each in cause.violations):
+        why.append(f"no fix was found: {violation.why_no_suggestion}")
+    return Problem(
+        Heading.FAILING_HAZARD if are_hazards(ids) else Heading.VIOLATED,
+        sentence,
+        ids,
+        places=(*places, *[place for symptoms in others for place in _cite_other(symptoms, first)]),
+        why=tuple(why),
+        steps=tuple(first.brief.steps),
+        all_steps=tuple(step.sentence for step in violation.steps),
+        fixes=tuple(_list_fixes(cause, places)),
+        replay=f"kubeproof replay {shlex.quote(violation.counterexample)}" if violation.counterexample else "",
+        notes=(Note("details", tuple(dict.fromkeys(_list_details(cause)))),),
+    )
+
+
+def _find_line(symptoms: Sequence[Symptom]) -> Place | None:
+    """Return the field that causes a workload's problem, or else the one that its best fix changes, or else the workload."""
+    violation = symptoms[0].violation
+    fields = [symptom.brief.place for symptom in symptoms]
+    changed = [suggestion.place or None for suggestion in (violation.suggestions or [])[:1]]
+    return next(filter(None, [*fields, *changed, *violation.places]), None)
+
+
+def _list_places(symptoms: Sequence[Symptom]) -> list[Place]:
+    """Return the line to change. In a pull request the changed line comes first, since only that can get an annotation."""
+    violation = symptoms[0].violation
+    line = _find_line(symptoms)
+    if line is None or not line.file:
+        return []
+    if line.quote and os.path.isfile(line.file):  # In a pipe, it takes the name of the object to find the line.
+        line = structs.replace(line, what="")
+    places = [line]
+    if change := violation.change:
+        if _is_same_line(change, line):
+            places = [structs.replace(line, what="this line has changed")]
+        else:
+            places.insert(0, structs.replace(change, what=f"{change.what} has changed, which may be the cause"))
+    if violation.invariant and violation.invariant != line:
+        places.append(violation.invariant)
+    return places
+
+
+def _is_same_line(one: Place, other: Place) -> bool:
+    return (one.file, one.line) == (other.file, other.line)
+
+
+def _cite_other(symptoms: Sequence[Symptom], first: Symptom) -> Iterator[Place]:
+    result, violation = symptoms[0]
+    if line := violation.change or _find_line(symptoms):
+        what = f"also {line.what}"
+        if result.subject != first.result.subject:
+            what += f" in {name_application(result.subject)}"
+        yield structs.replace(line, what=what)
+
+
+def _list_fixes(cause: Cause, places: Sequence[Place]) -> Iterator[Fix]:
+    """Yield the fixes of the first violation that has some. That of another may cure only its own symptom."""
+    suggestions = next((violation.suggestions for _, violation in cause.workloads[0] if violation.suggestions), [])
+    for suggestion in suggestions:
+        what = suggestion.what + (f", but {suggestion.drawback}" if suggestion.drawback else "")
+        place = suggestion.place or None
+        if place and places and _is_same_line(place, places[0]):
+            place = None
+        yield Fix(what, place, is_tested=bool(suggestion.explored_with))
+    if not suggestions:
+        yield from make_fixes(cause.first.violation.advice or "")
+    if entries := {violation.accept: None for symptoms in cause.workloads for _, violation in symptoms if violation.accept}:
+        yield Fix("if it is intended, add to kubeproof.toml:", code=(f"accept = [{', '.join(entries)}]",))
+
+
+def _list_details(cause: Cause) -> Iterator[str]:
+    """Yield where the steps start, and each violation with what the problem has not said of it."""
+    first = cause.first.violation
+    if first.start.sentence:
+        yield first.start.sentence
+    told = [suggestion.what for suggestion in first.suggestions or ()]
+    for symptom in (symptom for symptoms in cause.workloads for symptom in symptoms):
+        violation = symptom.violation
+        yield f"{symptom.event} violates {violation.property}: {violation.message}"
+        yield from (text for text in violation.ending if text not in first.ending)
+        yield from (f"to fix that, {each.what}" for each in violation.suggestions or () if each.what not in told)
+        if violation.counterexample and violation is not first:
+            yield f"`kubeproof replay {shlex.quote(violation.counterexample)}` prints its steps"
+
+
+def add_extent(problem: Problem, obstacle: Obstacle, *, is_named: bool) -> Problem:
+    """Return the problem of an obstacle with the events and applications that it concerns."""
+    subjects = [result.subject for result in obstacle.results]
+    extent = [join_with_and(obstacle.events)] if obstacle.events else []
+    if is_named and {*subjects} - {".", *[place.file for place in problem.places]}:
+        extent.append(name_applications(subjects))
+    why = [f"this leaves {' of '.join(extent)} undecided"] if extent else []
+    return structs.replace(problem, why=(*problem.why, *why))
+
+
+def describe_hazards(results: Sequence[Result]) -> Iterator[Problem]:
+    """Yield what other faults than a crash can do to the workloads of each application."""
+    for result in results:
+        if not (isinstance(result.details, ManifestsDetails) and (hazards := result.details.hazards)):
+            continue
+        from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS  # It is slow to import.
+
+        file = shlex.quote(result.subject) if os.path.isfile(result.subject) else "FILE"
+        workloads = name_few(name for names in hazards.values() for name in names)
+        yield Problem(
+            Heading.HAZARD,
+            f"other faults, such as a paused leader, can harm {workloads}",
+            tuple(hazards),
+            why=tuple(f"{name}: {HAZARDS[name].sentence} ({name_few(names)})" for name, names in hazards.items()),
+            fixes=make_fixes(f"run `kubeproof failover {file} --search` for the steps to each hazard, and what prevents it"),
+        )
+
+
+def describe_warnings(warnings: Sequence[ManifestWarning]) -> Iterator[Problem]:
+    """Yield a problem for each warning."""
+    for number, warning in enumerate(warnings):
+        yield Problem(
+            Heading.WARNING,
+            warning.what,
+            places=(Place("", warning.file, warning.line, warning.source, warning.quote),) if warning.file else (),
+            fixes=make_fixes(warning.advice or ""),
+            is_similar=number >= WARNINGS_MAX,
+        )

@@ -1,0 +1,105 @@
+"""Reduces a violation to what a reader needs first: one short sentence, the cause, its line, and the steps that matter."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from msgspec import structs
+
+from kubeproof.conformance.manifests.causes import Reason
+from kubeproof.conformance.manifests.citing import cite
+from kubeproof.conformance.manifests.incidents.culprits import find_culprit
+from kubeproof.conformance.manifests.incidents.narratives import (
+    abbreviate_names,
+    describe_ending,
+    format_ref,
+    narrate_step,
+    skip_installation,
+)
+from kubeproof.conformance.manifests.outcomes import Counterexample, Step
+from kubeproof.conformance.manifests.properties import WITH_CAUSES
+from kubeproof.conformance.manifests.reading import Inputs
+from kubeproof.conformance.manifests.risks import Risk
+from kubeproof.conformance.run.details.manifests import Brief
+
+SENTENCE_LENGTH_MAX = 64
+"""A longer message does not fit one line with the verdict and the id."""
+HEADLINES = {
+    "rollout_ends": "the rollout of {} never finishes",
+    "drain_ends": "the drain waits for ever for a pod of {}",
+    "pods_placed": "a pod of {} cannot run",
+    "pods_ready": "a pod of {} never becomes ready",
+    "spread_kept": "the pods of {} exceed their maxSkew",
+    "autoscalers_active": "{} cannot scale",
+    "ports_served": "{} reaches no pod",
+    "no_readiness_probe": "{} may get requests too early",
+    "no_pre_stop": "{} may drop requests",
+    "job_behind_service": "{} gets the requests of a Service",
+    "rendered": "{} cannot be rendered",
+    "objects_accepted": "{} is rejected",
+    "containers_created": "a container of {} cannot start",
+    "names_resolve": "{} has a broken reference",
+    "claims_kept": "the data of {} may be lost",
+}
+OUTAGES = ("available", "budget_kept")
+HARMFUL = frozenset(("apply", "fail", "evict", "preempt", "delete", "unready", "reject_pod"))
+"""The writes that take a ready pod away, or start what does."""
+
+
+def summarize_counterexample(example: Counterexample, inputs: Inputs) -> Brief:
+    """Return the brief of a violation that a search, or a check of the wiring, has found."""
+    violation = example.violation
+    sentence = violation.message
+    why = [*describe_ending(example)]
+    if len(sentence) > SENTENCE_LENGTH_MAX and violation.property in HEADLINES and example.subject:
+        sentence = HEADLINES[violation.property].format(format_ref(example.subject))
+        # The ending tells why pods and requests wait, but none of these causes.
+        if not why or any(cause.reason in (Reason.CONTROL_PLANE, Reason.DEAD_NODE, Reason.SKEW) for cause in example.causes):
+            why.insert(0, violation.message)
+    steps = [*_select_steps(example)]
+    texts = [*map(narrate_step, steps)]
+    if texts and violation.property in OUTAGES:
+        texts[-1] += _describe_replacements(example)
+    traits = {cause.code for cause in example.causes}
+    if violation.property in OUTAGES:
+        traits |= {write.verb for step in steps for write in step.writes}
+    place = None
+    if culprit := find_culprit(example, inputs):
+        ref, field = culprit
+        traits.add(str(field.keys[-1]))
+        if cited := cite(field, inputs.application):
+            place = structs.replace(cited, what=format_ref(ref))
+    return Brief(sentence, why, texts, place, sorted(traits))
+
+
+def summarize_fact(risk: Risk, inputs: Inputs) -> Brief:
+    """Return the brief of a certain fact."""
+    name = format_ref(risk.ref)
+    return Brief(HEADLINES[risk.properties[0]].format(name), [risk.text], [], risk.cite(name, inputs.application), [risk.text])
+
+
+def _select_steps(example: Counterexample) -> Iterator[Step]:
+    """Yield the steps that matter, without their other writes. Any step may matter to an invariant or a loop."""
+    name = example.violation.property
+    steps = skip_installation(example)[1]
+    if name not in (*OUTAGES, *WITH_CAUSES):
+        yield from steps
+        return
+    pods = {pod.name for step in example.steps for pod in step.placement.pods if pod.workload not in example.workloads}
+    for step in steps:
+        writes = [write for write in step.writes if write.verb in (HARMFUL if name in OUTAGES else ("fail", "preempt"))]
+        if not any(write.verb == "unready" for each in steps for write in each.writes):  # Otherwise pods depend on others.
+            writes = [write for write in writes if write.target.kind != "Pod" or write.target.name not in pods]
+        if step.actor == "autoscaler":
+            yield step
+        elif writes:
+            yield replace(step, writes=tuple(writes))
+
+
+def _describe_replacements(example: Counterexample) -> str:
+    pods = example.steps[-1].placement.pods
+    names = [pod.name for pod in pods if pod.workload in example.workloads and pod.phase in ("pending", "nominated", "starting")]
+    if not names:
+        return ""
+    return f", before {abbreviate_names(names)} {'is' if len(names) == 1 else 'are'} ready"

@@ -1,0 +1,127 @@
+"""Finds what Kubernetes accepts and no property forbids, but what looks like a typo. Each becomes a warning.
+
+With a misspelt selector, a Service has no pod to lose, so every search holds. The cluster may have what the input lacks, so none
+of these is certain.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from difflib import get_close_matches
+
+from kubeproof.conformance.manifests.app_version import AppVersion
+from kubeproof.conformance.manifests.citing import Keys
+from kubeproof.conformance.manifests.resolving import AUTOSCALER, find_naming_paths
+from kubeproof.conformance.manifests.risks import NAMES_RESOLVE, Effect, Risk, locate
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.impl.apiserver.label_selectors import selector_of
+
+SIMILARITY_MIN = 0.85
+TOPOLOGY_KEYS = (HOSTNAME, ZONE, "topology.kubernetes.io/region")
+
+
+def find_slips(version: AppVersion, objects: Sequence[Found]) -> Iterator[Risk]:
+    """Yield the slips of a version. `objects` also has those that stay in the cluster."""
+    labels: dict[str, list[Mapping[str, str]]] = {}
+    for found in objects:
+        if template := find_pod_template(found.value):
+            labels.setdefault(found.ref.namespace, []).append(template.get("metadata", {}).get("labels", {}))
+    present = {*version.providers, *[found.ref for found in objects]}
+    for found in version.objects:
+        if found.is_saved:
+            continue
+        if found.kind.name in ("Service", "PodDisruptionBudget"):
+            yield from _check_selector(found, labels.get(found.ref.namespace, []))
+        if found.kind.name == "Service":
+            yield from _check_target_ports(found, version)
+        elif found.kind.name == AUTOSCALER:
+            yield from _check_scale_target(found, present)
+        elif find_pod_template(found.value):
+            yield from _check_topology_keys(found)
+    yield from _check_references(version, present)
+
+
+def _check_selector(found: Found, pods: Sequence[Mapping[str, str]]) -> Iterator[Risk]:
+    selector = found.value.get("spec", {}).get("selector")
+    keys: Keys = ("spec", "selector", "matchLabels")
+    if found.kind.name == "Service":
+        if not selector:
+            return
+        # Controllers add labels to pods, such as the name of a pod of a StatefulSet.
+        selector = {"matchLabels": {key: value for key, value in selector.items() if "statefulset.kubernetes.io/" not in key}}
+        keys = keys[:2]
+    if any(map(selector_of(selector).matches, pods)):
+        return
+    wanted = (selector or {}).get("matchLabels", {})
+    nearest = max(pods, key=lambda labels: len(labels.items() & wanted.items()), default={})
+    wrong = next((key for key in wanted if nearest.get(key) != wanted[key]), None)
+    fix = "select the labels of its pods, unless they are deployed elsewhere"
+    if not pods:
+        fix = f"move it from the namespace {found.ref.namespace} to that of its pods, unless they are deployed elsewhere"
+        keys = ("metadata", "namespace")
+    elif wrong is None:
+        keys = keys[:2]
+    else:
+        keys = (*keys, wrong)
+        existing = sorted({f"{key}: {value}" for labels in pods for key, value in labels.items()})
+        for label in get_close_matches(f"{wrong}: {wanted[wrong]}", existing, 1):
+            fix = f"select a label that its pods have, such as `{label}`"
+    harm = "gets no endpoint" if found.kind.name == "Service" else "protects nothing"
+    yield _warn(found, keys, f"it selects no pod of these manifests, so it {harm}", fix)
+
+
+def _check_target_ports(service: Found, version: AppVersion) -> Iterator[Risk]:
+    """A port need not be declared. But if each container declares some, one of them should get the Service's requests."""
+    spec = service.value["spec"]
+    containers = [each for found in version.selected.get(service.ref, ()) for each in version.get_pod(found.ref)["containers"]]
+    ports = spec.get("ports") or ()
+    if spec.get("clusterIP") == "None" or not (ports and containers and all(each.get("ports") for each in containers)):
+        return
+    declared = sorted({port["containerPort"] for each in containers for port in each["ports"]})
+    targets = [port.get("targetPort") or port["port"] for port in ports]
+    if all(isinstance(target, int) and target not in declared for target in targets):
+        text = f"it forwards to port {targets[0]}, but its pods declare only {join_with_and(map(str, declared))}"
+        keys: Keys = ("spec", "ports", 0, "targetPort")
+        if (field := locate(service.origin, *keys)) and field.value is None:
+            keys = (*keys[:-1], "port")
+        yield _warn(service, keys, text, "set targetPort to the port on which they listen, and declare that")
+
+
+def _check_scale_target(autoscaler: Found, present: set[Ref]) -> Iterator[Risk]:
+    target = find_scale_target(autoscaler.value)
+    if target not in present:
+        text = f"these manifests lack its target, {target}"
+        yield _warn(autoscaler, ("spec", "scaleTargetRef", "name"), text, "name the workload that it should scale", target)
+
+
+def _check_topology_keys(workload: Found) -> Iterator[Risk]:
+    for keys, value in walk(workload.value):
+        if keys[-1] == "topologyKey" and value not in TOPOLOGY_KEYS and (meant := _find_similar(value, TOPOLOGY_KEYS)):
+            yield _warn(workload, keys, f"{value} is no standard label of nodes", f"write {meant}, unless your nodes have it")
+
+
+def _check_references(version: AppVersion, present: set[Ref]) -> Iterator[Risk]:
+    """Yield each name that leads out of the input, while an object with nearly that name is unused."""
+    unused = present - {reference.target for reference in version.users}
+    for (target, key), users in version.users.items():
+        user = version.by_ref[users[0]]
+        if key or target in present or user.is_saved:
+            continue
+        names = [ref.name for ref in unused if (ref.kind, ref.namespace) == (target.kind, target.namespace)]
+        if meant := _find_similar(target.name, names):
+            keys = ("spec", *next(find_naming_paths(user.value["spec"], target.name), ()))
+            yield _warn(user, keys, f"these manifests lack {target}", f"write {meant}, which they have and no pod uses", target)
+
+
+def _find_similar(name: str, known: Iterable[str]) -> str:
+    return "".join(get_close_matches(name, sorted(known), 1, SIMILARITY_MIN))
+
+
+def _warn(found: Found, keys: Keys, text: str, fix: str, target: Ref | None = None) -> Risk:
+    location = locate(found.origin, *keys)
+    return Risk(found.ref, location, text, ("slip", keys[-1]), Effect.WARNING, target=target, accepted_as=NAMES_RESOLVE, fix=fix)
