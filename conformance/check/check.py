@@ -566,12 +566,17 @@ def _explain_unknown_format(path: str, rows: list[Format], whole: list[WholeForm
             advice = "check this file without options for logs, such as --always, and not through a pipe"
             return InvalidInput(path, 1, f"expected a log or a recording, got {got}: {advice}")
         return InvalidInput(path, 1, f"system: expected {' or '.join(systems)}, got {header.system!r}")
+    line = first.split(b"\n", 1)[0]
+    if any(row.name == "kubernetes" for row in whole):
+        from kubeproof.conformance.systems.kubernetes.logs.readers.sources import explain_near_miss
+
+        if problem := explain_near_miss(path, line):
+            return InvalidInput(path, 1, problem)
     known: list[Format | WholeFormat] = [*rows, *whole]
     names = dict.fromkeys(row.name for row in known)
     if len(names) == 1:
         beginnings = dict.fromkeys(row.begins for row in known)
         return InvalidInput(path, 1, f"expected JSON Lines with {' or '.join(beginnings)}, found none")
-    line = first.split(b"\n", 1)[0]
     seen = conceal(line[:SHOWN_BYTES].decode("utf-8", "replace"))
     got = f"a line that starts with {seen!r}" if len(line) > SHOWN_BYTES else repr(seen)
     return InvalidInput(path, 1, f"expected {READABLE}, got {got}")

@@ -28,6 +28,7 @@ LOGGER_KEYS = frozenset(
 MOST_KEYS = 1000
 """Keys beyond this number are data rather than names of fields."""
 LONGEST_KEY = 60
+_MOST_LISTED = 4
 _LEAST_SIMILARITY = 0.75
 _WORD = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+")
 
@@ -60,7 +61,7 @@ class UnreadKey:
 
     def describe(self) -> str:
         """Return a sentence that names the key and what it may stand for, but never its value."""
-        fields = " or ".join(map(repr, self.fields))
+        fields = " or ".join(map(repr, self.fields)) if len(self.fields) <= _MOST_LISTED else "an omitted field"
         return f"the key {self.key!r} of {self.kind} was not read: if it means {fields}, rename it"
 
     def make_gap(self, properties: tuple[str, ...] | None = None) -> Gap:

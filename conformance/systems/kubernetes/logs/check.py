@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import closing, nullcontext
+from difflib import get_close_matches
 from functools import partial
 from itertools import chain, islice, tee
 from typing import TYPE_CHECKING, NamedTuple
@@ -17,8 +18,10 @@ from typing import TYPE_CHECKING, NamedTuple
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.format import CheckedTrace, Recording
+from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_ahead
+from kubeproof.conformance.run.unread import get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.absences import find_absences
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Malformed, Sighting
@@ -100,7 +103,17 @@ def check_recordings(
             result.account.gaps.append(make_gap(interruption, properties=(EXPLAINED.id,)))
     if files.have_audit_log:
         result.account.gaps[:0] = find_absences(checker, files)
+    result.account.gaps[:0] = _list_misspelt_keys()
     return result._replace(files=[*files.paths, *components.paths, *[dump.path for dump in dumps]])
+
+
+def _list_misspelt_keys() -> list[Gap]:
+    """Return a gap for each unread key that is nearly a field. One that only resembles it may be a field of a later release."""
+    return [
+        unread.make_gap()
+        for unread in get_unread_keys().list_suspects()
+        if unread.nearest and get_close_matches(unread.key.lower(), [unread.nearest.lower()], cutoff=0.85)
+    ]
 
 
 class Replay(NamedTuple):

@@ -12,8 +12,13 @@ from typing import Any, Generic, Literal, TypeVar
 from msgspec import Struct
 
 from kubeproof.conformance.run.format import Incomplete
+from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.ndjson import LineDecoder, split_first_line
 from kubeproof.conformance.run.verdict import InvalidInput
+
+_OF_HEADERS = ("format", "of", "kubernetes", "recordings")
+_OF_LINES = ("warnings",)
+"""These keys only describe a recording."""
 
 
 class Header(Struct):
@@ -31,18 +36,21 @@ class LineReader(Generic[AnyHeader]):
 
     def __init__(self, path: str, blocks: Iterator[bytes], type_: type, header: type[AnyHeader]) -> None:
         number, line, self._blocks = split_first_line(blocks)
+        KeyScanner(Schema(header, others=_OF_HEADERS)).scan_lines(path, number, line)
         found = LineDecoder[AnyHeader](path, header).decode_line(line, number)
         assert found is not None
         self._path = path
         self._expected = found.requests
         self.header = found
         self._lines = LineDecoder[Any](path, type_, number + 1)
+        self._keys = KeyScanner(Schema(type_, others=_OF_LINES))
 
     def blocks(self) -> Iterator[tuple[int, Sequence[Any]]]:
         """Yield batches of objects, each with the number of its first line. Raises InvalidInput if the file is truncated."""
         count = 0
         try:
             for block in self._blocks:
+                self._keys.scan_lines(self._path, self._lines.line, block)
                 for first, objects in self._lines.decode(block):
                     count += sum(decoded is not None for decoded in objects)
                     yield first, objects

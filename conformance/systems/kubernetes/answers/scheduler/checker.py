@@ -12,9 +12,10 @@ from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, ComparingChecker, Mismatch
-from kubeproof.conformance.systems.kubernetes.answers.scheduler.cluster import Cluster, read
+from kubeproof.conformance.systems.kubernetes.answers.scheduler.cluster import KINDS_BY_RESOURCE, Cluster, read
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.decisions import decide
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.recording import FIELDS, Case, SchedulerHeader, flatten_decision
+from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import note_unknown_keys
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS
 from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 from kubeproof.impl.scheduler.framework import PodInfo
@@ -39,14 +40,19 @@ class DecisionChecker(ComparingChecker):
         super().__init__(SAME_DECISIONS, "the trace has no decision")
         self._profile = DEFAULT_PROFILE._replace(weights=header.weights, release=release)
         self.release = release
+        self._path = path
         self._cluster: Cluster | None = None
 
     def take(self, line: int, case: Case) -> None:
         """Check one decision. Raises Mismatch or CannotBeJudged."""
         if case.cluster:
             self._cluster = Cluster(case.cluster)
+            for resource, values in case.cluster.items():
+                kind = KINDS_BY_RESOURCE[resource]
+                note_unknown_keys((self._path, line), {"items": values}, kind.api_version, kind.name)
         if self._cluster is None:
             raise CannotBeJudged("cluster: expected the objects of the first case")
+        note_unknown_keys((self._path, line), case.pod, kind="Pod")
         pod = read("pods", case.pod)
         try:
             expected = flatten_decision(decide(self._profile, PodInfo(pod), self._cluster.take_snapshot()))

@@ -59,12 +59,15 @@ class Lines:
         self._is_skipped: Callable[[bytes], object] = getattr(reader_class, "is_skipped", b"".__eq__)
         self._note_routine: Callable[[], None] = getattr(reader, "note_routine", lambda: None)
         self._explained = LineDecoder[Any]("", reader_class.type)
+        self.screen: Callable[[int, bytes], None] = lambda _place, _block: None
+        """Gets each block with its position before it is read, to look for unknown keys."""
         self.place = place
         self.events = 0
         self.cut: list[int] = []
 
     def read(self, block: bytes) -> list[Fact]:
         """Return the facts in the next lines. Raises Malformed."""
+        self.screen(self.place, block)
         lines = BytesIO(block).readlines()  # several times as fast as to split the block
         decode = self._decode
         is_skipped = self._is_skipped

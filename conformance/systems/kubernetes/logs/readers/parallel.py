@@ -72,6 +72,7 @@ class ParallelReader:
         start = next(blocks, b"")
         with pieces.open_ranges(path, start) as ranges:
             if len(ranges) > FEW_PIECES:
+                self._lines.screen(self._lines.place, start)
                 self._read_pieces(ranges)
             else:
                 self.read_stream(chain((start,), blocks))

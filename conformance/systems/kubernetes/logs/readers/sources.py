@@ -20,6 +20,7 @@ from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import Unwrap, list_unwrappings
 from kubeproof.conformance.run.ndjson import align_to_lines, count_newlines
+from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import recognize_export
@@ -41,6 +42,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.watches import (
     join_indented_objects,
 )
 from kubeproof.conformance.systems.kubernetes.logs.readers.yaml_events import convert_yaml_events, has_yaml_events
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
 LINES_PER_FILE = 1 << 32
 """More lines than any file has. A `place` is the file's number times this, plus the line number."""
@@ -58,6 +60,14 @@ KINDS: dict[type[Any], tuple[frozenset[str], ...]] = {
     StreamReader: (frozenset({"type", "object"}), frozenset({"apiVersion", "kind", "metadata"})),
 }
 """The fields that identify the lines for each reader. Files are read in this order: a write says most about a version."""
+_NEAR_MISSES = (
+    ("an audit event", KINDS[AuditReader][0], b'"verb"'),
+    ("a client's request", KINDS[ClientReader][0], b'"/api'),
+    ("a line of a recorded watch", KINDS[WatchReader][0], b'"resourceVersion"'),
+    ("a watch event", KINDS[StreamReader][0], b'"resourceVersion"'),
+    ("an object of Kubernetes", KINDS[StreamReader][1], b'"resourceVersion"'),
+)
+"""What messages call some lines, their identifying fields, and a text that tells them from the lines of other systems."""
 
 
 class Source(NamedTuple):
@@ -86,6 +96,25 @@ def detect_reader(line: bytes) -> type[Any] | None:
             return reader
     first_value = next(iter(fields.values()), Raw(b""))
     return ListReader if is_list(first_value) else None
+
+
+def explain_near_miss(path: str, line: bytes) -> str:
+    """Return what the first line of an unknown file lacks to be that of a reader, or "" if that is more than one key."""
+    from kubeproof.conformance.systems.kubernetes.logs.readers.slips import note_slips
+
+    try:
+        record = msgspec.json.decode(line, type=dict[str, Any])
+    except (ValueError, RecursionError):
+        return ""
+    if {"apiVersion", "kind", "metadata"} <= record.keys() and not at(record, "metadata", "resourceVersion"):
+        note_slips((path, 1), record, StreamReader)
+        return 'metadata.resourceVersion: expected a number in quotes that rises with each change, such as "7", found none'
+    for name, signature, sign in _NEAR_MISSES:
+        lacking = signature - record.keys()
+        if len(lacking) == 1 and sign in line:
+            get_unread_keys().note(path, 1, record, Shape("the line", dict.fromkeys(signature)))
+            return f"expected the key {min(lacking)!r} in {name}, found none"
+    return ""
 
 
 def open_source(path: str, chunks: Iterator[bytes], components: ComponentLogs, limits: Limits) -> Source | None:
@@ -239,9 +268,12 @@ class Sources:
 
     @contextmanager
     def _open_lines(self, number: int, context: Context) -> Iterator[Lines]:
+        from kubeproof.conformance.systems.kubernetes.logs.readers.slips import Screen  # Ordinary logs need no types of the API.
+
         source = self._sources[number]
         context.audited.provider = context.audited.provider or source.provider
         lines = Lines(source.reader(context), context.streams, number * LINES_PER_FILE + 1, self._read_ordinary)
+        lines.screen = Screen(source.reader, self.locate).take
         try:
             yield lines
         except Incomplete:

@@ -19,6 +19,7 @@ from kubeproof.conformance.run.ndjson import join_chunks
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.explain.calls import read_revision
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import note_stored
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_dumps import UnusualYaml, parse_dump
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import REDUCED
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import guess_resource
@@ -35,6 +36,8 @@ from kubeproof.impl.controllers.kinds import BY_NAME
 
 UNUSED = ("Secret", "ConfigMap", "Event", "Lease")
 """Audit policies omit the content of the first two, and no sync reads the others. Only their revisions count."""
+SCREENED_ITEMS = 200
+"""So many objects of a list are searched for unknown keys. A longer one is that of a real server."""
 REDACTED = b"***HIDDEN***"
 """The support bundles of troubleshoot.sh have this in place of confidential values."""
 _TYPES = {kind.resource.plural: name for name, kind in BY_NAME.items() if kind.resource.group_version.endswith(name[0])}
@@ -154,14 +157,17 @@ def _split(path: str, document: Any) -> Iterator[ObjectList]:
     is_whole = is_list and not at(document, "metadata", "continue")
     lists: dict[Resource, ObjectList] = {}
     reached = read_revision(document)
+    kind = str(document.get("kind", "")).removesuffix("List")
     time = -inf
     for index, item in enumerate(items):
+        if index < SCREENED_ITEMS:
+            note_stored((path, None), item, str(document.get("apiVersion")), kind)
         if not (revision := read_revision(item)):
             if isinstance(at(item, "metadata", "resourceVersion"), int | float):
                 problem = "metadata.resourceVersion: expected a number in quotes"
                 raise InvalidInput(path, None, f"items[{index}].{problem}" if is_list else problem)
             continue
-        value = _normalize(item, document.get("apiVersion"), str(document.get("kind", "")).removesuffix("List"))
+        value = _normalize(item, document.get("apiVersion"), kind)
         if value["kind"] not in UNUSED:
             if problem := _find_problem(value):
                 raise InvalidInput(path, None, f"items[{index}].{problem}" if is_list else problem)

@@ -1,0 +1,86 @@
+"""Finds the keys in the objects of a trace that the API does not have, such as `node_name` for `nodeName`.
+
+An API server drops unknown fields, but a trace that another program has written keeps them, and the rules would take the right
+field for omitted. The keys become warnings of the running check (run/unread.py).
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Any
+
+from kubeproof.conformance.run.unread import Shape, get_unread_keys
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.impl.apiserver.schema.types import NEVER_STORED, Type, type_named, type_of
+
+Where = tuple[str, int | None]
+"""A file, and a line if that is known."""
+_SCALARS = {"string": str, "Time": str, "MicroTime": str, "bool": bool, "int32": int, "int64": int}
+_SYNONYMS = {"node": "nodeName", "host": "nodeName", "rv": "resourceVersion", "version": "resourceVersion", "id": "uid"}
+_OF_PATCHES = "$"
+"""The directives of a strategic merge patch start with this."""
+_WITHOUT = {
+    "name": "it cannot be told from others",
+    "uid": "it cannot be told from a successor of the same name",
+    "resourceVersion": "it was not checked",
+}
+"""What follows if the metadata of a stored object lack a field."""
+_LIST = Shape("a list", {"items": list, "kind": str, "apiVersion": str, "metadata": dict})
+
+
+def note_unknown_keys(where: Where, value: object, api_version: str = "v1", kind: str = "") -> None:
+    """Note the keys that the API lacks in an object or a list, which may name its own type."""
+    if not isinstance(value, dict):
+        return
+    api_version = str(value.get("apiVersion") or api_version)
+    kind = str(value.get("kind") or kind)
+    if isinstance(value.get("items"), list):
+        for item in value["items"]:
+            note_unknown_keys(where, item, api_version, kind.removesuffix("List"))
+    elif type_ := type_of(api_version, kind):
+        _note_typed(where, value, type_)
+    elif kind == "List":
+        get_unread_keys().note(*where, value, _LIST)
+    elif not kind.endswith(("List", "Table", "Status")):
+        _note_typed(where, value.get("metadata"), type_named("meta.v1.ObjectMeta"))
+
+
+def note_stored(where: Where, value: object, api_version: str = "v1", kind: str = "") -> None:
+    """Note the unknown keys in a stored object or a list of such, and the omission of a field that identifies a version."""
+    if not isinstance(value, dict) or value.get("kind") in ("Status", "Table"):
+        return
+    note_unknown_keys(where, value, api_version, kind)
+    items = value.get("items", [value])
+    for item in items if isinstance(items, list) else ():
+        for field, effect in _WITHOUT.items():
+            if not at(item, "metadata", field):
+                get_unread_keys().note_omission(*where, field, f"an object has no metadata.{field}, so {effect}")
+
+
+def _note_typed(where: Where, value: object, type_: Type) -> None:
+    if isinstance(value, list) and type_.element:
+        for item in value:
+            _note_typed(where, item, type_.element)
+    elif isinstance(value, dict) and type_.fields:
+        if not value.keys() <= type_.fields.keys():
+            record = {key: child for key, child in value.items() if not str(key).startswith(_OF_PATCHES)}
+            get_unread_keys().note(*where, record, _describe_type(type_))
+        for key, child in value.items():
+            if type(child) is not str and key in type_.fields:
+                _note_typed(where, child, type_.fields[key].type)
+
+
+@cache
+def _describe_type(type_: Type) -> Shape:
+    fields = {name: _approximate(field.type) for name, field in type_.fields.items()}
+    gated = {name.removeprefix(f"{type_.name}.") for name in NEVER_STORED}
+    return Shape(f"the {type_.name.rpartition('.')[2]}", fields, gated, _SYNONYMS)
+
+
+def _approximate(type_: Type) -> Any:
+    """Return the Python type of a value in JSON."""
+    if type_.is_list:
+        return list
+    if type_.is_map or type_.is_struct:
+        return dict
+    return _SCALARS.get(type_.name, Any)
