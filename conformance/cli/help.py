@@ -53,8 +53,10 @@ MEANINGS = {
     "guard": "a condition under which a specification allows a step",
     "hazard": "harm that is possible although every component works as designed",
     "hypothesis": "an assumption of proofs",
+    "key": "in the description of a cluster for `kubeproof failover`",
     "mutant": "a deliberate mistake in a specification, which must break its proof",
     "scenario": "a small system in which every order of events is tried",
+    "value": "in the description of a cluster for `kubeproof failover`",
     "witness": "a situation that must be possible, or the check would show nothing",
 }
 """What the kinds are whose names an engineer may not know."""
@@ -79,7 +81,8 @@ def _list_topics() -> list[str]:
 def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_json: bool) -> int:
     """Explain a command, or any id in a result.
 
-    ID is a property, hazard, bug, scenario, specification, fault or setting. PAGE is one of the manual, which README.md lists.
+    ID is a property, hazard, bug, scenario, specification, fault or setting, or a key or value of a cluster's description.
+    PAGE is one of the manual, which README.md lists.
 
     \b
     Examples:
@@ -97,7 +100,7 @@ def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_
     if is_command and not (as_json and entries):
         root.command.main([*words, "--help"], root.info_name, standalone_mode=False, obj=WHOLE_HELP if is_whole else None)
         if entries:  # `failover` is also a scenario, and `replay` a property.
-            click.echo(f"\n{topic} is also an id in results:\n")
+            click.echo(f"\n{topic} is also {'a key' if entries[0].kind == 'key' else 'an id in results'}:\n")
     elif (page := topic.removeprefix("docs/").partition("#")[0]) in manual.list_pages():
         text = _format_page(page)
         click.echo(json.dumps({"page": page, "text": text}) if as_json else text.rstrip())

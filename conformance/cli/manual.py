@@ -41,6 +41,8 @@ KINDS = {
     "lemma": ("lemma",),
     "axiom": ("axiom",),
     "guard": ("guard",),
+    "key": ("key of a description", "key of `endpoint`", "key of `check`", "key of `durations`", "verb"),
+    "value": ("`kind` of `endpoint`", "entry of `failures`", "`replacement`"),
 }
 """The kinds of ids, the most important first, with the first headings of their tables."""
 KIND_OF_HEADING = {heading: kind for kind, headings in KINDS.items() for heading in headings}
