@@ -105,8 +105,8 @@ def test_the_decisions_of_the_scheduler(administrator):
     administrator.copy(ROOT / "docs/tutorial/web.yaml", "web.yaml")
     pod = administrator.run("kubectl get pods -n shop -o name").split()[0].removeprefix("pod/")
     output = administrator.run(fill_in(read_block("docs/scheduler.md", "> cluster.json"), {"web-7d4b9c-x2x8p": pod}))
-    assert "default/web can be scheduled: it goes to node-" in output
-    assert f"shop/{pod} can be scheduled: it goes to node-" in output
+    assert "default/web goes to node-" in output
+    assert f"shop/{pod} goes to node-" in output
 
 
 def test_recorded_responses(administrator):

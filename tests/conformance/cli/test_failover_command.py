@@ -106,22 +106,24 @@ def read_text(*words):
 @pytest.mark.parametrize(
     ("words", "sentence"),
     [
-        ("--lease 15s", "VIOLATED  lease duration 15 s, renew deadline 10 s, retry period 2 s  "),
-        ("--lease 15s", "if the API server is slow, and kube-scheduler also if the leader cannot reach the API server\n"),
+        ("--lease 15s", "FAILED: 1 problem (lease duration 15 s, renew deadline 10 s, retry period 2 s, "),
+        ("--lease 15s", "kube-controller-manager outlasts its Lease if the API server is slow\n"),
+        ("--lease 15s", "kube-scheduler outlasts its Lease if the leader cannot reach the API server or the API server is slow"),
         ("--lease 15s", "if the leader is paused, two leaders are possible with any timers"),
-        ("--lease 11s", "  kube-controller-manager and kube-scheduler can have two active leaders if the leader cannot reach"),
-        ("--lease 27s", "  kube-scheduler can have two active leaders if the API server is slow\n"),
+        ("--lease 11s", "  kube-controller-manager and kube-scheduler can have two active leaders"),
+        ("--lease 11s", "kube-controller-manager outlasts its Lease if the leader cannot reach"),
+        ("--lease 27s", "why:  kube-scheduler outlasts its Lease if the API server is slow\n"),
         ("--lease 27s", "for an instant"),
-        ("--lease 28s", "these timers allow only one active leader at a time, except if the leader is paused"),
+        ("--lease 28s", "HOLDS  these timers allow only one active leader of kube-controller-manager and kube-scheduler"),
+        ("--lease 28s", "if the leader is paused, two leaders are possible with any timers"),
         ("--lease 28s", "the leader keeps its Lease if the API server is down for less than 8 s"),
-        ("--lease 60s", "the Lease fences the requests of kube-controller-manager that take less than 43 s"),
-        ("--lease 20s", "the Lease does not fence kube-scheduler: even without a pause, a write can be sent 7 s after"),
-        ("--lease 5s", "INVALID   lease duration 5 s, renew deadline 10 s, retry period 2 s\n"),
-        ("--lease 5s", "--lease 5s --renew 10s --retry 2s: Kubernetes rejects these timers"),
+        ("--lease 60s -v", "the Lease fences the requests of kube-controller-manager that take less than 43 s"),
+        ("--lease 20s -v", "the Lease does not fence kube-scheduler: even without a pause, a write can be sent 7 s after"),
+        ("--lease 5s", "INVALID  --lease 5s --renew 10s --retry 2s: Kubernetes rejects these timers"),
         ("--lease 3s --renew 2.5s", "even the shortest outage of the API server can cost the leader its Lease"),
         ("--coordinated", "the time without a leader may never end if the successor's first Lease update is lost"),
-        ("--coordinated", "to end a permanent outage, restart the process that the Lease names"),
-        ("--coordinated", "with a shorter renew deadline and retry period, such as --renew 4s --retry 1s"),
+        ("--coordinated", "end such an outage by restarting the process that the Lease names"),
+        ("--coordinated", "shorten the renew deadline and the retry period, as with --renew 4s --retry 1s"),
         ("--coordinated --lease 60s --renew 4s --retry 1s", "HOLDS"),
     ],
 )
@@ -132,13 +134,13 @@ def test_the_timers_are_explained_in_sentences(words, sentence):
 @pytest.mark.parametrize(
     ("keys", "sentence"),
     [
-        ({"flags": {"etcd": {"odd": 1}}}, "the times below may be wrong, as a part of your input is not modelled"),
-        ({"flags": {"etcd": {"odd": 1}}}, "not modelled: the flag --odd of etcd at "),
-        ({"require": {"api-writes": "1s"}}, "(your limit is 1 s; to simulate whether it is really exceeded, omit --seeds 0)"),
-        ({"require": {"api-writes": "1s"}}, "undecided whether the time without API writes stays within your limit\n"),
-        ({"require": {"api-writes": "1s", "leader": "1s"}}, "times without API writes and without a leader stay within your"),
+        ({"flags": {"etcd": {"odd": 1}}}, "the times may be wrong, as a part of your input is not modelled"),
+        ({"flags": {"etcd": {"odd": 1}}}, "why:  the flag --odd of etcd at "),
+        ({"require": {"api-writes": "1s"}}, "the limit; to simulate whether it is really exceeded, omit --seeds 0"),
+        ({"require": {"api-writes": "1s"}}, "UNKNOWN  lose cp-1: maybe no API writes for up to 11 s (limit: 1 s)"),
+        ({"require": {"api-writes": "1s", "leader": "1s"}}, "maybe no leaders for up to 29 s (limit: 1 s)"),
         ({"require": {"api-writes": "1s"}}, "max 11 s, maybe over limit"),
-        ({"require": {"api-writes": "1s"}, "accept": ["lose cp-1"]}, "passes only because you accept the outages of: lose cp-1"),
+        ({"require": {"api-writes": "1s"}, "accept": ["lose cp-1"]}, 'HOLDS  you accept "lose cp-1": maybe no API writes'),
         ({"require": {"pods-replaced": "1s"}}, "`require` has pods-replaced, but no workload has pods"),
         ({"failures": ["slow-disk 2s"]}, "there may be no API writes while the latency lasts"),
     ],
@@ -172,14 +174,14 @@ def test_the_hazards_of_coordinated_election_are_not_left_to_the_search_of_workl
     gate = {"feature-gates": "CoordinatedLeaderElection=true"}
     flags = {"kube-apiserver": gate, "kube-scheduler": gate}
     text = read_text(write(tmp_path, zones=make_zones(3), failures=["machine"], flags=flags), "--seeds", "0")
-    assert "the hazards of coordinated leader election have a search of their own; -v prints its command for each" in text
+    assert "coordinated leader election has the hazards " in text
     assert "--search" not in text
 
 
 def test_a_slow_disk_gets_one_latency_that_keeps_all_limits(tmp_path):
     keys = {"zones": make_zones(3), "endpoint": {"kind": "balancer"}, "require": {"api-writes": "30s", "leader": "45s"}}
     text = read_text(write(tmp_path, failures=["slow-disk 2s"], **keys), "--seeds", "0")
-    assert text.count("undecided:") == text.count("fix:") == text.count("bring the latency down to 200 ms") == 2  # two rows
+    assert text.count("UNKNOWN") == text.count("fix:") == text.count("bring the latency down to 200 ms") == 1  # for both rows
     assert "  unknown  " in text
     assert read_text(write(tmp_path, failures=["slow-disk 200ms"], **keys), "--seeds", "0").startswith("HOLDS")
 
@@ -202,8 +204,8 @@ def test_ci_is_pointed_to_the_first_of_several_files(tmp_path, monkeypatch):
     (tmp_path / "my cluster.yaml").write_text("zones: {a: {control-plane: 2}}\nfailures: [machine]")
     (tmp_path / "config.yaml").write_text("cluster-init: true")
     read_text("my cluster.yaml", "config.yaml", "--seeds", "0", "--sarif", "out.sarif")
-    [result] = json.loads((tmp_path / "out.sarif").read_text())["runs"][0]["results"]
-    assert result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"] == "my%20cluster.yaml"
+    results = json.loads((tmp_path / "out.sarif").read_text())["runs"][0]["results"]
+    assert {result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"] for result in results} == {"my%20cluster.yaml"}
 
 
 STATEFUL_SET = """
@@ -234,8 +236,7 @@ def test_a_failure_without_a_fix_says_what_to_do(tmp_path):
     cluster.write_text(description + text.partition("if you can live with this, add `")[2].partition("`")[0])
     text = read_text(str(cluster), "--seeds", "0")
     assert not text.startswith("VIOLATED")
-    assert "you accept the outages of: lose zone a" in text
-    assert "too few pods of StatefulSet db permanently: " in text
+    assert 'you accept "lose zone a": too few pods of StatefulSet db permanently' in text
     assert "live with this" not in text
 
 
