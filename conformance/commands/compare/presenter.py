@@ -29,14 +29,14 @@ class ComparisonPresenter(Presenter[ComparisonDetails]):
     def describe_violations(self) -> Iterator[Problem]:
         for number, cause in enumerate(self.details.differences):
             first = cause.first
-            events = *(first.history or ()), first.event
+            steps = [f"member {first.member} {describe_event(event)}" for event in first.history or ()]
             yield Problem(
                 Heading.VIOLATED,
                 _state_difference(cause),
                 ids=(self.result.property,) if self.result.property else (),
                 places=(Place("", self.result.subject, None),),
                 why=tuple(_compare_fields(cause)),
-                steps=tuple(f"member {first.member} {describe_event(event)}" for event in events),
+                steps=(*steps, f"they differ when member {first.member} {describe_event(first.event)}"),
                 fixes=() if number else make_fixes(AFTER_DIFFERENCE),
                 is_similar=number >= CAUSES_SHOWN,
             )

@@ -73,7 +73,7 @@ def _explain_run(details: ExplorationDetails) -> Iterator[str]:
     if details.loop:
         yield f"the run then repeats {format_step_count(details.loop)} forever"
     elif details.needs_all_steps:
-        yield "after these steps the system is stuck: it does not get to what the property requires"
+        yield "the system is stuck after the run below: it does not get to what the property requires"
     yield from state_rejections(details)
     if details.as_expected is False and details.expected is Verdict.VIOLATED:
         yield f"the scenario expects a violation of {details.expected_property or 'a property'}, so this result is unexpected"
