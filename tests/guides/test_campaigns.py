@@ -16,7 +16,7 @@ BINDING = ROOT / "conformance/conform/plans/scheduler/binding.yaml"
 GATE = {"MyGate": "ContextualLogging"}
 ALL_PLANS, FORK, OWN_SCHEDULER, UPGRADE, SCRIPTS = fill_in(read_block("docs/conform.md", "--scripts"), GATE).splitlines()
 SERVERS, FORKED_SERVERS, KINE = fill_in(read_block("docs/conform-apiserver.md", "--store"), GATE).splitlines()
-PASSED = re.compile(r"^(HOLDS|HAZARD) ", re.MULTILINE)
+PASSED = re.compile(r"^passed ", re.MULTILINE)
 """A release has known hazards, which fail no check."""
 
 
@@ -46,7 +46,7 @@ def test_the_plan_of_an_operator(author):
 def test_the_first_plan_and_an_accepted_effect(author):
     prepare, test = read_block("docs/operators.md", "make build").splitlines()
     author.run(prepare)
-    assert "HOLDS" in author.run(add_options(test, "--only '^kill-before.*#1$'"))
+    assert "the operator withstands" in author.run(add_options(test, "--only '^kill-before.*#1$'"))
     author.run(read_block("docs/operators.md", "--accept"))
     assert "same_state-1a2b3c@down+expire" in author.read("plan.yaml")
 

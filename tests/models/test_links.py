@@ -350,15 +350,15 @@ def one_writer(n: Node, m: Node):
 @pytest.mark.parametrize(
     ("assumed", "hypotheses", "code", "line"),
     [
-        ("", "()", 0, "cannot check them, so it must ensure them in another way:\n  acquire.quiet reads writes\n"),
-        ("'acquire.quiet'", "()", 0, "without a proof:\n  acquire.quiet: whenever the action acquire happens, its guard quiet"),
-        ("'acquire.quiet'", "[Hypothesis('oracle', 'it knows', guards=('lock.acquire.quiet',))]", 0, "oracle: it knows"),
+        ("", "()", 0, "lock.py that read ghost variables: acquire.quiet reads writes\n"),
+        ("'acquire.quiet'", "()", 0, "without a proof:\n  acquire.quiet  whenever the action acquire happens, its guard quiet"),
+        ("'acquire.quiet'", "[Hypothesis('oracle', 'it knows', guards=('lock.acquire.quiet',))]", 0, "oracle  it knows"),
     ],
     ids=["ghost", "open", "hypothesis"],
 )
 def test_a_result_names_the_guards_that_no_code_evaluates(tmp_path, assumed, hypotheses, code, line):
     (tmp_path / "lock.py").write_text(GHOST_IN_GUARD.format(assumed=assumed, hypotheses=hypotheses))
-    done = run(["prove", str(tmp_path / "lock.py"), "--jobs", "1"])
+    done = run(["prove", str(tmp_path / "lock.py"), "--jobs", "1", "--explain"])
     assert (done.returncode, line in done.stdout) == (code, True), done.stdout + done.stderr
     assert "for all values of its variables: writes(n) and writes(m) implies n = m" in done.stdout
 
@@ -439,11 +439,10 @@ def test_a_property_does_not_hold_above_a_broken_layer(monkeypatch: pytest.Monke
 
 def test_a_result_lists_its_hypotheses_and_the_report_draws_them(tmp_path: Path) -> None:
     done = run(["prove", "conditional_binding", "lease", "--jobs", "1", "--report", str(tmp_path / "proof.html")])
-    assert "without a proof:\n  atomic_writes: " in done.stdout
-    assert "Assumed of the system and its users:\n" in done.stdout
-    assert done.stdout.count("no_stale_proposals: ") == 1
-    assert "the assumption confirmed_keepalives, which real clusters can break (see above)" in done.stdout
-    assert "<p>Unproven links: atomic_writes</p>" in (tmp_path / "proof.html").read_text()
+    assert re.search(r"without a proof: .*atomic_writes", done.stdout)
+    assert done.stdout.count("  no_stale_proposals  ") == done.stdout.count("  confirmed_keepalives  ") == 1
+    assert done.stdout.count("the assumption confirmed_keepalives, which real clusters can break:\n") == 1
+    assert "<h3>Assumed of the system and its users</h3>" in (tmp_path / "proof.html").read_text()
     assert "+-- unproven link atomic_writes: " in (tmp_path / "proof.html").read_text()
 
 
@@ -494,5 +493,6 @@ def test_the_theorem_is_not_printed_without_its_proof() -> None:
     done = run(["prove", "end_to_end", "--jobs", "1", "--time-limit", "0.001"])
     assert done.returncode == 2
     assert "Theorem" not in done.stdout
-    assert done.stdout.count("UNKNOWN   ") == sum(bool(each.source) for each in catalogue.load("end_to_end").properties.values())
-    assert "unfinished supporting checks" in done.stdout
+    assert done.stdout.count("UNKNOWN  ") == 1
+    assert all(each.name in done.stdout for each in catalogue.load("end_to_end").properties.values() if each.source)
+    assert re.search(r"this also leaves open .* and \d+ supporting checks", done.stdout)

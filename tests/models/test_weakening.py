@@ -5,11 +5,12 @@ from dataclasses import replace
 
 import pytest
 
-from kubeproof.conformance.commands.prove.text import format_mutant, summarize_proofs
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.proofs.link_mutants import check_link_mutants
 from kubeproof.conformance.proofs.mutants import check_mutants, check_shipped_mutants
 from kubeproof.conformance.proofs.prove import load_hints, prove
 from kubeproof.conformance.proofs.work import ProofOptions
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.models import catalogue
@@ -63,10 +64,10 @@ def test_an_exempted_case_survives_until_a_run_has_it(tries_vip, fate):
         "weakened only_payers_enter unless vip(g)": fate,
         "weakened only_payers_enter unless not vip(g)": "noticed",
     }
-    row = format_mutant(weakened["weakened only_payers_enter unless vip(g)"], explain=False)[0]
-    assert row.startswith("FOUND " if tries_vip else "MISSED ")
-    assert row.endswith("noticed by vip_slips_in" if tries_vip else "survives, as no run of never notices it")
-    assert f"{int(not tries_vip)} of 2 weakened properties survive" in summarize_proofs(results, explain=False)[-1]
+    text = format_plain_text([present(weakened["weakened only_payers_enter unless vip(g)"])])
+    assert text.startswith("FOUND " if tries_vip else "MISSED ")
+    assert ("noticed by vip_slips_in" if tries_vip else "survives, as no run of never notices it") in text
+    assert f"{int(not tries_vip)} of 2 weakened properties survive" in format_plain_text([*map(present, results)])
 
 
 def find_failing_runs(spec, claim):
@@ -153,4 +154,4 @@ def test_a_shipped_survivor_without_a_reason_is_not_as_expected(monkeypatch):
         f"admission weakened {unlisted}"
     ]
     assert sum(result.message == f"survives, and is harmless: {reason}" for result in results) == len(listed)
-    assert "add a run of `never`" in summarize_proofs(results, explain=False)[-1]
+    assert "add a run of `never`" in format_plain_text([*map(present, results)])

@@ -41,7 +41,7 @@ def describe_group(group: FailureGroup, fixes: tuple[Fix, ...]) -> Problem:
         group.effect if group.verdict is Verdict.VIOLATED else f"{group.effect} (not confirmed by a replay)",
         ids=(group.property,),
         places=tuple(places),
-        why=(*_state_cause(group), *shown, *related),
+        why=(*_state_cause(group, steps), *shown, *related),
         steps=tuple(steps),
         all_steps=tuple(all_steps) if all_steps != steps else (),
         fixes=fixes,
@@ -77,8 +77,9 @@ def name_faults(kinds: Collection[str]) -> str:
     return ", ".join(map(name_kinds, (*singles, *pairs)))
 
 
-def _state_cause(group: FailureGroup) -> Iterator[str]:
-    yield group.fault or "it fails without any fault"
+def _state_cause(group: FailureGroup, steps: Collection[str]) -> Iterator[str]:
+    if group.fault not in steps:
+        yield group.fault or "it fails without any fault"
     if len(group.faults) > 1 and group.kinds != [NO_FAULT]:
         yield f"{len(group.faults):,} tests fail in this way, with {name_faults(group.kinds)}"
     if group.property != NO_DENIED_REQUEST:
@@ -88,7 +89,7 @@ def _state_cause(group: FailureGroup) -> Iterator[str]:
 def _list_effects(group: FailureGroup) -> Iterator[str]:
     if group.diff and group.fault:
         yield "the state without the fault (-), and with it (+):"
-    yield from (f"  {line}" for line in group.diff)
+    yield from group.diff
     yield from (f"also, {effect}" for effect in group.also)
 
 

@@ -10,7 +10,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from kubeproof.conformance.commands.prove.text import format_proof, state_theorem
+from kubeproof.conformance.commands.prove.text import state_theorem
+from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -119,9 +121,9 @@ def test_an_exception_is_no_guarantee_and_no_theorem(name):
         return decide(account).make_result(f"end_to_end {name}", "proof", ProofDetails(spec="end_to_end", sentence="It races."))
 
     confirmed = make_result(Account([name]))
-    assert format_proof(confirmed, explain=False)[0] == f"EXCEPTION end_to_end {name}"
+    assert format_plain_text([present(confirmed)]).startswith(f"HAZARD  end_to_end {name} is an exception of the theorem")
     assert state_theorem([confirmed]) == ""
-    assert format_proof(make_result(Account([name], gaps=[Gap(GapKind.LIMIT, "late")])), explain=False)[0].startswith("UNKNOWN")
+    assert format_plain_text([present(make_result(Account([name], gaps=[Gap(GapKind.LIMIT, "late")])))]).startswith("UNKNOWN")
 
 
 def test_the_audit_policy_logs_the_bodies_of_writes_but_not_of_secrets():

@@ -7,7 +7,7 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.commands.compare.presenter import name_field
-from kubeproof.conformance.commands.operator.presenter import _limit_width
+from kubeproof.conformance.commands.operator.failures import _limit_width
 from kubeproof.conformance.histories.history import Operation
 from kubeproof.conformance.histories.judge import judge
 from kubeproof.conformance.histories.model import KeyValue, Model, Register
@@ -26,12 +26,14 @@ MODEL = "kubeproof's model of Kubernetes"
 
 def test_a_trace_of_raft_that_holds_says_what_holds():
     text = kubeproof.check(ROOT / "traces/good-plain.ndjson").text
-    assert "16 properties that these events suffice to check: for example, at most one leader is elected in a term, and" in text
+    assert text.startswith("HOLDS  no violation in nodes 1, 2 and 3, up to term ")
+    assert "checked: elections, committed entries, votes and 13 more" in text
 
 
 def test_a_simulated_violation_names_the_injected_bug():
     text = kubeproof.check(ROOT / "traces/bad-vote-not-stored.ndjson").text
-    assert "durable_state: node 3 has restarted without" in text
+    assert "VIOLATED  node 3 has restarted without" in text
+    assert "[durable_state]" in text
     assert "from a simulation with the injected bug vote_not_stored, not from a real system" in text
 
 
@@ -114,7 +116,7 @@ def test_a_stale_read_without_a_small_conflict_is_told_with_the_last_update(tmp_
     (tmp_path / "history.json").write_text("\n".join(map(json.dumps, entries)))
     text = kubeproof.check(tmp_path / "history.json").text
     assert "the last update that had returned before it began is write(2) by process 0" in text
-    assert "line 3: write(2) by process 0" in text
+    assert "history.json:3: write(2) by process 0" in text
     assert "check that the clients ask for linearizable reads" in text
 
 

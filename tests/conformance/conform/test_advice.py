@@ -40,7 +40,8 @@ def test_a_real_replay_says_what_follows(verdict, attempts, advice):
     ],
 )
 def test_an_undecided_server_gets_advice(details, kind, advice):
-    assert advice in present(report_gap("server", "conform", Gap(kind, "no response"), details)).advise()
+    [problem] = present(report_gap("server", "conform", Gap(kind, "no response"), details)).diagnose().problems
+    assert advice in problem.fixes[0].what
 
 
 def test_a_limit_is_not_blamed_on_the_timing_of_a_real_replay():
@@ -50,7 +51,8 @@ def test_a_limit_is_not_blamed_on_the_timing_of_a_real_replay():
 
 
 def test_an_unmet_requirement_is_not_blamed_on_the_api_server():
-    assert not present(report_gap("server", "conform", Gap(GapKind.UNCHECKED, "x is required"), API_SERVER)).advise()
+    [problem] = present(report_gap("server", "conform", Gap(GapKind.UNCHECKED, "x is required"), API_SERVER)).diagnose().problems
+    assert not problem.fixes
 
 
 def test_each_guarantee_of_an_elector_has_a_sentence():

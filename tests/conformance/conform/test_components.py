@@ -13,6 +13,7 @@ from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind, Ope
 from kubeproof.conformance.operators.harness.replacement import Replacement
 from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT, ExpectedViolation
 from kubeproof.conformance.operators.plan import read_plan
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.details.campaign import ComponentDetails, FaultRow
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
@@ -130,8 +131,9 @@ def test_the_table_of_faults_has_words_for_each_kind():
     assert NOUNS.keys() == SENTENCES.keys()
     table = [FaultRow("no fault", 1, 1), FaultRow("kill-after + reject", 3, 1, 1, 1, 3, 2)]
     details = ComponentDetails(component="scheduler", version="v1.34.3", tests=4, table=table)
-    first, *_, heads, plain, pair = present(Result("binding", "conform", Verdict.HOLDS, details=details)).format_text()
-    assert "(scheduler v1.34.3, 4 tests" in first
+    text = format_plain_text([present(Result("binding", "conform", Verdict.HOLDS, details=details))])
+    *_, heads, plain, pair, _, last = text.splitlines()
+    assert "(scheduler v1.34.3, 4 tests" in last
     assert heads.endswith("known hazard  failed  same verdict as kubeproof's reference")
     assert plain.endswith("not compared")
     assert "a crash after a write followed by a failed write (kill-after + reject)" in pair

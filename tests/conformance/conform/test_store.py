@@ -21,6 +21,7 @@ from kubeproof.conformance.conform.store import compaction, concurrency, events,
 from kubeproof.conformance.conform.store.needs import COMPACTION_NEEDS, EXTRAS, NEEDS
 from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSION_DENIED, Client, Failed
 from kubeproof.conformance.record.etcd.endpoint import Security
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.impl.etcd.requests import StatusRequest
@@ -134,8 +135,10 @@ def test_a_violation_or_a_timeout_hides_no_other_row(check):
     checked = check(Broken, "create|counts|past_reads")
     assert checked.details["properties"] == {"create": "unknown", "counts": "violated", "past_reads": "holds"}
     assert (checked.verdict, checked.property) == ("violated", "counts")
-    text = "\n".join(present(checked).format_text())
-    assert "VIOLATED  counts      lists end early" in text
+    text = format_plain_text([present(checked)])
+    assert re.findall(r"^(\w+)  .* \[(\w+)\]$", text, re.MULTILINE) == [("VIOLATED", "counts"), ("UNKNOWN", "create")]
+    assert "meets these needs of Kubernetes: past_reads\n" in text
+    assert "without it, lists end early" in text
     assert "Kubernetes relies on it in etcd3/store.go" in text
 
 
@@ -227,7 +230,7 @@ def test_a_race_is_repeated_until_its_time_is_up(check, monkeypatch, row, in_a_r
     checked = check(Proxy, row, race_s=3)
     assert checked.message == "the store meets each checked need of Kubernetes"
     assert checked.details["needs"][0]["attempts"] == 3 * in_a_round
-    assert f"({3 * in_a_round} attempts)" in "\n".join(present(checked).format_text())
+    assert f"({3 * in_a_round} attempts)" in format_plain_text([present(checked)], is_verbose=True)
 
 
 def test_the_versions_of_which_kubernetes_requests_progress():

@@ -149,7 +149,7 @@ def test_holds_says_what_was_covered(scripted: Any) -> None:
     assert found.message.startswith("the operator withstands 11 faults injected one at a time at 2 writes and 1 step of the")
     assert f"({TESTS - 2} tests with faults, 2 without)" in found.message
     assert [*found.not_judged] == ["no_denied_request"]
-    assert "faults:   a crash before a write, a crash after a write, a failed write, " in found.text
+    assert "it was tested with a crash before a write, a crash after a write, a failed write, " in found.text
     assert "no change of leader was tried, since the operator uses no Lease for leader election" in found.notes
 
 
@@ -163,8 +163,9 @@ def test_a_group_is_reported_with_its_simplest_fault(scripted: Any, monkeypatch:
     assert (found.verdict, found.property, group.faults[0], len(group.faults)) == ("violated", "same_state", KILL, 6)
     assert (group.effect, group.diff, group.log) == ("after step 1, ConfigMap b is missing", ["- ConfigMap b"], ["ready"])
     assert "6 tests fail in this way, with a crash after a write, a failed write\n" in found.text
-    assert "history:    step 1 of the plan: create\n" in found.text
-    assert f"add its id, such as {group.id}, to `accept`" in found.text
+    assert "1. step 1 of the plan: create\n" in found.text
+    assert re.search(r"  --> plan.yaml:\d+: step 1, create\n", found.text)
+    assert f"add {group.id} to `accept`" in found.text
     assert is_parallel or [name for name in group.faults if runs[name] > 1] == [KILL]
 
 
@@ -174,7 +175,8 @@ def test_effects_of_one_cause_are_one_group_and_are_accepted_one_by_one(scripted
     first, second = result().groups
     [related] = first.related
     assert (first.diff, related.diff, second.related) == (["- ConfigMap c"], ["- ConfigMap b", "- ConfigMap c"], [])
-    assert f"related:  {related.id}: after step 1" in command("operator", "plan.yaml", "--", "manager")[1]
+    _, text = command("operator", "plan.yaml", "--", "manager")
+    assert f"related: {related.effect}, in 1 test, if {related.fault} [{related.id}]" in text
     command("operator", "plan.yaml", "--accept", first.id)
     assert [each.id for each in result().groups] == [related.id, second.id]
 
@@ -207,7 +209,7 @@ def test_the_replay_command_runs_that_test(scripted: Any) -> None:
     words = shlex.split(group.replay)
     assert words[-5:] == ["--patience", "2", "--", "manager", "it's $mine"]
     code, text = command(*words[1:])
-    assert (code, f"{group.id}: " in text, "(1 test with faults, 2 without, 21 not selected)" in text) == (1, True, True)
+    assert (code, f" {group.id} " in text, "(1 test with faults, 2 without, 21 not selected)" in text) == (1, True, True)
     with pytest.raises(InvalidInput, match=r"no such fault applies.*did you mean kill-after"):
         result(replay=KILL.replace("/a", "/c"))
 

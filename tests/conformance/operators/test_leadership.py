@@ -18,6 +18,7 @@ from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Cut, 
 from kubeproof.conformance.operators.ledger import Case, Entry, Pass, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.result import check_operator
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.limits import Limits
 
@@ -85,7 +86,7 @@ def test_an_operator_stops_writing_before_its_lease_expires(run_campaign, tmp_pa
     for group in result.details.groups:
         assert group.effect.startswith("the operator writes ConfigMap a-1 ")
         assert "a successor may start" in "\n".join(group.writes)
-        assert "advice:   " + group.advice in "\n".join(present(result).format_text())
+        assert "fix:  " + group.advice in format_plain_text([present(result)])
 
 
 @pytest.mark.parametrize(
@@ -103,8 +104,8 @@ def test_what_client_go_allows_is_a_hazard(run_campaign, tmp_path, options, id_)
     is_late = has_written_late(tmp_path / "journal")
     assert [hazard.id for hazard in result.details.hazards] == [id_] * is_late
     assert (PROPERTY in result.details.not_judged) == is_late
-    assert (f"hazard:   {id_}" in "\n".join(present(result).format_text())) == is_late
-    assert present(result).format_text()[0].startswith("HAZARD ") == is_late
+    assert (f"[{id_}" in format_plain_text([present(result)])) == is_late
+    assert format_plain_text([present(result)]).startswith("HAZARD ") == is_late
 
 
 @pytest.mark.slow

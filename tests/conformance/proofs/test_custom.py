@@ -274,6 +274,10 @@ def test_the_commands_take_a_file(tmp_path):
     found = {each["subject"]: each["verdict"] for each in map(json.loads, done.stdout.splitlines())}
     assert (found["bad.py few"], found["good.py alone"], found["missing.py"]) == ("violated", "holds", "invalid")
     assert done.returncode == 1
+    [refuted] = [each for each in map(json.loads, done.stdout.splitlines()) if each["subject"] == "bad.py few"]
+    places = refuted["diagnosis"]["problems"][0]["places"]
+    assert [place["quote"].partition("(")[0] for place in places] == ["def few", "def join"]
+    assert all((HEAD + FOUR).splitlines()[place["line"] - 1] == place["quote"] for place in places)
     assert "4. join(" in (tmp_path / "page.html").read_text().partition('<div class="states">')[2].partition("</table>")[0]
     assert "Action enter(n: node)" in commands.run(["spec", "good.py"], tmp_path, variables).stdout
     assert commands.run(["spec", "missing.py"], tmp_path, variables).returncode == 3

@@ -10,10 +10,11 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.commands.prove.text import format_proof
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.explore.dependencies import find_direct_imports
 from kubeproof.conformance.proofs import kept, work
 from kubeproof.conformance.proofs.prove import load_hints, prove
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.kept import SWITCH
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.unfinished import PACKAGE
@@ -54,7 +55,7 @@ def test_a_second_run_loads_no_specification_and_says_so(monkeypatch):
     second = prove_small()
     assert (are_kept(first), are_kept(second)) == ({False}, {True})
     assert omit_times(each.as_json() for each in second) == omit_times(each.as_json() for each in first)
-    assert "cached result of" in format_proof(second[0], explain=False)[0]
+    assert "cached result of" in format_plain_text([present(second[0])])
 
 
 def test_a_quick_run_neither_claims_nor_keeps_a_control():

@@ -15,13 +15,14 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.commands.prove.text import format_mutant, format_proof
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.proofs import second_opinion, work
 from kubeproof.conformance.proofs.chain import list_hypotheses
 from kubeproof.conformance.proofs.describe import describe_specification
 from kubeproof.conformance.proofs.mutants import check_shipped_mutants
 from kubeproof.conformance.proofs.prove import load_hints, prove, select_targets
 from kubeproof.conformance.proofs.work import EVERY_ACTION, ProofOptions
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.workers.processes import make_local_executor
@@ -80,10 +81,10 @@ def test_a_wrong_specification_is_violated_with_a_picture(lock: Specification) -
     lock.actions["take"] = lock.actions["take"].without_guard("is_free")
     first, *_ = prove(["lock"], None, ProofOptions(), Limits())
     assert (first.verdict, first.property) == (Verdict.VIOLATED, "one_holder")
-    lines = format_proof(first, explain=False)
-    assert re.match(r"At most one member holds the lock. Violated for \w+ and \w+ after", lines[1].strip())
-    assert " after 2 steps: take(" in lines[1]
-    assert lines[2].strip() == "initially:"
+    [problem] = present(first).diagnose().problems
+    assert re.fullmatch(r'"At most one member holds the lock" is false for \w+ and \w+ in lock', problem.sentence)
+    assert [step.partition("(")[0] for step in problem.steps] == ["take", "take"]
+    assert problem.notes[0].lines[0] == "initially:"
 
 
 def test_a_true_property_whose_proof_fails_is_unknown(lock: Specification, monkeypatch) -> None:
@@ -93,8 +94,8 @@ def test_a_true_property_whose_proof_fails_is_unknown(lock: Specification, monke
     assert (first.verdict, first.property) == (Verdict.UNKNOWN, "one_holder")
     assert first.message.startswith("not proven: take: one_holder")
     assert "may be unreachable" in first.message
-    lines = [line.strip() for line in format_proof(first, explain=False)]
-    assert lines[2:4] == [first.message, "before:"]
+    [problem] = present(first).diagnose().problems
+    assert problem.why[1:3] == (first.message, "before:")
 
 
 def test_a_wrong_guard_violates_only_the_properties_that_a_run_breaks(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -167,7 +168,7 @@ def test_mutants(lock: Specification) -> None:
     assert (
         wrong.message == "no property needs this guard: add a property that does, remove the guard, or mark it with `needs_not`"
     )
-    assert "NOT AS EXPECTED" in format_mutant(wrong, explain=False)[0]
+    assert format_plain_text([*map(present, results)]).startswith(f"MISSED  {wrong.subject} breaks no property, which is not")
 
 
 @pytest.mark.usefixtures("lock")
@@ -191,7 +192,7 @@ def test_hints_are_updated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
 def test_second_opinion(lock: Specification) -> None:
     results = list(prove(["lock"], None, ProofOptions(opinion=second_opinion.check_satisfiability), Limits()))
     assert [each.details.get("confirmed") for each in results] == [6, 8, 7, None, None]
-    assert "6 confirmed" in format_proof(results[0], explain=False)[0]
+    assert "6 confirmed" in present(results[0]).diagnose().passed[0]
     each = obligation(lock, "take: one_holder")
     assert second_opinion.check_satisfiability(smtlib(each), 10) is False
     assert second_opinion.check_satisfiability(smtlib(each, only=[]), 10) is not False
@@ -236,7 +237,7 @@ def test_the_command() -> None:
 def test_explained() -> None:
     done = run("prove", "raft", "--property", "log_matching", "--explain")
     assert done.returncode == 0, done.stdout + done.stderr
-    assert "Two logs that have an entry of the same index and term are identical up to that index." in done.stdout
+    assert "Two logs that have an entry of the same index and term are identical up to that index" in done.stdout
     assert "the claim comes from: Raft, figure 3" in done.stdout
     assert "all its assumptions: durable_log, fixed_membership" in done.stdout
 

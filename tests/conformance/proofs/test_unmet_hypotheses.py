@@ -16,7 +16,7 @@ from tests.commands import run
 
 WARNING = "proven only under the assumption"
 PROPOSAL = f"{WARNING} versioned_bindings, which real clusters can break"
-EXPLAINED = r"proven only under this assumption, which real clusters can break:\n +versioned_bindings: \w+ \w+ \w+"
+EXPLAINED = rf"{PROPOSAL}:\n.* capacity_is_kept  .*\n\nwhat these assumptions say:\n +versioned_bindings  \w+ \w+ \w+"
 SUMMARY = "is no guarantee for real clusters"
 
 
@@ -44,27 +44,25 @@ def test_prove_warns_in_the_terminal_and_in_its_files(tmp_path, flags: list[str]
     junit = tmp_path / "proof.xml"
     done = run(["prove", "conditional_binding", "--jobs", "1", "--report", str(page), "--junit", str(junit), *flags])
     assert done.returncode == 0
-    assert len(re.findall(EXPLAINED, done.stdout)) == done.stdout.count("versioned_bindings: ") == 1
-    assert "CONDITIONAL  conditional_binding capacity_is_kept" in done.stdout
-    assert catalogue.load("conditional_binding").properties["capacity_is_kept"].sentence in done.stdout
+    assert len(re.findall(EXPLAINED, done.stdout)) == done.stdout.count("  versioned_bindings  ") == 1
+    assert done.stdout.startswith("CONDITIONAL  ")
+    assert done.stdout.splitlines()[-1].startswith("passed (1 conditional proof, ")
+    assert catalogue.load("conditional_binding").properties["capacity_is_kept"].sentence.removesuffix(".") in done.stdout
     assert ("every_action_can_happen" in done.stdout) == ("sanity check of the model: " in done.stdout) == bool(flags)
-    assert "for systems of any size that meet the assumptions" in done.stdout
+    assert re.search(r"for systems of any size.*\n +assumes fixed_resources", done.stdout)
     assert re.search(EXPLAINED, junit.read_text())
-    summary = re.search(r"<summary>((?!</summary>).)*<b>capacity_is_kept</b>.*?</summary>", page.read_text(), re.DOTALL)[0]
-    assert PROPOSAL in summary
-    assert '<span class="verdict unknown">conditional</span>' in summary
-    assert '"opening is-holds"' not in page.read_text()
+    assert "capacity_is_kept" in page.read_text().partition(f"<h3>{PROPOSAL}</h3>")[2].partition("</table>")[0]
+    assert '<span class="verdict unknown">passed (1 conditional proof' in page.read_text()
 
 
 def test_verify_warns(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "kubeproof.toml").write_text('[[prove]]\nspecs = ["conditional_binding"]\n')
     monkeypatch.chdir(tmp_path)
-    done = run(["verify", "--jobs", "1"])
+    done = run(["verify", "--jobs", "1", "-v"])
     assert done.returncode == 0, done.stderr
-    assert "1 property is proven only under assumptions that real clusters can break." in done.stdout
-    assert done.stdout.startswith("CONDITIONAL  proofs")
-    assert "passed: conditional_binding capacity_is_kept: only if you assume " in done.stdout
-    assert "passed: conditional_binding one_of_two: Two schedulers request the same resources" in done.stdout
+    assert done.stdout.startswith("CONDITIONAL  the proof of 1 property needs assumptions that real clusters can break")
+    assert re.search(EXPLAINED, done.stdout)
+    assert re.search(r"conditional_binding one_of_two .*Two schedulers request the same resources", done.stdout)
 
 
 @pytest.mark.parametrize(

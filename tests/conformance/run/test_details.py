@@ -21,7 +21,7 @@ from kubeproof.conformance.commands.failover_time import cli as failover_time
 from kubeproof.conformance.commands.interaction import cli as interaction
 from kubeproof.conformance.commands.manifests import cli as manifests
 from kubeproof.conformance.commands.prove import cli as prove
-from kubeproof.conformance.commands.prove.text import format_proof
+from kubeproof.conformance.commands.prove.presenter import ProofPresenter
 from kubeproof.conformance.commands.replay import cli as replay
 from kubeproof.conformance.commands.schedule import cli as schedule
 from kubeproof.conformance.commands.simulate import cli as simulate
@@ -190,5 +190,7 @@ def test_the_source_reads_details_by_attribute():
 
 def test_a_refuted_custom_property_is_explained_without_a_strength():
     details = ProofDetails(spec="lock", sentence="One holder.", source="a paper", steps=2)
-    lines = format_proof(Result("lock.py alone", "proof", Verdict.VIOLATED, details=details), explain=True)
-    assert lines[-1].strip() == "the claim comes from: a paper"
+    [outline] = (
+        ProofPresenter(Result("lock.py alone", "proof", Verdict.VIOLATED, details=details), explain=True).diagnose().tables
+    )
+    assert outline.rows == (("lock.py alone", "the claim comes from: a paper"),)

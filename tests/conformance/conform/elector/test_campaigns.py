@@ -10,6 +10,7 @@ import pytest
 from kubeproof.conformance.check.check import check_file
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.conform.elector.locks import LockFormat
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.outputs import is_output
@@ -170,11 +171,11 @@ def test_what_client_go_allows_is_a_hazard_unless_it_is_forbidden(hazard):
     assert hazard in list_ids(allowed.details.hazards)
     assert forbidden.verdict is Verdict.VIOLATED
     assert list_ids(forbidden.details.violations) == [hazard]
-    assert re.match(rf"HAZARD .*hazards?: .*{hazard}", present(allowed).format_text()[0])
-    assert present(forbidden).format_text()[0].startswith("HAZARD ")
-    assert "omit --forbid" in present(forbidden).advise()
-    assert present(allowed).format_text()[1].endswith("but the hazards below have occurred")
-    assert "rejected by" not in "\n".join(present(forbidden).format_text())
+    assert re.match(rf"HAZARD .*\[{hazard}\]", format_plain_text([present(allowed)]), re.DOTALL)
+    assert format_plain_text([present(forbidden)]).startswith("HAZARD ")
+    assert "omit --forbid" in format_plain_text([present(forbidden)])
+    assert re.search(r"\npassed with \d hazard", format_plain_text([present(allowed)]))
+    assert "breaks the rule" not in format_plain_text([present(forbidden)])
 
 
 @pytest.mark.parametrize(
@@ -270,9 +271,11 @@ def test_a_finding_has_a_timeline_the_seconds_and_a_text_for_upstream(tmp_path):
     assert "\n".join(finding.timeline) in report
     assert "driver-1  LEADING" in (tmp_path / "partition-silent.log").read_text()
     assert all(map(is_output, tmp_path.iterdir()))
-    assert "the election library" in present(result).advise()
-    assert "such as a paused leader. Broken by: no_deadline" in "\n".join(present(result).format_text())
-    assert "this breaks the rule election.time_passes.gives_up_in_time" in "\n".join(present(result).format_text())
+    text = format_plain_text([present(result)], is_verbose=True)
+    assert "the election library" in text
+    assert re.search(r"\[one_guarded_leader, no_deadline\]\n  --> .*partition-silent.ndjson:\d+\n", text)
+    assert re.search(r"violated +one_guarded_leader .* such as a paused leader", text)
+    assert "this breaks the rule election.time_passes.gives_up_in_time" in text
 
 
 def test_a_leader_that_waits_for_its_successor_is_late_by_a_clear_margin():

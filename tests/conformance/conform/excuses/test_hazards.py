@@ -18,6 +18,7 @@ from kubeproof.conformance.operators.ledger import Case, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.result import run_campaign
 from kubeproof.conformance.operators.tester import Outcome
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.details.campaign import ComponentDetails
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.conform.excuses.cases_of_hazards import CASES, fail_for_another_object, observe_all, report_an_update
@@ -147,7 +148,7 @@ def test_a_forbidden_hazard_is_headed_as_one_only_if_its_cause_has_occurred(has_
     campaign.run = lambda: None
     result = run_campaign(campaign, "conform")
     presenter = present(replace(result, details=ComponentDetails(component=MANAGER.name) | result.details))
-    assert (result.verdict, presenter.format_text()[0].split()[0]) == ("violated", heading)
+    assert (result.verdict, format_plain_text([presenter]).split()[0]) == ("violated", heading)
     assert [result.details.properties[name] for name in names] == ["violated"] * 3
     assert ("omit --forbid" in presenter.advise()) == (heading == "HAZARD")
 
