@@ -86,6 +86,8 @@ class RecordedStore(Store):
         self.reading = Reading()
         self.listed: set[str] = set()
         self.watched: set[str] = set()
+        self.trimmed: set[str] = set()
+        """The kinds with a version that lacks some of its content."""
         self.scopes: dict[tuple[str, str], bool] = {}
         """As in `Start`."""
         self.reduced: set[str] = set()

@@ -322,7 +322,7 @@ class Tallies:
         store = self._store
         if store.has_requests:
             return f"the logs lack {kind} that were created earlier, or bodies of writes: {RECORD}"
-        if kind in store.reduced or kind in store.listed:
+        if kind in store.trimmed or kind in store.listed:
             return f"the input lacks fields or versions of {kind}: {RECORD}"
         return f"the input has no watch that starts with a list of all {kind}: {RECORD}"
 

@@ -359,6 +359,7 @@ class WriteReconstructor:
                 return
         if old and request and request.verb == "delete":
             return  # the next version is its removal
+        self._store.trimmed.add(kind)
         if version.form == facts.REDUCED:
             self._store.reduced.add(kind)
         self._store.mark_unknown(kind, key, is_new=version.change == facts.ADDED)

@@ -16,7 +16,7 @@ import msgspec
 from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import Where, note_stored, note_unknown_keys
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS, Kind
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS, Kind, list_trimmed_parts
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.clients import ClientReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.etcd import EtcdReader
@@ -76,6 +76,8 @@ def note_slips(where: tuple[str, int], line: object, reader: type[Any]) -> None:
     """Note the slips in a decoded line of a reader."""
     if not isinstance(line, dict) or is_logger_record(line):
         return
+    if reader is StreamReader and line.keys() & {"stream", "t"} and "metadata" not in line:
+        reader = WatchReader  # A recording that lacks one of its identifying keys is taken for a plain watch.
     if reader is StreamReader:
         _note_streamed(where, line)
         return
@@ -97,7 +99,7 @@ def _note_streamed(where: Where, line: Object) -> None:
     unread = get_unread_keys()
     value = line
     if line.keys() & {"kind", "metadata"}:
-        note_stored(where, line)
+        _note_watched(where, line, "")
     else:
         unread.note(*where, line, _EVENT)
         _note_event(where, line, "")
@@ -110,8 +112,17 @@ def _note_streamed(where: Where, line: Object) -> None:
 def _note_event(where: Where, line: Object, resource: str) -> None:
     if line.get("type") == "BOOKMARK":
         note_unknown_keys(where, line.get("object"), *_find_type(resource))
-    elif line.get("type") != "ERROR":
-        note_stored(where, line.get("object") or {"items": line.get("items") or []}, *_find_type(resource))
+    elif line.get("type") != "ERROR" and not line.get("reduced"):
+        items = line.get("items")
+        for value in items if isinstance(items, list) else [line.get("object")]:
+            _note_watched(where, value, resource)
+
+
+def _note_watched(where: Where, value: object, resource: str) -> None:
+    note_stored(where, value, *_find_type(resource))
+    for part in list_trimmed_parts(value):
+        effect = f'a {at(value, "kind")} has no {part}, so most rules skip it: write "{part}": {{}} if it is empty'
+        get_unread_keys().note_omission(*where, part, effect)
 
 
 def _note_audited(where: Where, event: Object) -> None:

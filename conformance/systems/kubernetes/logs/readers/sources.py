@@ -98,21 +98,22 @@ def detect_reader(line: bytes) -> type[Any] | None:
     return ListReader if is_list(first_value) else None
 
 
-def explain_near_miss(path: str, line: bytes) -> str:
-    """Return what the first line of an unknown file lacks to be that of a reader, or "" if that is more than one key."""
-    from kubeproof.conformance.systems.kubernetes.logs.readers.slips import note_slips
+def explain_near_miss(path: str, line: bytes, number: int = 1) -> str:
+    """Return what a line of an unknown file lacks to be that of a reader, or "" if that is more than one key."""
+    from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import note_unknown_keys
 
     try:
         record = msgspec.json.decode(line, type=dict[str, Any])
     except (ValueError, RecursionError):
         return ""
     if {"apiVersion", "kind", "metadata"} <= record.keys() and not at(record, "metadata", "resourceVersion"):
-        note_slips((path, 1), record, StreamReader)
-        return 'metadata.resourceVersion: expected a number in quotes that rises with each change, such as "7", found none'
+        note_unknown_keys((path, number), record)
+        problem = 'metadata.resourceVersion: expected a number in quotes that rises with each change, such as "7", found none'
+        return problem if at(record, "metadata", "uid") else f"{problem}; add a metadata.uid, too"
     for name, signature, sign in _NEAR_MISSES:
         lacking = signature - record.keys()
         if len(lacking) == 1 and sign in line:
-            get_unread_keys().note(path, 1, record, Shape("the line", dict.fromkeys(signature)))
+            get_unread_keys().note(path, number, record, Shape("the line", dict.fromkeys(signature)))
             return f"expected the key {min(lacking)!r} in {name}, found none"
     return ""
 
@@ -184,7 +185,9 @@ def _require_no_audit_event(path: str, line: int, block: bytes) -> None:
     """Raise InvalidInput for audit events in a form that no reader knows. Skipping them might hide a violation."""
     if (at := find_audit_event(block)) >= 0:
         problem = "expected audit events as JSON, got another form, such as CSV or flattened keys: export them as JSON"
-        raise InvalidInput(path, line + count_newlines(block[:at]), problem)
+        before = count_newlines(block[:at])
+        number = line + before
+        raise InvalidInput(path, number, explain_near_miss(path, block.split(b"\n")[before], number) or problem)
 
 
 def find_audit_event(block: bytes) -> int:
