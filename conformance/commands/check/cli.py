@@ -63,7 +63,7 @@ _OPTIONS = (
         "scheduler_profiles",
         multiple=True,
         metavar="NAME",
-        help="A further profile of kube-scheduler. Repeatable.",
+        help="The schedulerName of a further profile or a custom scheduler to check. Repeatable.",
     ),
     click.option(
         "--custom-controller",

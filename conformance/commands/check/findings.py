@@ -13,7 +13,7 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import list_steps, make_fixes
 from kubeproof.conformance.report.screen import PLACES_MAX
 from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Evidence, Place, PropertyViolation
+from kubeproof.conformance.run.details.evidence import Place, PropertyViolation
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.properties import list_unchecked
@@ -36,7 +36,9 @@ def describe_finding(heading: Heading, violation: PropertyViolation, result: Res
     elif details.format == "run" and len(cited) > PLACES_MAX:  # These lines tell a story, as in the test of an elector.
         steps = (*[f"line {item.line}: {item.what}" if item.line else item.what for item in cited[1:]], *steps)
         cited = cited[:1]
-    places = [_make_place(item, violation) for item in cited]
+    places = [Place(item.what, item.file or "", item.line) for item in cited]
+    if places and places[0].what in violation.message:
+        places[0] = structs.replace(places[0], what="")
     if isinstance(violation, ManifestViolation):
         places = violation.places
     return Problem(
@@ -48,12 +50,6 @@ def describe_finding(heading: Heading, violation: PropertyViolation, result: Res
         steps=steps,
         fixes=make_fixes(violation.advice or ""),
     )
-
-
-def _make_place(item: Evidence, violation: PropertyViolation) -> Place:
-    """Return a cited line, without a description that only repeats the problem."""
-    is_told = item.what in violation.message
-    return Place("" if is_told else item.what, item.file or "", item.line)
 
 
 def add_diff(problem: Problem, title: str, diff: Sequence[str]) -> Problem:

@@ -51,7 +51,6 @@ def make_jobs(options: CheckOptions, execution: Execution, *, has_replay: bool =
     own = partial(
         CheckPresenter,
         all_violations=options.all,
-        has_timeline=True,
         has_custom_spec=_names_python(options.spec),
         invariants=invariants,
     )

@@ -35,10 +35,9 @@ if TYPE_CHECKING:
 
 @dataclass
 class CheckPresenter(Presenter[CheckDetails]):
-    """One checked trace. With `has_timeline`, the diagnosis also tells the incident in the logs of a control plane."""
+    """One checked trace, or the logs of one control plane with their incident."""
 
     all_violations: bool = False
-    has_timeline: bool = False
     has_custom_spec: bool = False
     """A user's specification may have the names of one that ships, but other guards."""
     invariants: Sequence[str] = ()
@@ -73,7 +72,7 @@ class CheckPresenter(Presenter[CheckDetails]):
     def _diagnosis(self) -> Diagnosis:
         """The timeline and the quotes read the input again, so all front ends share them."""
         diagnosis = super().diagnose()
-        if self.has_timeline and self.details.incident and not self._has_gap(GapKind.LIMIT):
+        if self.details.incident and not self._has_gap(GapKind.LIMIT):
             from kubeproof.conformance.commands.check.timeline import add_incident
 
             incident = self._completed.get_details(CheckDetails).incident

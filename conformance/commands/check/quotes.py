@@ -88,7 +88,8 @@ def _quote_whole(line: str) -> str:
 
 def _hide_values(value: Any, key: str = "") -> Any:
     """Hide credentials and long strings. A number under the key `token` is a fencing token."""
-    if credentials.NAME.search(key) and not (key == "token" and isinstance(value, int)):
+    is_credential = credentials.NAME.search(key) or _CREDENTIAL_KEY.search(key)
+    if is_credential and not (key == "token" and isinstance(value, int)):
         return OMITTED
     if isinstance(value, dict):
         return {name: _hide_values(member, name) for name, member in value.items()}

@@ -32,8 +32,8 @@ def add_incident(diagnosis: Diagnosis, incident: Incident, *, is_violated: bool)
 
     cited = _list_cited(problems)
     events = [*incident.sentences]
-    if main and not events:
-        events.append(main)
+    if main and all((mark.file, mark.line) != (main.file, main.line) for mark in events):
+        events = sorted([*events, main], key=lambda mark: mark.time)
     shown = [mark for mark in events if (mark.file, mark.line) not in cited]
     title = "other events" if len(shown) < len(events) else "timeline"
     if is_violated:

@@ -28,16 +28,16 @@ def checked(*arguments: object) -> dict[str, Any]:
     return result
 
 
-@pytest.mark.parametrize(("option", "lines"), [((), None), (("--all",), [3, 5])])
-def test_recorded_answers(tmp_path: Path, option: tuple[str, ...], lines: list[int] | None) -> None:
+@pytest.mark.parametrize(("option", "lines"), [((), [3]), (("--all",), [3, 5])])
+def test_recorded_answers(tmp_path: Path, option: tuple[str, ...], lines: list[int]) -> None:
     answers = json.loads(json.dumps(ANSWERS))
     answers[2]["resp"]["header"]["revision"] = answers[4]["resp"]["header"]["revision"] = 9
     path = tmp_path / "answers.ndjson"
     path.write_text("\n".join(map(json.dumps, answers)))
     result = checked(path, *option)
     assert (result["verdict"], result["line"]) == ("violated", 3)
-    found = [each["evidence"][0]["line"] for each in result.get("violations", ())]
-    assert found == (lines or [])
+    found = [each["evidence"][0]["line"] for each in result["violations"]]
+    assert found == lines
 
 
 def test_a_run_of_raft() -> None:

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
+from tests.conformance.check.screens import diagnose, format_result
 from tests.conformance.systems.jepsen.test_jepsen import TXN
 
 pytestmark = pytest.mark.fast
@@ -52,8 +52,8 @@ def test_what_is_not_recognised_is_named(tmp_path: Path, files: dict[str, str], 
     if skipped is None:  # one format judges a folder
         skipped = ["pods.json" if result.details["format"] == "jepsen-store" else "history.edn"]
     assert result.details["skipped_files"] == skipped
-    said = [line.strip() for line in present(result).format_text() if "skipped," in line]
-    assert said == [f"skipped, not recognised: {', '.join(skipped)}"] * bool(skipped)
+    said = [line for line in diagnose(result).scope if "skipped," in line]
+    assert said == [f"skipped, not recognised: {' and '.join(skipped)}"] * bool(skipped)
 
 
 def test_links_are_named_unless_they_lead_to_what_was_checked(tmp_path: Path) -> None:
@@ -69,5 +69,5 @@ def test_links_are_named_unless_they_lead_to_what_was_checked(tmp_path: Path) ->
 
 def test_many_files_are_counted(tmp_path: Path) -> None:
     result = checked(tmp_path, {"pods.json": WATCH} | {f"{number:02}.txt": "text\n" for number in range(13)})
-    assert present(result).format_unchecked()[-1].endswith("10.txt, 11.txt, 12.txt")
-    assert present(result).format_unchecked()[-1].omitted == {"unrecognised file": 13}
+    assert "skipped, not recognised: 00.txt, 01.txt, 02.txt, 03.txt and 9 more" in diagnose(result).scope
+    assert "10.txt, 11.txt, 12.txt" in format_result(result, is_verbose=True)

@@ -196,9 +196,10 @@ def test_a_wrong_answer_is_rejected_with_its_line_and_guard(tmp_path):
     done = run(["check", str(path), "--spec", "mvcc"])
     assert done.returncode == 1
     returned = "the response has key 'a' at revision 3, with the value '2' (mod revision 2, create revision 2, version 1)"
-    assert f"line 4, range: {returned}, but the store has the value '3' (mod revision 3," in done.stdout
+    assert f"VIOLATED  range: {returned}, but the store has the value '3' (mod revision 3," in done.stdout
     assert "the guard newest requires: " in done.stdout
-    assert "line 3: txn: a put sets key 'a' to '3' at revision 3" in done.stdout
+    assert done.stdout.splitlines()[1].startswith(f"  --> {path}:4")
+    assert "answers:3: txn: a put sets key 'a' to '3' at revision 3" in done.stdout
 
 
 @pytest.mark.parametrize(

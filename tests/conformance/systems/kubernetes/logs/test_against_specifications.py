@@ -169,7 +169,7 @@ def test_the_command_line_the_page_and_the_configuration(surplus, tmp_path):
     done = run(["check", str(path), "--spec", "all", "--report", str(page)])
     assert done.returncode == 1
     assert "the guard create.too_few_pods does not hold\n" in done.stdout
-    assert "  apart from that: the trace follows the specifications api, " in done.stdout
+    assert "\nok:     the trace follows the specifications api, " in done.stdout
     assert "create.too_few_pods" in page.read_text()
     configuration = tmp_path / "kubeproof.toml"
     configuration.write_text('[[check]]\nfiles = ["audit.log"]\nspec = "all"\ncache_lag = 10\n')

@@ -9,7 +9,6 @@ from io import BytesIO
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.commands.check.presenter import CheckPresenter
 from kubeproof.conformance.commands.check.time_axis import build_time_axis
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report import write_report
@@ -20,6 +19,7 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.diffs import diff_objects
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_events
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import MAX_QUOTED
+from tests.conformance.check.screens import diagnose, format_result
 from tests.conformance.systems.kubernetes.logs.summaries import summarize
 from tests.conformance.systems.kubernetes.logs.test_components import (
     ACQUIRES,
@@ -206,8 +206,9 @@ def test_a_wrong_write_is_a_diff_in_the_lanes_of_its_process_and_its_workload(tm
 def test_a_violation_opens_the_report_even_if_its_log_is_gone(tmp_path):
     result = check_audit_log(tmp_path, MOVED)
     (tmp_path / "audit.log").unlink()
-    assert summarize(result)[0].startswith("A property is violated: line 4: pod shop/web-5d-a is on n1")
-    assert summarize(result)[1] == "The cited lines show what this affects."
+    problem = diagnose(result).problems[0]
+    assert problem.sentence.startswith("pod shop/web-5d-a is on n1")
+    assert problem.places[0].line == 4
 
 
 def test_failed_requests_of_an_audit_log_are_quoted(tmp_path):
@@ -230,7 +231,7 @@ def test_an_error_stays_text(tmp_path):
     write_report(page := BytesIO(), [present(result)])
     assert b"<img" not in page.getvalue()
     assert b"&lt;img&gt;" in page.getvalue()
-    assert "\x07" not in "".join(CheckPresenter(result, has_timeline=True).format_text())
+    assert "\x07" not in format_result(result, is_verbose=True)
 
 
 @pytest.mark.parametrize(("status", "lanes"), [("unexplained", 2), ("missing", 1), ("undecided", 0)])
@@ -245,7 +246,7 @@ def test_an_unexplained_write_is_compared_with_the_reference(tmp_path, status, l
     assert [(mark["kind"], mark["diff"][2:]) for mark in marks] == [("doubt", ["- image: web", "+ image: <img>"])] * lanes
     write_report(page := BytesIO(), [present(result)])
     assert b"<img" not in page.getvalue()
-    assert b"<td>1,234</td>" in page.getvalue()
+    assert b">1,234</td>" in page.getvalue()
     assert (b"+ image: &lt;img&gt;" in page.getvalue()) == bool(lanes)
 
 
@@ -358,11 +359,9 @@ def test_slow_queries_of_k3s_are_the_sign_of_a_lost_lease(tmp_path, message):
     def log(time, text):
         return f'time="{iso(time)}" level=info msg={text}' if text == message else klog(time, text)
 
-    report = CheckPresenter(
-        saved(tmp_path, {"k3s": [(1, message), (15, message), (20, TIMES_OUT)]}, log), has_timeline=True
-    ).format_text()
-    assert "23:59:45 k3s waits for a slow SQL query of its datastore (2.4s)" in "\n".join(report)
-    assert "hunter2" not in str(report)
+    report = format_result(saved(tmp_path, {"k3s": [(1, message), (15, message), (20, TIMES_OUT)]}, log), is_verbose=True)
+    assert "23:59:45 k3s waits for a slow SQL query of its datastore (2.4s)" in report
+    assert "hunter2" not in report
 
 
 @pytest.mark.parametrize("sign", ["X", "❌ "])
@@ -422,5 +421,5 @@ def test_the_summary_names_a_later_incident_that_is_longer(tmp_path, steps_down,
 def test_the_page_counts_checks_and_properties_in_words(tmp_path):
     page = BytesIO()
     write_report(page, [present(stall(tmp_path, []))])
-    assert b"<title>kubeproof: 1 check passed</title>" in page.getvalue()
+    assert b"<title>kubeproof: passed" in page.getvalue()
     assert b"<summary>Verdicts by property (" in page.getvalue()

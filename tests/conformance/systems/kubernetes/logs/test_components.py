@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.commands.check.presenter import CheckPresenter
 from kubeproof.conformance.commands.check.time_axis import build_time_axis
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
+from tests.conformance.check.screens import diagnose, format_result
 from tests.conformance.systems.kubernetes.logs.test_exports import SOUND, lines
 from tests.recorded import TESTDATA
 
@@ -275,9 +275,7 @@ def test_every_violation_is_on_the_time_axis(tmp_path):
         (lane["name"], mark) for lane in build_time_axis(result)["lanes"] for mark in lane["marks"] if mark["kind"] == "wrong"
     ]
     assert [(name, mark["line"]) for name, mark in marks] == [("a", 2), ("Pod shop/web", 2)]
-    assert "23:59:39  bind_once: pod shop/web is on n1, and then on n2" in "\n".join(
-        CheckPresenter(result, has_timeline=True).format_text()
-    )
+    assert "23:59:39  bind_once: pod shop/web is on n1, and then on n2" in format_result(result, is_verbose=True)
 
 
 def test_a_write_counts_although_another_request_has_returned_its_version():
@@ -290,9 +288,9 @@ def test_a_write_counts_although_another_request_has_returned_its_version():
 def test_a_date_before_the_year_1_is_not_drawn(tmp_path):
     (tmp_path / "a.log").write_text(f"0001-01-01T00:00:00+01:00 {klog(BEGIN, ACQUIRES)}\n")
     result = saved(tmp_path, {"b": [(20, ACQUIRES)]}, klog)
-    presenter = CheckPresenter(result, has_timeline=True)
-    end_of_timeline = presenter.format_text()[-1 - len(presenter.format_unchecked())]
-    assert end_of_timeline.lstrip().startswith("23:59:50  b acquires")
+    time, what = diagnose(result).tables[0].rows[-1]
+    assert time == "23:59:50"
+    assert what.startswith("b acquires")
 
 
 def test_lines_without_times(tmp_path):

@@ -9,7 +9,6 @@ import pytest
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template, write_log
 from benchmarks.mutated_writes import FLAGGED, Mutator, check_batch, check_log, list_outcomes
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.details.check import FieldDifference
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
@@ -30,6 +29,7 @@ from kubeproof.impl.client.requests import (
     merge,
 )
 from tests.commands import run
+from tests.conformance.check.screens import format_result
 from tests.recorded import TESTDATA
 
 ID = "writes_are_explained"
@@ -112,7 +112,7 @@ def test_a_wrong_image_is_shown_with_its_line_and_diff(check, policy):
     assert (result.verdict, result.property, result.details.line, write.line) == (Verdict.VIOLATED, ID, line, line)
     assert write.differences == [FieldDifference("spec.containers[0].image", '"app:1"', '"app:2"')]
     assert [other.line for other in result.details.unexplained_writes if other.status != "undecided"] == [line]
-    assert '+ spec.containers[0].image: "app:1"' in "\n".join(present(result).format_text())
+    assert '+ spec.containers[0].image: "app:1"' in format_result(result)
 
 
 def test_random_mutations_are_flagged_at_their_lines():

@@ -9,9 +9,9 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, ZONE
+from tests.conformance.check.screens import format_result
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec, time
 from tests.conformance.systems.kubernetes.logs.variants import add_neighbours, check_events, export_like_gke, lower, pad
 from tests.timing import count_lines
@@ -55,7 +55,7 @@ def replace_after(phase):
 
 
 def print_result(logs, folder):
-    return "\n".join(present(check_file(str(logs.save(folder, ("audit.log",))), None, Limits())).format_text())
+    return format_result(check_file(str(logs.save(folder, ("audit.log",))), None, Limits()), is_verbose=True)
 
 
 def decide(events, rule):
@@ -102,7 +102,8 @@ def test_an_unconfirmed_write_is_unknown_and_named(tmp_path):
     logs.audit = lower(logs.audit, omitted=("requestObject", "responseObject"))
     found = kubeproof.check(logs.save(tmp_path, ("audit.log",)))
     assert (found.verdict, found.properties[SURPLUS]) == ("unknown", "unknown")
-    assert f"audit.log:5: {SURPLUS}: replicaset-controller creates Pod team/b" in print_result(logs, tmp_path)
+    assert "possible violation: replicaset-controller creates Pod team/b" in print_result(logs, tmp_path)
+    assert f"[{SURPLUS}, writes_are_explained]\n  --> {tmp_path}/audit.log:5" in print_result(logs, tmp_path)
     assert "may lack a recent version of pod team/a" in print_result(logs, tmp_path)
 
 

@@ -10,11 +10,11 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPERTIES
 from kubeproof.models import catalogue
+from tests.conformance.check.screens import format_result
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, pod_spec, story, time
 
 
@@ -337,7 +337,7 @@ def test_planted_bug(tmp_path: Path, name: str) -> None:
         return
     spec, action, guard = guards[name]
     assert result.details["guard"] == {"spec": spec, "action": action, "guard": guard}
-    assert present(result).format_text()[2].lstrip().startswith(f"`kubeproof help {spec}.{action}.{guard}` explains")
+    assert f"`kubeproof help {spec}.{action}.{guard}` explains" in format_result(result, is_verbose=True)
 
 
 def test_an_address_is_given_to_another_service(tmp_path: Path) -> None:

@@ -16,7 +16,6 @@ from benchmarks.mutated_writes import check_log
 from benchmarks.snapshot_speed import list_objects
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.check.grouping import group_paths
-from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import guess_resource
@@ -38,6 +37,7 @@ from kubeproof.impl.client.requests import (
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.kinds import BY_NAME
 from tests.commands import run
+from tests.conformance.check.screens import diagnose
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 
 
@@ -260,7 +260,7 @@ def test_a_damaged_snapshot_is_invalid(check, cluster, damage, message):
 def test_a_log_without_its_start_gets_the_command(tmp_path, cluster):
     result = check_file(write_log(tmp_path / "audit.log", cluster.events), None, Limits())
     assert result.details.snapshot_command == COMMAND
-    assert any("kubeproof help snapshots.md" in line for line in present(result).format_text())
+    assert any("kubeproof help snapshots.md" in line for line in diagnose(result).scope)
     assert COMMAND in Path(__file__).parents[5].joinpath("docs/snapshots.md").read_text()
     assert not any(kind in COMMAND for kind in ("secrets", "configmaps"))
 

@@ -36,18 +36,17 @@ def watch_pod(*nodes):
 
 
 def test_holds_says_how_far_it_reaches(tell):
-    first, second, *_ = tell(watch_pod("a", "a")).splitlines()
-    count = first.partition(" properties checked")[0].split()[-1]
-    assert second.strip() == f"nothing violates the {count} properties that these events suffice to check: " + (
-        "for example, no pod moves to another node, and each watch delivers its events in order"
-    )
+    first, second, *rest = tell(watch_pod("a", "a")).splitlines()
+    assert first == "HOLDS  no violation in 2 versions of pod shop/web"
+    assert second.strip() == "checked: moves of pods between nodes, the order of watch events and 3 more"
+    assert rest[1].startswith("scope:  not checked: bindings against taints (")
 
 
 def test_an_accepted_write_is_not_called_rejected(tell):
     text = tell(watch_pod("a", "b"), "-v")
     assert "Kubernetes does not allow this" in text
     assert "rejected by" not in text
-    assert "nothing violates" not in text
+    assert "no violation" not in text
     assert "0 assumptions" not in text
     assert "`kubeproof help scheduling.bind.not_bound`" in text
 
@@ -55,19 +54,19 @@ def test_an_accepted_write_is_not_called_rejected(tell):
 def test_one_log_of_a_candidate_says_which_others_to_add(tell):
     text = tell((EXAMPLES / "failover/kcm-1.log").read_text())
     assert "the logs must show one process acquiring a Lease, and its former holder stopping" in text
-    assert "next: for a verdict, check the logs of all control-plane nodes together" in text
+    assert "fix:  check the logs of all control-plane nodes together" in text
 
 
 def test_a_misspelt_requirement_is_not_blamed_on_the_logs(tell):
     text = tell(watch_pod("a", "a"), "--require", "bind_onec")
-    assert "next: correct --require\n" in text
+    assert "fix:  correct --require\n" in text
     assert "audit policy" not in text
 
 
 def test_a_single_write_has_one_reason_and_no_script(tell):
     lines = gzip.decompress(ROLLOUT.read_bytes()).decode().splitlines()
     text = tell(next(line for line in lines if "replicaset-controller" in json.loads(line)["user"]["username"]))
-    assert "no property was checked: the logs show fewer than two versions of objects" in text
+    assert "no property was checked\n  why:  the logs show fewer than two versions of objects" in text
     assert text.count("could not be checked") <= 1
     assert "see `kubeproof help snapshots.md`" in text
     assert "bash" not in text
@@ -108,13 +107,10 @@ def test_a_folder_without_logs_says_how_to_find_out_why(tmp_path):
     assert "ordinary logs), got a folder that has none: check one of its files alone" in done.stdout + done.stderr
 
 
-def test_examples_stand_for_a_long_list_of_ids(tell):
+def test_the_reason_precedes_a_long_list_of_ids(tell):
     text = tell(watch_pod("a", "b"), "-v")
-    assert re.search(
-        r"were not checked, and why:\n(.*\n)* +\d+ properties, such as \w+ and \w+ \(--json names all\): the logs have no write",
-        text,
-    )
-    assert text.index("--audit-policy") < text.index("summary: ") < text.index("were not checked, and why:")
+    assert re.search(r"unchecked properties:\n(.*\n)* +\d+ properties: the logs have no write", text)
+    assert text.index("[bind_once]") < text.index("unchecked properties:") < text.index("--audit-policy")
 
 
 def test_a_shortened_string_keeps_its_closing_quote():

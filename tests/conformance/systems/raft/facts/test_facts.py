@@ -10,9 +10,9 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.facts import logs
+from tests.conformance.check.screens import diagnose
 from tests.conformance.systems.raft.facts.samples import ORDERED, Fact, by_node, outcome, text, without
 from tools.schemas import STORED_FACTS, facts_schema, formatted
 
@@ -359,10 +359,12 @@ def test_a_silent_node_may_be_a_bug_of_the_library() -> None:
 
 def test_a_violation_names_both_causes(tmp_path: Path) -> None:
     (tmp_path / "log").write_bytes(text(BUGS["a lost vote"][1]))
-    assert [each.strip() for each in present(check_file(str(tmp_path / "log"), None, Limits())).format_text()[1:4]] == [
-        "durable_state: node 2 has lost its vote for node 1 in term 1 in a restart",
-        "line 5: node 2 votes for node 1 in term 1",
-        "line 12: node 2 restarts in term 1 without a vote, and its last log index is 1",
+    [problem] = diagnose(check_file(str(tmp_path / "log"), None, Limits())).problems
+    assert problem.ids == ("durable_state",)
+    assert problem.sentence == "node 2 has lost its vote for node 1 in term 1 in a restart"
+    assert [(place.line, place.what) for place in problem.places] == [
+        (12, "node 2 restarts in term 1 without a vote, and its last log index is 1"),
+        (5, "node 2 votes for node 1 in term 1"),
     ]
 
 

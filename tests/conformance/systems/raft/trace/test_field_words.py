@@ -31,7 +31,7 @@ def test_the_wrong_field_is_named_in_words(name, says):
 
 def test_a_cause_in_the_rejected_line_is_printed_too():
     text = kubeproof.check(SHIPPED / "bad-vote-request-before-write.ndjson").text
-    assert (text.count("line 175: "), text.count("line 175: the violation happens here")) == (2, 1)
+    assert (text.count(":175: "), text.count(":175 | ")) == (1, 1)
 
 
 def test_a_state_that_was_never_written_is_not_called_a_loss():

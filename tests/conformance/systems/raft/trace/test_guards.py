@@ -14,7 +14,6 @@ import pytest
 from msgspec.structs import replace as changed
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Header, RunWriter
 from kubeproof.conformance.systems.raft.simulation.liveness import LIVENESS
@@ -30,6 +29,7 @@ from kubeproof.impl.sim.world import World
 from kubeproof.models.logic import Specification, hints
 from kubeproof.models.logic.teeth import WITHOUT, Breaker, Change
 from kubeproof.models.logic.unbounded import Status
+from tests.conformance.check.screens import format_result
 from tests.conformance.systems.raft.trace.samples import BAD, ROOT
 from tests.conformance.systems.raft.trace.simulated import first_violation, scheduled_run
 from tests.conformance.systems.raft.trace.test_edits import (
@@ -505,11 +505,11 @@ def test_a_result_tells_it(tmp_path: Path) -> None:
     result = check_file(str(path), None, Limits())
     assert result.as_json()["guard"] == {"spec": "raft", "action": "grant_vote", "guard": "voted_for_no_other"}
     assert re.fullmatch(r"it votes for node \d in term \d after it has voted for node \d", str(result.as_json()["reason"]))
-    assert "this breaks the rule raft.grant_vote.voted_for_no_other, which says: The" in present(result).format_text()[2]
+    assert "this breaks the rule raft.grant_vote.voted_for_no_other, which says: The" in format_result(result)
 
 
 def test_a_result_without_guard_does_not() -> None:
     result = check_file(str(BAD), None, Limits())
     assert result.property == "durable_state"
     assert "guard" not in result.as_json()
-    assert not any("no step of" in line for line in present(result).format_text())
+    assert "breaks the rule" not in format_result(result)

@@ -1,0 +1,125 @@
+"""The diagnosis of a trace has one block for each cause, and quotes its lines without confidential values."""
+
+import gzip
+import json
+import os
+import zipfile
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.cli.init import EXAMPLES
+from kubeproof.conformance.commands.check.quotes import QUOTE_MAX, quote_line, read_lines
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import BLOCK_BYTES
+from tests.conformance.check.screens import diagnose, format_result
+
+ROOT = Path(__file__).parents[3]
+VOTES = [
+    *(f'{{"node":"{node}","fact":"start","voters":["a","b"]}}' for node in "ab"),
+    '{"node":"a","fact":"vote","term":1,"vote":"a"}',
+    '{"node":"b","fact":"vote","term":1,"vote":"b"}',
+    '{"node":"b","fact":"vote","term":1,"vote":"a"}',
+    '{"node":"a","fact":"role","term":1,"role":"leader"}',
+]
+SECRET = {"kind": "Secret", "metadata": {"name": "db"}, "data": {"key": "hunter2"}}
+KLOG = "E0102 03:04:05.000006       7 main.go:8] "
+
+
+def check(path):
+    return check_file(str(path), None, Limits())
+
+
+def write_zip(path, text):
+    with zipfile.ZipFile(path, "w") as archive:
+        archive.writestr("log", text)
+
+
+WRITERS = {
+    "plain": Path.write_text,
+    "gzip": lambda path, text: path.write_bytes(gzip.compress(text.encode())),
+    "windows": lambda path, text: path.write_text(text, "utf-16", newline="\r\n"),
+    "prefixed": lambda path, text: path.write_text(text.replace("{", "INFO raft: {")),
+    "zip": write_zip,
+}
+
+
+@pytest.mark.parametrize("name", WRITERS)
+def test_the_rejected_line_is_quoted_first(tmp_path, name):
+    WRITERS[name](tmp_path / "log", "\n".join(VOTES))
+    diagnosis = diagnose(check(tmp_path / "log"))
+    [problem] = diagnosis.problems
+    assert [(place.line, place.quote) for place in problem.places] == [(5, VOTES[4]), (4, VOTES[3])]
+    assert diagnosis.scope == ("the check has stopped at line 5 of 6",)
+
+
+def test_an_invalid_line_is_quoted(tmp_path):
+    wrong = '{"node":"a","fact":"term","term":"one"}'
+    (tmp_path / "log").write_text("\n".join([*VOTES[:2], wrong, ""]))
+    [problem] = diagnose(check(tmp_path / "log")).problems
+    assert (problem.heading, problem.places[0].quote) == (Heading.INVALID, wrong)
+
+
+def test_a_trace_that_holds_names_its_nodes_and_what_it_lacks(tmp_path):
+    (tmp_path / "log").write_text("\n".join(VOTES[:4]))
+    diagnosis = diagnose(check(tmp_path / "log"))
+    assert diagnosis.passed[0] == "no violation in nodes a and b, up to term 1"
+    assert diagnosis.passed[1].startswith("checked: votes")
+    assert diagnosis.scope[0] == "not checked: elections (no elected leader)"
+
+
+def test_two_properties_that_one_line_violates_are_one_problem():
+    [problem] = diagnose(check(ROOT / "docs/findings/electors-python-partition.ndjson")).problems
+    assert (problem.ids, len(problem.fixes)) == (("guarded_leader_holds", "one_guarded_leader"), 1)
+
+
+def test_the_facts_of_an_incident_stand_once():
+    result = check(EXAMPLES / "failover")
+    [table] = diagnose(result).tables
+    assert [time for time, _ in table.rows] == ["03:04:46", "03:05:00", "03:06:04"]
+    assert [format_result(result).count(fact) for fact in ("13.5", "03:05:27", "context deadline exceeded")] == [1, 1, 1]
+    assert "etcd-m3 restarts" in format_result(result, is_verbose=True)
+
+
+@pytest.mark.parametrize("format_", ["kubernetes", "run", "etcd-answers", "raft-facts", "specification", "jepsen-edn"])
+@pytest.mark.parametrize(
+    "line",
+    [
+        json.dumps({"verb": "create", "requestObject": SECRET}),
+        json.dumps({"action": "put", "args": SECRET})[:-2],
+        json.dumps({"node": "a", "password": "hunter2"}),
+        json.dumps({"node": "a", "secret": "hunter2"}),
+        json.dumps({"node": "a", "msg": "http://u:hunter2@h"}),
+        json.dumps({"node": "a", "data": "hunter2" * 9}),
+        '{"node":"a","token":"hunter2',
+        '{:type :ok, :password "hunter2"}',
+        "  key: hunter2",
+        f"{KLOG}request with Bearer hunter2hunter2",
+        f"{KLOG}cannot sync &Secret{{key:hunter2}}",
+    ],
+)
+def test_no_quote_has_a_confidential_value(line, format_):
+    assert "hunter2" not in quote_line(line, format_)
+
+
+def test_only_the_identity_of_an_object_or_a_request_is_quoted():
+    assert quote_line(json.dumps(SECRET), "kubernetes") == '{"kind":"Secret","name":"db",...}'
+    assert quote_line('{"action":"invoke","args":{"key":"a","value":"b"}}', "run") == '{"action":"invoke",...}'
+
+
+def test_a_long_line_is_cut():
+    assert len(quote_line(KLOG + "word " * 100, "kubernetes")) == QUOTE_MAX + len("...")
+
+
+def test_lines_are_found_in_later_blocks(tmp_path):
+    count = 3 * BLOCK_BYTES // 100
+    (tmp_path / "log").write_text("\n".join(f"{number:100}" for number in range(1, count + 1)))
+    wanted = {1, count // 2, count}
+    assert dict(read_lines(str(tmp_path / "log"), {*wanted, count + 1})) == {number: str(number) for number in wanted}
+
+
+def test_a_pipe_is_not_read_again(tmp_path):
+    os.mkfifo(tmp_path / "pipe")
+    assert not [*read_lines(str(tmp_path / "pipe"), {1})]
