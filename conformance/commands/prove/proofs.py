@@ -68,8 +68,9 @@ class Proofs:
         if self._guarantees:
             return Heading.HOLDS, [*theorem, *(f"{self._name(each)}: {_state_proven(each)}" for each in self._guarantees)]
         if self._conditional:
-            count = format_count(len(self._conditional), "property")
-            return Heading.CONDITIONAL, [f"the proof of {count} needs assumptions that real clusters can break"]
+            first, *others = self._conditional
+            claims = format_count(len(self._conditional), "property") if others else self._name(first)
+            return Heading.CONDITIONAL, [f"the proof of {claims} needs assumptions that real clusters can break"]
         if len(self._proven) < len(self._results):
             return Heading.HOLDS, []
         if self._exceptions:

@@ -13,7 +13,7 @@ FENCING = NamedHypothesis("fencing", "no former leader writes", unmet=True)
 
 
 def make_proof(spec, name, gaps=(), **fields):
-    details = ProofDetails(spec=spec, sentence="It is safe.", source="", strength="absolute", **fields)
+    details = ProofDetails(spec=spec, sentence="It is safe.", source="", strength="true-state", **fields)
     return decide(Account([name], gaps=[*gaps])).make_result(f"{spec} {name}", "proof", details)
 
 

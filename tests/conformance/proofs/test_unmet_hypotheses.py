@@ -60,7 +60,7 @@ def test_verify_warns(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     done = run(["verify", "--jobs", "1", "-v"])
     assert done.returncode == 0, done.stderr
-    assert done.stdout.startswith("CONDITIONAL  the proof of 1 property needs assumptions that real clusters can break")
+    assert done.stdout.startswith("CONDITIONAL  the proof of conditional_binding capacity_is_kept needs assumptions that")
     assert re.search(EXPLAINED, done.stdout)
     assert re.search(r"conditional_binding one_of_two .*Two schedulers request the same resources", done.stdout)
 

@@ -89,8 +89,7 @@ def _describe_cause(finding: ElectorFinding) -> Problem:
         finding.title,
         ids=(*finding.properties[:1], finding.id),
         places=_locate_example(finding),
-        why=tuple(why),
-        steps=tuple(finding.timeline),
+        why=(*why, *finding.timeline),  # As steps, a long timeline would lose its fault.
         fixes=_list_fixes(finding),
         replay=finding.replay,
         notes=(Note("tests", (", ".join(finding.tests),)),),
