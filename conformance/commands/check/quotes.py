@@ -37,9 +37,10 @@ IDENTIFYING = (
     *(f"object.{path}" for path in _OF_OBJECT),
     *("action", "actor", "time_ms", "args.method", "args.code", "state.role", "state.term", "state.vote", "state.commit"),
     *("event.name", "event.nid", "event.role", "event.state.term", "event.state.vote", "event.state.commit"),
+    *("i", "op", "case", "step", "method"),
     *("ts", "msg"),
 )
-"""The fields of audit events, GKE's entries, objects and their watch events, Runs, etcd's Raft library, and structured logs."""
+"""The fields of audit events, GKE's entries, watches, Runs, etcd's Raft library, recorded responses, and structured logs."""
 _KLOG = re.compile(r"\b[IWEF]\d{4} (\d\d:\d\d:\d\d)\.\d+ +\d+ [\w.-]+:\d+\] (.*)")
 _TIMESTAMP = re.compile(r"(?:raft)?(?:\d{4}[-/]\d\d[-/]\d\d[T ]|[A-Z][a-z]{2} [ \d]\d )\d\d:\d\d:\d\d")
 _EVENT = re.compile(r"""["'](?:fact|node|action|process)["']|:(?:invoke|ok|fail|info)\b""")

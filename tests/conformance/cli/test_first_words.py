@@ -44,9 +44,13 @@ def save_path(folder, *arguments):
 @pytest.mark.parametrize(
     ("search", "word", "advice"),
     [
-        (["register-two-servers"], "VIOLATED", "next: change the system"),
+        (["register-two-servers"], "VIOLATED", "fix:  change the system"),
         (["raft-vote-granted-twice"], "VIOLATED", "not from a real system"),
-        (["failover", "--forbid", "more_pods", "--set", "workload=replicaset", "fault=pause"], "HAZARD", "prevented by: "),
+        (
+            ["failover", "--forbid", "more_pods", "--set", "workload=replicaset", "fault=pause"],
+            "HAZARD",
+            "StatefulSet, whose pods have fixed names",
+        ),
     ],
     ids=["bug", "raft", "hazard"],
 )
@@ -56,7 +60,7 @@ def test_each_command_tells_the_same_of_a_saved_path(tmp_path, search, word, adv
     assert (code, first) == (1, word)
     assert advice in text
     assert "recorded" not in text
-    assert "next: next:" not in text
+    assert "next:" not in text
     assert tell(tmp_path, "replay", path)[:2] == (0, "REPRODUCED")
     # A replay would ignore the invariant.
     assert tell(tmp_path, "check", path, "--always", "never=false")[:2] == (3, "INVALID")
@@ -74,7 +78,7 @@ def test_a_replay_that_differs_says_which_side_is_expected(tmp_path):
 def test_the_recording_of_an_elector_has_its_cause_and_fix(tmp_path):
     path = ROOT / "docs/findings/electors-python-partition.ndjson"
     text = tell(tmp_path, "check", path)[2]
-    assert text.count("hang or fail (no_deadline). To fix it in the elector: Give each attempt a deadline") == 1
+    assert text.count("hang or fail (no_deadline)") == text.count("fix:  Give each attempt a deadline") == 1
     assert f"next: `kubeproof check {shlex.quote(str(path))}` says what to do" in tell(tmp_path, "replay", path)[2]
 
 
@@ -87,16 +91,17 @@ def test_a_simulation_is_reproduced_only_if_it_has_a_violation(tmp_path):
 def test_a_paused_leader_is_a_hazard_with_a_timeline(tmp_path):
     code, first, text = tell(tmp_path, "check", EXAMPLES / "failover")
     assert (code, first) == (1, "HAZARD")
-    assert "03:05:27  kcm-2 acquires Lease kube-controller-manager from kcm-1" in text
+    assert "kcm-2.log:3 | 03:05:27 successfully acquired lease" in text
+    assert "03:06:04  kcm-1 acquires Lease kube-controller-manager from kcm-2" in text
 
 
 def test_a_hazard_hides_no_violation(tmp_path):
     logs = Path(shutil.copytree(EXAMPLES / "failover", tmp_path / "logs"))
     log = logs / "etcd-m1.log"
     log.write_text(log.read_text().replace("became leader at term 4", "became leader at term 3"))
-    code, word, text = tell(tmp_path, "check", logs)
+    code, word, text = tell(tmp_path, "check", logs, "-v")
     assert (code, word) == (1, "VIOLATED")
-    assert "hazard: one_active_leader: kcm-1 believes" in text
+    assert "\nHAZARD  kcm-1 believes" in text
     assert "etcd-m1 becomes leader of term 3, which etcd-m3 has already won\n" in text
 
 

@@ -153,7 +153,7 @@ def test_without_a_decided_write_the_property_is_not_checked():
     events = select(record_running(), "update", "endpointslices")
     result = check(events)
     assert ID in result.details.not_judged
-    assert f"0 of {len(events)} writes of controllers checked" in present(result).describe_work()
+    assert f"0 of {len(events)} writes of controllers checked" in present(result).list_counts()
 
 
 def test_a_log_may_end_between_the_writes_of_a_batch():

@@ -421,5 +421,5 @@ def test_the_summary_names_a_later_incident_that_is_longer(tmp_path, steps_down,
 def test_the_page_counts_checks_and_properties_in_words(tmp_path):
     page = BytesIO()
     write_report(page, [present(stall(tmp_path, []))])
-    assert b"<title>kubeproof: passed" in page.getvalue()
+    assert b"<title>kubeproof passed" in page.getvalue()
     assert b"<summary>Verdicts by property (" in page.getvalue()
