@@ -60,8 +60,13 @@ class _Invariant(Struct, forbid_unknown_fields=True, omit_defaults=True):
     message: str = ""
 
 
-class _StoredPlace(Place, frozen=True, array_like=True):
-    """A place in the header, where it is an array."""
+class _StoredPlace(msgspec.Struct, frozen=True, array_like=True):
+    """A place in the header, where it is an array without a quote."""
+
+    what: str
+    file: str
+    line: int | None
+    source: str | None = None
 
 
 class _Options(Struct, forbid_unknown_fields=True):
@@ -122,7 +127,7 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
             _Invariant(when="eventually" if invariant.is_eventual else "always", **_select_stored(invariant))
             for invariant in problem.invariants
         ),
-        tuple(_StoredPlace(*structs.astuple(place)) for place in places),
+        tuple(_StoredPlace(place.what, place.file, place.line, place.source) for place in places),
         problem.change,
         problem.release,
         problem.deployer,
