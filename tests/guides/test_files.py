@@ -57,7 +57,7 @@ def test_single_machines(terminal):
 def test_procedures(terminal):
     terminal.write("cluster.yaml", read_block("docs/maintenance.md", "add first:"))
     output = terminal.run("kubeproof failover cluster.yaml --seeds 0", 1)
-    assert "fix: remove the dead member cp-3 first" in output
+    assert "fix:  remove the dead member cp-3 first" in output
     assert "etcd keeps 2 of 4 members" in output
 
 
