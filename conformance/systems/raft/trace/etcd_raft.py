@@ -146,9 +146,17 @@ class EtcdRaftReader:
         """Yield batches as (first line number, events), with None for each line that has no event."""
         scanner = KeyScanner(_SCHEMA)
         for block in self._blocks:
-            scanner.scan_lines(self._path, self._records.line, block)
-            for first, records in self._records.decode(block):
-                yield from self._convert_batch(first, records)
+            first = self._records.line
+            try:
+                for _, records in self._records.decode(block):
+                    if doubtful := _find_optional_parts(records):
+                        lines = block.split(b"\n")
+                        for at in doubtful:
+                            scanner.scan_lines(self._path, first + at, lines[at])
+                    yield from self._convert_batch(first, records)
+            except InvalidInput:
+                scanner.scan_lines(self._path, first, block)
+                raise
 
     def _convert_batch(self, first: int, records: list[Record | None]) -> Iterator[tuple[int, list[events.Event | None]]]:
         """Convert the records from line `first` on. Those before a malformed line are yielded before its error is raised."""
@@ -171,6 +179,11 @@ class EtcdRaftReader:
             return _convert_event(record.event)
         except _MalformedEvent as error:
             raise InvalidInput(self._path, line, str(error)) from error
+
+
+def _find_optional_parts(records: list[Record | None]) -> list[int]:
+    """Return the positions of the events in which a misnamed key is no error: it may be their tag, or in their `prop`."""
+    return [at for at, record in enumerate(records) if record and record.event and (record.event.prop or not record.tag)]
 
 
 class _RecordDecoder(LineDecoder[Record]):
