@@ -559,7 +559,8 @@ def _explain_unknown_format(path: str, rows: list[Format], whole: list[WholeForm
         number = 1 + count_newlines(first[: printed.start()])
         return InvalidInput(path, number, "expected JSON, got a dict as Python prints it: write `print(json.dumps(record))`")
     systems = [row.system for row in rows if row.system is not None]
-    if systems and first.startswith((b'{"kubeproof"', b'{"action"')):
+    is_event_of_run = first.startswith(b'{"action"') and b'"actor"' in first
+    if systems and (is_event_of_run or first.startswith(b'{"kubeproof"')):
         header = RunReader[Event](path, Event, iter((first,))).header
         if header.is_counterexample:
             got = f"steps that kubeproof has found in the model {header.system!r}"

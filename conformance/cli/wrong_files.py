@@ -95,7 +95,8 @@ STEPS_START = re.compile(r'\s*\{\s*"(#meta|vars|sorts|initial|hidden|action"\s*:
 CUSTOM_LOG = Kind(
     "a custom JSON log",
     "test the running program with `kubeproof conform elector` or `kubeproof conform scheduler`; "
-    "or log the steps of a specification, for `kubeproof check FILE --spec NAME` (`kubeproof help specification-traces.md`); "
+    "or log the steps of a specification, for `kubeproof check FILE --spec NAME` "
+    "(`kubeproof help reference/specification-traces.md`); "
     f"or let a Raft library print facts such as {SAMPLE_FACT} (`kubeproof help checking-traces.md`)",
 )
 OTHER_FILES = {"command", "folder", "more", "words", "library", "system", "names"}

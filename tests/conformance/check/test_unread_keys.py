@@ -11,6 +11,9 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import require_properties
+from kubeproof.conformance.run.unread import UnreadKeys
+from kubeproof.conformance.systems.etcd.histories.long import check_long_report
+from tests.commands import run
 from tests.conformance.check.small_traces import FACTS, TRACES, check_text, join_lines
 
 KEY = re.compile(r'(?<=")[A-Za-z_:]+(?=":)|(?<=:)(?:process|type|f|key|value)\b')
@@ -110,6 +113,23 @@ def test_no_property_holds_after_the_check_has_stopped(tmp_path, name):
 def test_a_read_without_its_value_is_named(tmp_path):
     result = check_text(tmp_path, TRACES["jepsen-edn"][0].replace(":read :value 1", ":read"))
     assert list_warnings(result) == [(4, "a completed read omits 'value', so its result was not checked")]
+
+
+def test_a_custom_log_gets_advice_for_electors_and_schedulers(tmp_path):
+    path = tmp_path / "own.log"
+    path.write_text('{"action":"bind","pod":"p","node":"n"}\n')
+    done = run(["check", path.name], tmp_path)
+    assert done.returncode == 3
+    for advice in ("--spec", "conform elector", "conform scheduler"):
+        assert advice in done.stdout + done.stderr
+
+
+def test_a_long_report_with_a_misnamed_key_leaves_the_fast_path(tmp_path):
+    check_text(tmp_path, TRACES["etcd-report"][0].replace("Count", "count"), "etcd-report")
+    unread = UnreadKeys()
+    with unread.collect():
+        assert check_long_report(tmp_path, Limits(), least=0) is None
+    assert [(key.key, key.line, key.nearest) for key in unread.list_suspects()] == [("count", 3, "Count")]
 
 
 def test_lines_may_end_with_carriage_returns(tmp_path):
