@@ -31,8 +31,8 @@ def test_the_example_of_an_elector_and_its_configuration(terminal):
         assert "no_deadline" in verified.read()
     printed = mask_figures(output)
     for line in read_block("docs/electors.md", "VIOLATED").splitlines():
-        # The guide has the result of all tests, for a driver in the current folder.
-        start = re.split(r"\.\.\.|, renew-get|driver\.py", line)[0]
+        # The guide has the result for a driver in the current folder.
+        start = re.split(r"\.\.\.|driver\.py", line)[0]
         assert mask_figures(start) in printed, output
 
 
