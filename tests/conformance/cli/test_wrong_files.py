@@ -62,11 +62,10 @@ def test_a_file_for_an_option_is_not_said_to_be_unreadable():
 
 def test_a_file_for_another_command_is_explained_once_and_without_the_parser():
     chart = shlex.quote(str(EXAMPLES / "chart.yaml"))
-    assert [line.strip() for line in run(f"explore {chart}").splitlines()[1:]] == [
-        "this looks like Kubernetes manifests, which `kubeproof explore` does not read",
-        f"next: try `kubeproof manifests {chart}`",
-        "-v also prints: why reading failed",
-    ]
+    problem, fix, _, verdict = run(f"explore {chart}").splitlines()
+    assert problem.endswith("chart.yaml: this looks like Kubernetes manifests, which `kubeproof explore` does not read")
+    assert fix == f"  fix:  try `kubeproof manifests {chart}`"
+    assert verdict.endswith("-v: why reading failed")
     assert "expected one YAML document" in run(f"explore {chart} -v")
     assert "expected one YAML document" in run(f"explore {chart} --json")
 
