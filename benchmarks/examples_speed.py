@@ -1,31 +1,42 @@
-"""The processor time of the README's three examples, against another installation: `examples_speed.py PYTHON`.
+"""The processor time of the README's three examples and of three pages, against another installation: `examples_speed.py PYTHON`.
 
-They mostly import modules and render a page. The method is that of against_baseline.py, so the caches are filled.
+`manifests` stands for `verify`, which runs the same job.
+The method is that of against_baseline.py, so the caches are filled.
 """
 
 from __future__ import annotations
 
 import os
+import shlex
 import sys
+from pathlib import Path
 from statistics import median
+from tempfile import TemporaryDirectory
 
-from benchmarks.against_baseline import measure_both
+from benchmarks.against_baseline import ROOT, measure_both
 
 ROUNDS = 3
 FOLDER = "{root}/conformance/cli/examples"
-EXAMPLES = (
-    f"manifests {FOLDER}/chart.yaml --nodes 3 --event rollout --report rollout.html",
-    f"check {FOLDER}/failover --report incident.html",
-    f"failover {FOLDER}/cluster.yaml --seeds 1 --report outages.html",
-)
+EXAMPLES = {
+    "budget": "manifests {billing}",
+    "trace": f"check {FOLDER}/raft.log",
+    "outages": f"failover {FOLDER}/cluster.yaml --seeds 1",
+    "page of a rollout": f"manifests {FOLDER}/chart.yaml --nodes 3 --event rollout --report rollout.html",
+    "page of an incident": f"check {FOLDER}/failover --report incident.html",
+    "page of outages": f"failover {FOLDER}/cluster.yaml --seeds 1 --report outages.html",
+}
 
 
 def main(baseline: str) -> None:
     """Print the times of each example, and their sums."""
     rows = {}
-    for example in EXAMPLES:
-        _, *rounds = (measure_both(baseline, example) for _ in range(1 + ROUNDS))
-        rows[example.split()[0]] = [*map(median, zip(*rounds, strict=True))]
+    with TemporaryDirectory() as folder:
+        billing = Path(folder, "billing.yaml")
+        billing.write_text((ROOT / "README.md").read_text().partition("```yaml\n")[2].partition("```")[0])
+        for name, example in EXAMPLES.items():
+            command = example.replace("{billing}", shlex.quote(str(billing)))
+            _, *rounds = (measure_both(baseline, command) for _ in range(1 + ROUNDS))
+            rows[name] = [*map(median, zip(*rounds, strict=True))]
     rows["sum"] = [*map(sum, zip(*rows.values(), strict=True))]
     for name, (ours, theirs) in rows.items():
         print(f"{name}: {ours:.2f} s against {theirs:.2f} s, {ours / theirs:.2f}")

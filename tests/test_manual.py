@@ -83,3 +83,8 @@ def test_findings_say_whether_upstream_knows_them() -> None:
         answers += re.findall(r"^\| known upstream\? \| (.*)", text, re.MULTILINE)
     assert answers
     assert [answer for answer in answers if not answer.startswith(("yes", "partly", "no report found", "not checked"))] == []
+
+
+def test_the_theorem_of_the_readme_is_a_proven_one():
+    [theorem] = re.findall(r"^> (.*)$", (ROOT / "README.md").read_text(), re.MULTILINE)
+    assert theorem in (DOCS / "specifications/ownership.md").read_text()

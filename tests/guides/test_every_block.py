@@ -11,6 +11,7 @@ NOT_RUN = {
     ("README.md", "pip install"): "packaging/test_wheel.py installs the same extras from a wheel.",
     ("docs/install.md", "pip install"): "packaging/test_wheel.py installs the same extras from a wheel.",
     ("README.md", "make verify"): "It runs these tests. CI has both targets, with `verify-full` for `verify`.",
+    ("README.md", "conditional"): "It is the output of `make verify`, which takes minutes.",
     ("docs/after-a-failover.md", "aws logs"): "It needs an account of AWS.",
     ("docs/after-a-failover.md", "gcloud logging"): "It needs an account of Google Cloud.",
     ("docs/after-a-failover.md", "az storage"): "It needs an account of Azure.",

@@ -12,7 +12,8 @@ from zipfile import ZipFile
 
 import pytest
 
-from tests.test_documentation import check_output, commands_in, environment, sessions
+from tests.blocks import read_block
+from tests.test_documentation import Example, check_output, commands_in, environment, sessions
 
 pytestmark = pytest.mark.long
 
@@ -72,10 +73,14 @@ def test_the_examples_of_the_readme_work_in_an_empty_folder(site: Path, tmp_path
     blocks = re.findall(r"^```console wheel(?: exit=(\d+))?\n(.*?)^```$", readme.read_text(), re.MULTILINE | re.DOTALL)
     examples = [example for code, block in blocks for example in commands_in(readme, block, code)]
     assert len(examples) == readme.read_text().count("\n$ ") > 0
+    assert not [example for example in examples if "..." in example.output], "the README shows whole outputs"
+    examples = [example._replace(output=re.sub(r"\d+\.\d s\)\.", "...).", example.output)) for example in examples]
+    examples.insert(1, Example("README.md", "kubeproof init --examples", "the folder examples ...", 0))
     # The README only links to the example of an operator, whose files come from the wheel, too.
     [(_, operator)] = [session for session in sessions() if session[0].page == "docs/operators.md"]
     examples.append(operator)
     (folder := tmp_path / "empty").mkdir()
+    (folder / "billing.yaml").write_text(read_block("README.md", "kind: PodDisruptionBudget"))
     variables = environment(tmp_path) | {"PYTHONPATH": str(site), "HOME": str(tmp_path)}
     for example in examples:
         done = subprocess.run(
