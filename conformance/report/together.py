@@ -11,6 +11,7 @@ from msgspec import structs
 
 from kubeproof.conformance.report.diagnosis import Diagnosis, merge
 from kubeproof.conformance.report.fields import get_kept_time
+from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.report.presenter import AnyPresenter, count_passed
 from kubeproof.conformance.report.screen import format_screen
 
@@ -24,9 +25,12 @@ def diagnose_all(presenters: Sequence[AnyPresenter]) -> Diagnosis:
     parts = [
         _set_kind(type_.diagnose_together(group, is_named=is_named), group[0].result.kind) for type_, group in groups.items()
     ]
+    caveats = tuple(presenter.caveat for presenter in presenters)
+    whole = merge([structs.replace(part, scope=(*part.scope, *caveats)) for part in parts])
     if len(parts) > 1:
-        return structs.replace(merge(parts), counts=(count_passed(presenters),))
-    return merge(parts)
+        releases = dict.fromkeys(format_release(presenter.result) for presenter in presenters)
+        return structs.replace(whole, counts=(count_passed(presenters), *filter(None, releases)))
+    return whole
 
 
 def _set_kind(diagnosis: Diagnosis, kind: str) -> Diagnosis:
