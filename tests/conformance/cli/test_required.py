@@ -151,7 +151,8 @@ def test_files_for_ci_have_the_counts(tmp_path: Path, lacking: str) -> None:
     assert [count in (case[0].text or "") for count, case in zip(counts, cases, strict=True)] == [True, True]
     assert all(count in (tmp_path / "a.html").read_text() for count in counts)
     (run,) = json.loads((tmp_path / "a.sarif").read_text())["runs"]
-    assert counts[1] in run["results"][0]["message"]["text"]
+    watch = run["properties"]["subjects"][1]
+    assert counts[1] == f"{len(watch['checked'])} properties checked, {len(watch['notChecked'])} not checked"
     assert "election_safety" in run["properties"]["subjects"][0]["checked"]
 
 
