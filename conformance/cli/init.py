@@ -20,7 +20,7 @@ import click
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput

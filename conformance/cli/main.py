@@ -26,7 +26,7 @@ from kubeproof.conformance.cli.output import INTERNAL_ERROR
 from kubeproof.conformance.cli.progress import open_command_progress
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.headings import COLOURED
-from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.collector import postpone_collector
 from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.terminal import escape_standard_streams

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import partial
 
-from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.report.tables import format_table
 from kubeproof.conformance.run.progress import hide_progress, open_progress
 from kubeproof.conformance.run.terminal import get_unescaped_stderr, rewrite_line

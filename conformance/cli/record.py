@@ -20,7 +20,7 @@ from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import make_list_option
 from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.progress import hide_progress
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ import click
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.recorders import RECORDERS
-from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.report.lines import make_printable
 
 
 @click.command(cls=Command, manual="recording-raft.md")

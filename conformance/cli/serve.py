@@ -13,7 +13,6 @@ from __future__ import annotations
 import gc
 import os
 import sys
-from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
@@ -33,8 +32,9 @@ from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.options import make_list_option, release_option
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.table import present
-from kubeproof.conformance.report.lines import select_brief
-from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.report.lines import make_printable
+from kubeproof.conformance.report.screen import format_screen
+from kubeproof.conformance.report.together import diagnose_all
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.limits import Limits
@@ -348,7 +348,7 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
         if Path(result.subject).is_relative_to(folder):
             result = replace(result, subject="the cluster during the command")
     if not (ended.code and result.verdict is Verdict.HOLDS):  # that verdict is about the server, and would read as a pass
-        print_text(select_brief(present(result).format_text(), Counter()), sys.stderr)
+        print_text(format_screen(diagnose_all([present(result)]), has_failed=not result), sys.stderr)
     if ended.code:
         click.echo(f"kubeproof serve: the command has failed with exit code {ended.code}", err=True)
     else:

@@ -11,7 +11,7 @@ import msgspec
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import OneOf, json_option
 from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.files import write_atomically
 
 

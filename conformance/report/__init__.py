@@ -2,12 +2,12 @@
 
 Nothing here decides a verdict, or knows a command: what is special to one is in its folder of commands/.
 
-- lines.py marks what only `-v` prints, and wraps text. tables.py lays out tables.
-- presenter.py is what all writers ask about a result. It builds on opening.py, results.py, fields.py and annotations.py.
-- claims.py says what the best-known properties mean if they hold.
+- diagnosis.py is the record that all writers draw. presenter.py makes it for one result, and together.py for a whole command.
+  They build on problems.py, opening.py, fields.py and yaml_lines.py.
+- screen.py draws it as text. lines.py wraps that, and tables.py lays out tables.
 - history.py reads a Run, kubeproof's trace file, for display. text.py prints it, and exports.py converts it.
 - pictures.py chooses the diagram of a Run. sequence.py prepares that of a failover, and raft.py that of Raft.
-- page.py fills the Jinja templates of `--report`, with the sentences of sentences.py.
+- page.py fills the Jinja templates of `--report`.
 """
 
 from __future__ import annotations

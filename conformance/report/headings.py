@@ -13,8 +13,6 @@ from typing import Self
 
 import click
 
-from kubeproof.conformance.run.verdict import Verdict
-
 
 class Heading(Enum):
     """The first words, the worst first."""
@@ -80,8 +78,3 @@ def paint(label: str) -> str:
 
 def _has_colours() -> bool:
     return sys.stdout is not None and sys.stdout.isatty() and not os.environ.get("NO_COLOR")
-
-
-def format_verdict(news: Verdict | Heading) -> str:
-    """OLD."""
-    return format_heading(Heading[news.name]).ljust(8)

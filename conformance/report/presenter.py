@@ -1,4 +1,4 @@
-"""The Presenter, from which the terminal, JUnit, SARIF and the page learn all that they say about a result.
+"""The Presenter, which makes the Diagnosis of a result, and the pictures of its section on the page.
 
 It knows the fields that results have in common. Each command has a subclass for its own details, in commands/NAME/presenter.py,
 so no writer has to ask which command has made a result.
@@ -12,16 +12,14 @@ from typing import TYPE_CHECKING, ClassVar, Generic, Self, TypeVar, cast
 
 from msgspec import UNSET, structs
 
-from kubeproof.conformance.report import opening, problems, results
-from kubeproof.conformance.report.annotations import Annotation, locate_evidence
+from kubeproof.conformance.report import opening, problems
 from kubeproof.conformance.report.diagnosis import Diagnosis, Fix, Note, Problem, Table, merge, name_input
 from kubeproof.conformance.report.fields import get_evidence, get_line, get_rejection
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.lines import indent
-from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
+from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.gaps import Limit, name_reached_limits
-from kubeproof.conformance.run.properties import format_property_counts, list_unchecked
+from kubeproof.conformance.run.properties import format_property_counts
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
 
 if TYPE_CHECKING:
@@ -45,6 +43,8 @@ class Presenter(Generic[DetailsT_co]):
     """What people read in place of a terse subject. Files for other tools keep that, since it identifies the result."""
     next_step: str = field(default="", kw_only=True)
     """It replaces the advice on a violation, where the command knows more about the input than the result does."""
+    caveat: str = field(default="", kw_only=True)
+    """What the caller has assumed about the input. It joins the scope."""
     given_limits: Sequence[Limit] = field(default=(), kw_only=True)
     """The limits that the user has set. A gap that does not know its limit may have reached any of them."""
 
@@ -55,8 +55,6 @@ class Presenter(Generic[DetailsT_co]):
     index_template: ClassVar[str | None] = None
     """It lists all results of this class below the sections."""
     hidden_figures: ClassVar[tuple[str, ...]] = ()
-    shares_causes: ClassVar[bool] = False
-    """If so, annotations wait for the last result, since one may stand for several."""
 
     # ---- what the details contain
 
@@ -114,7 +112,7 @@ class Presenter(Generic[DetailsT_co]):
         """Return evidence in the order in which it is told."""
         return evidence
 
-    # ---- the opening sentences
+    # ---- words
 
     @property
     def heading(self) -> Heading:
@@ -125,55 +123,21 @@ class Presenter(Generic[DetailsT_co]):
             return Heading.FAILING_HAZARD
         return Heading[self.result.verdict.name]
 
-    def name_hazards(self) -> str:
-        """Return the remark by which the first line names the hazards, if they are the news."""
-        names = [*dict.fromkeys(self.hazard_ids)]
-        if not names or self.heading is not Heading.HAZARD:
-            return ""
-        return f"{'hazard' if len(names) == 1 else 'hazards'}: {', '.join(names)}"
-
     @property
     def title(self) -> str:
         """It distinguishes the result from the others of its command."""
         return self.result.subject
 
-    def describe_work(self, *, has_statistics: bool = False) -> str:
-        """Return what was checked, in one line."""
-        if self.result.verdict is Verdict.INVALID and not has_statistics:
-            return ""
-        properties = format_property_counts(self.result, has_zero=has_statistics)
-        parts = *self.list_work(has_statistics=has_statistics), properties, opening.format_release(self.result)
-        return ", ".join(filter(None, parts))
-
     def list_work(self, *, has_statistics: bool) -> Iterator[str]:
         """Yield the conditions and the amounts of the work, such as "10 events"."""
         return opening.list_amounts(self.result, has_statistics=has_statistics)
-
-    def state_outcome(self) -> str:
-        """Return the main finding, the reason why there is no verdict, or how far `holds` reaches."""
-        outcome = ": ".join(filter(None, (self.result.property, self.result.message)))
-        if not outcome and self.result.verdict is Verdict.HOLDS:
-            return self.state_claim()
-        return outcome
 
     def state_claim(self) -> str:
         """Return what `holds` means for a result without a message."""
         return ""
 
-    def advise(self) -> str:
-        """Return what to do about the main finding or gap. It is empty where each has a fix of its own."""
-        if self.result.verdict is Verdict.UNKNOWN:
-            return self.advise_on_gaps()
-        if self.result.verdict is Verdict.VIOLATED:
-            return self.next_step or self.advise_on_violation()
-        return ""
-
     def advise_on_gaps(self) -> str:
         """Return what to do about `unknown`."""
-        return ""
-
-    def advise_on_size(self) -> str:
-        """Return the advice if it is to check less or to raise the limit that has stopped the check."""
         return ""
 
     def advise_on_violation(self) -> str:
@@ -275,56 +239,6 @@ class Presenter(Generic[DetailsT_co]):
     def _quote_places(self, problem: Problem) -> Problem:
         return structs.replace(problem, places=tuple(map(self.quote, problem.places)))
 
-    # ---- OLD text
-
-    def format_text(self) -> list[str]:
-        """Return the lines for the terminal, with the marks of lines.py."""
-        return [*results.format_heading(self, self.name_hazards()), *indent([*self.format_findings(), *self.format_unchecked()])]
-
-    def format_alone(self) -> list[str]:
-        """Return what the terminal would print if this were the command's only result."""
-        return self.format_text()
-
-    def format_findings(self) -> list[str]:
-        """Return each finding with its cause and what to do."""
-        return results.format_findings(self)
-
-    def format_evidence(self) -> Iterator[str]:
-        """Yield what has led to the main violation."""
-        yield from results.format_rejection(self, get_evidence(self.result))
-
-    def format_guard(self, guard: FailedGuard) -> list[str]:
-        """Return which guard of a specification forbids a violation."""
-        return [results.format_guard(guard)]
-
-    def format_unchecked(self) -> list[str]:
-        """Return what was not checked, with the reasons. One that is the whole message is not repeated."""
-        is_told = self.result.verdict is Verdict.INVALID or self.result.kind == "requirement"
-        if is_told and {*list_unchecked(self.result).values()} == {self.result.message}:
-            return []
-        return results.format_unchecked(self.result)
-
-    # ---- annotations
-
-    def list_annotations(self) -> list[Annotation]:
-        """Return an annotation for each violation that has a line of its own, or else one for the result."""
-        return [Annotation(self)]
-
-    @classmethod
-    def merge_annotations(cls, failed: Sequence[AnyPresenter]) -> list[Annotation]:
-        """Return the annotations of several results of this class."""
-        return [annotation for presenter in failed for annotation in presenter.list_annotations()]
-
-    def list_warnings(self) -> Sequence[Place]:
-        """Return what deserves a second look, but fails no check."""
-        return ()
-
-    def locate(self, place: Place | None = None) -> tuple[str, int]:
-        """Return the file and line of the result, or of its finding at `place`. Line 1 stands for the whole file."""
-        if place:
-            return place.file, place.line or 1
-        return locate_evidence(self.result, self.run)
-
     # ---- the page
 
     @property
@@ -344,22 +258,6 @@ class Presenter(Generic[DetailsT_co]):
     def label_verdict(self) -> tuple[str, str]:
         """Return the verdict in words, and the verdict whose colour it gets."""
         return self.heading.word, self.heading.colour
-
-    def label_finding(self, _name: str, /) -> tuple[str, str]:
-        """Return the same for the block of one violated property."""
-        return self.label_verdict()
-
-    def state_opening(self) -> str:
-        """Return the sentence above the picture or table. Any further ones follow below it."""
-        return self.state_outcome_without_id()
-
-    def state_outcome_without_id(self) -> str:
-        """Return the outcome for the page, which shows the id of the property apart from it."""
-        return self.state_outcome().removeprefix(f"{self.result.property}: ")
-
-    def list_explanations(self) -> Sequence[str]:
-        """Return the sentences between the picture and the advice."""
-        return ()
 
     def select_figures(self) -> dict[str, object]:
         """Return the numbers and words of the details that the page does not show elsewhere."""

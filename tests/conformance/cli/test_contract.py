@@ -24,7 +24,7 @@ from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.repository import locate_finding
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.table import present
-from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.extras import EXTRAS
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict, exit_code

@@ -1,7 +1,6 @@
-"""The default output omits only what is marked, and a terminal loses no word."""
+"""A terminal loses no word."""
 
 import textwrap
-from collections import Counter
 
 import click
 import pytest
@@ -9,17 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kubeproof.conformance.report.headings import COLOURED, Heading
-from kubeproof.conformance.report.lines import abridge, detail, fit, format_omitted, indent, keep_whole, select_brief, wrap
+from kubeproof.conformance.report.lines import fit, indent, keep_whole, wrap
 from kubeproof.conformance.report.tables import tabulate
-
-
-def test_marks_survive_indentation_and_what_is_omitted_is_counted():
-    lines = indent(["a", *detail(["b", "c"], "property"), *abridge(["d", "e"], ["f", *detail(["g"], "note")])], " ")
-    omitted = Counter()
-    assert lines == [" a", " b", " c", " d", " e"]
-    assert [*select_brief(lines, omitted)] == [" a", " f"]
-    assert format_omitted(omitted) == ["-v also prints: 2 properties, 1 note"]
-    assert format_omitted({"note": 0}) == []
 
 
 @given(st.lists(st.text("ab-", min_size=1, max_size=15), min_size=1, max_size=20), st.integers(20, 60))
@@ -36,7 +26,7 @@ def test_prose_is_wrapped_as_by_textwrap(words, width):
         ("then run `kubeproof help x`", ["then run", "  `kubeproof help x`"]),
         ("    see /a/path/of/19/chars", ["    see", " /a/path/of/19/chars"]),
         ('{"from":1,"to":2,"term":3}', ['{"from":1,"to":2,', '  "term":3}']),
-        (f"{COLOURED[Heading.HOLDS]}  first.log other", ["HOLDS     first.log", "          other"]),
+        (f"{COLOURED[Heading.HOLDS]}  first.log other", ["HOLDS  first.log", "       other"]),
         (*indent([keep_whole("kubeproof replay 'a b' c")], " "), [" kubeproof replay 'a b' c"]),
     ],
 )
