@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import os
 import pathlib
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from inspect import getsourcefile
+from tempfile import NamedTemporaryFile
 from typing import Any
+
+import msgspec
 
 from kubeproof.conformance.commands.execution import Execution, connect_to_ray
 from kubeproof.conformance.run.configuration import Decoded, InvalidKey, convert
@@ -31,6 +34,24 @@ def list_names(given: Paths) -> list[str]:
 def format_path(path: Path | None) -> str | None:
     """Return an optional path as text."""
     return None if path is None else os.fspath(path)
+
+
+def save_events(events: Iterable[Mapping[str, Any]]) -> str:
+    """Write a trace to a private temporary file, whose lines a result can cite. Return its path. Raises InvalidInput."""
+    lines = [_encode_event(event, number) for number, event in enumerate(events, 1)]
+    with NamedTemporaryFile(prefix="kubeproof-", suffix=".ndjson", delete=False) as file:
+        file.writelines(lines)
+    return file.name
+
+
+def _encode_event(event: object, number: int) -> bytes:
+    if not isinstance(event, Mapping):
+        problem = f"expected a dictionary, got a {type(event).__name__}; give each file as an argument of its own"
+        raise InvalidInput("check()", None, f"event {number}: {problem}")
+    try:
+        return msgspec.json.encode(dict(event)) + b"\n"
+    except TypeError as error:
+        raise InvalidInput("check()", None, f"event {number}: expected values that JSON has: {error}") from None
 
 
 def locate_function(function: Callable[..., object]) -> str:

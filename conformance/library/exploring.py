@@ -58,7 +58,8 @@ def explore(
     changes. Raises InvalidInput for a scenario that cannot be explored. The hazards in `forbid` count as violations.
 
     The scenario `failover` also takes the `files` of a control plane and of workloads, and invariants in CEL by their names:
-    those of every state (`always`), and of every converged one (`eventually`).
+    those of every state (`always`), and of every converged one (`eventually`). It has only the kinds of fault that the setting
+    `fault` names, whereas `failover(search=True)` tries all.
     The arguments from `exact` to `out` are options of the command, unless a custom model has a parameter of the same name.
     """
     name = locate_function(scenario) if callable(scenario) else os.fspath(scenario)

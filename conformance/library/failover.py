@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from collections.abc import Sequence
+from typing import Any, Literal
 
 from kubeproof.conformance.commands.failover.options import DEFAULTS as FAILOVER
 from kubeproof.conformance.commands.failover.options import FailoverOptions
 from kubeproof.conformance.commands.failover_time.options import DEFAULTS as TIMING
 from kubeproof.conformance.commands.failover_time.options import TimingOptions
 from kubeproof.conformance.library.arguments import Path, list_names, open_execution, read_arguments
-from kubeproof.conformance.library.outcomes import Outages, Outcomes, Timed, run_as_one, run_jobs
+from kubeproof.conformance.library.outcomes import Explored, Outages, Outcomes, Timed, run_as_one, run_jobs
+from kubeproof.conformance.run.verdict import InvalidInput
 
 
 def failover(
@@ -19,17 +21,37 @@ def failover(
     release: str | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
-) -> Outcomes[Outages]:
+    search: bool = False,
+    **of_search: Any,
+) -> Outcomes[Any]:
     """Bound and simulate what each failure does to a control plane. There is a result for each failure.
 
     `files` are its description, or a dump of the cluster with kubeadm's configuration and static pods. The limits are for each
     control plane. Raises InvalidInput.
+
+    The results are `Outages`. With `search` there is one `Explored` instead: as `--search` does, it tries every kind of fault
+    at every moment. That takes the further arguments of `explore`, such as `forbid` and settings.
     """
+    if search:
+        if pairs or seeds != FAILOVER.seeds:
+            raise InvalidInput("failover()", None, "expected neither `pairs` nor `seeds` with `search`")
+        limits = {"time_limit_s": time_limit_s, "memory_limit_mb": memory_limit_mb}
+        return Outcomes([_search(files, {"release": release, **limits, **of_search})])
+    if of_search:
+        raise TypeError(f"failover() takes {min(of_search)!r} only with search=True")
     from kubeproof.conformance.commands.failover.job import make_jobs
 
     options = read_arguments(FailoverOptions, "failover", files=list_names(files), pairs=pairs, seeds=seeds, release=release)
     with open_execution(time_limit_s, memory_limit_mb) as execution:
         return run_jobs(Outages, make_jobs(options, execution), execution)
+
+
+def _search(files: Sequence[Path], arguments: dict[str, Any]) -> Explored:
+    from kubeproof.conformance.library.exploring import explore
+    from kubeproof.conformance.systems.kubernetes.model.failover.faults import KINDS
+
+    arguments.setdefault("fault", ",".join(KINDS))
+    return explore("failover", *files, **arguments)
 
 
 def failover_time(

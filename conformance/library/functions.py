@@ -9,9 +9,11 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from kubeproof.conformance.commands.check.options import CheckOptions
+from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.commands.prove.options import ProveOptions
 from kubeproof.conformance.commands.schedule.options import ScheduleOptions
@@ -24,6 +26,7 @@ from kubeproof.conformance.library.arguments import (
     list_names,
     open_execution,
     read_arguments,
+    save_events,
 )
 from kubeproof.conformance.library.outcomes import (
     Checked,
@@ -40,10 +43,11 @@ from kubeproof.conformance.run.releases import GivenRelease
 
 STEPS_OF_SPECIFICATION = 10_000
 """`simulate` takes as many steps of a specification as of Raft, unlike the command."""
+MERGED_UNASKED = "the files were read as parts of one run; if each is a run of its own, pass merge=False"
 
 
 def check(
-    *paths: Path,
+    *paths: Path | Iterable[Mapping[str, Any]],
     format_: str | None = None,
     spec: Path | None = None,
     rules: str | None = None,
@@ -64,6 +68,7 @@ def check(
 ) -> Checked:
     """Check a recorded run: a file, compressed or not, or a folder. Several files are one recording of several servers.
 
+    A list of dictionaries stands for a file with one of them in each line. That file is kept unless the trace holds.
     The format is recognised by content. What cannot be read is `invalid`, and the message names the line. `rules` is
     "raft" or "etcd", for a Run of Raft. `clock_skew_s` says how far the clocks in the facts of Raft nodes may differ.
     For logs of Kubernetes, `cache_lag_s` says how stale caches may be, and `scheduler_profiles` names those of kube-scheduler.
@@ -75,12 +80,14 @@ def check(
     """
     from kubeproof.conformance.commands.check.job import make_jobs
 
+    caveat = MERGED_UNASKED if merge is None and len(paths) > 1 else ""
     if merge is None:
         merge = len(paths) > 1 or clock_skew_s is not None
+    saved = {at: save_events(given) for at, given in enumerate(paths) if not isinstance(given, str | os.PathLike)}
     options = read_arguments(
         CheckOptions,
         "check",
-        files=list_names(paths),
+        files=[os.fspath(given) if isinstance(given, str | os.PathLike) else saved[at] for at, given in enumerate(paths)],
         format=format_,
         spec=format_path(spec),
         merge=merge,
@@ -96,7 +103,15 @@ def check(
         custom_controllers=list_names(custom_controllers),
     )
     with open_execution(time_limit_s, memory_limit_mb, jobs, ray) as execution:
-        return run_as_one(Checked, make_jobs(options, execution), execution)
+        outcome = run_as_one(Checked, [_add_caveat(job, caveat) for job in make_jobs(options, execution)], execution)
+    if outcome:
+        for path in saved.values():
+            os.remove(path)
+    return outcome
+
+
+def _add_caveat(job: Job, caveat: str) -> Job:
+    return job._replace(present=lambda result: replace(job.present(result), caveat=caveat))
 
 
 def manifests(

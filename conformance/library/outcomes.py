@@ -2,21 +2,21 @@
 
 An outcome is the public, frozen view of an engine's Result: the most useful fields of `--json`, with defaults for absent ones.
 That keeps the internal types in run/details/ free to change. It prints as on the command line, in colour in a notebook, and
-a test can assert it. `require` does the same, and fails with the whole text.
+a test can assert it. `require` does the same, and fails with the problems.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from html import escape
 from typing import Any, Self, TypeVar
 
-import click
 import msgspec
 
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.report.presenter import AnyPresenter, Presenter
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.details.exploration import WorkloadSearch
 from kubeproof.conformance.run.details.failover import Excess, OutageTimes
 from kubeproof.conformance.run.details.timing import FailoverTimes
@@ -25,6 +25,8 @@ from kubeproof.conformance.run.verdict import SEVERITY, Details, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
 
 COLOURS = {Verdict.HOLDS: "#1a7f37", Verdict.VIOLATED: "#cf222e", Verdict.UNKNOWN: "#9a6700", Verdict.INVALID: "#8250df"}
+_PRESENTER = "_presenter"
+"""An outcome keeps its presenter under this name. It is no field, since users compare, encode and pickle those."""
 
 
 class Evidence(msgspec.Struct, frozen=True):
@@ -35,12 +37,12 @@ class Evidence(msgspec.Struct, frozen=True):
     line: int | None = None
 
 
-class Outcome(msgspec.Struct, frozen=True, kw_only=True):
+class Outcome(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The verdict on one subject. It is true only if it holds.
 
     `holds` is false also if a limit was reached. `property` is the id of the first violated property, `message` one sentence,
-    `seconds` the wall time, and `text` the result as the command line prints it. `properties` has the verdict of each checked
-    property, `not_judged` what is lacking for each of the others.
+    `seconds` the wall time, and `text` the result as the command line prints it with `-v`. `properties` has the verdict of each
+    checked property, `not_judged` what is lacking for each of the others.
     """
 
     subject: str
@@ -55,13 +57,14 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
 
     def require(self, *properties: str) -> Self:
         """Return the outcome if it holds, and these properties were checked. Raises AssertionError with the reason otherwise."""
+        __tracebackhide__ = True  # pytest then shows the user's line, and not ours.
         if not self.holds:
-            raise AssertionError(self.text)
+            raise AssertionError(_explain_failure([self]))
         details = Details(properties=self.properties, not_judged=self.not_judged)
         names = [translate_id(name, {*self.properties, *self.not_judged}) for name in properties]
         required = require_properties(Result(self.subject, "", self.verdict, seconds=self.seconds, details=details), names)
         if required.verdict is not Verdict.HOLDS:
-            raise AssertionError(_format_plain_text(Presenter(required)))
+            raise AssertionError(format_plain_text([Presenter(required)]))
         return self
 
     def __bool__(self) -> bool:
@@ -308,8 +311,9 @@ class Outcomes(list[Kind]):
 
     def require(self, *properties: str) -> Self:
         """Return the list if all hold, and these properties were checked wherever they apply. Raises AssertionError otherwise."""
+        __tracebackhide__ = True
         if not self:
-            raise AssertionError("\n".join(outcome.text for outcome in self if not outcome) or "nothing was checked")
+            raise AssertionError(_explain_failure([*self]))
         for name in properties:
             # A name that applies nowhere may be misspelt, so it must fail.
             for outcome in [outcome for outcome in self if has_property(outcome, name)] or self:
@@ -330,18 +334,21 @@ def has_property(outcome: Outcome, name: str) -> bool:
     return any(name in find_ids(own) for own in (*outcome.properties, *outcome.not_judged))
 
 
-def make_outcome(kind: type[Kind], presenter: AnyPresenter) -> Kind:
-    """Convert a result to an outcome of this class."""
-    result = presenter.result
-    fields = result.as_json() | {"holds": result.verdict is Verdict.HOLDS, "text": _format_plain_text(presenter)}
+def make_outcome(kind: type[Kind], presenter: AnyPresenter, verdict: Verdict | None = None) -> Kind:
+    """Convert a result to an outcome of this class, by default with its own verdict."""
+    verdict = verdict or presenter.result.verdict
+    text = format_plain_text([presenter], is_verbose=True)
+    fields = presenter.result.as_json() | {"verdict": verdict.value, "holds": verdict is Verdict.HOLDS, "text": text}
     if kind is Explored:
         fields["hazards"] = [hazard.id for hazard in presenter.hazards]
-    return msgspec.convert(fields, kind)
+    outcome = msgspec.convert(fields, kind)
+    vars(outcome)[_PRESENTER] = presenter
+    return outcome
 
 
 def make_ci_outcome(kind: type[Kind], presenter: AnyPresenter) -> Kind:
     """Return an outcome with the verdict for CI, in which a mutant holds if it is refuted as expected."""
-    return msgspec.structs.replace(make_outcome(kind, presenter), verdict=presenter.ci_verdict, holds=presenter.has_passed)
+    return make_outcome(kind, presenter, presenter.ci_verdict)
 
 
 def run_jobs(kind: type[Kind], jobs: Iterable[Job], execution: Execution) -> Outcomes[Kind]:
@@ -354,5 +361,10 @@ def run_as_one(kind: type[Kind], jobs: Iterable[Job], execution: Execution) -> K
     return max(run_jobs(kind, jobs, execution), key=lambda outcome: SEVERITY[outcome.verdict])
 
 
-def _format_plain_text(presenter: AnyPresenter) -> str:
-    return "\n".join(map(click.unstyle, presenter.format_text()))
+def _explain_failure(outcomes: Sequence[Outcome]) -> str:
+    """Return what the command prints by default, in which each cause stands once. A copy of an outcome has only its text."""
+    if not outcomes:
+        return "nothing was checked"
+    if all(_PRESENTER in vars(outcome) for outcome in outcomes):
+        return format_plain_text([vars(outcome)[_PRESENTER] for outcome in outcomes])
+    return "\n\n".join(outcome.text for outcome in outcomes if not outcome)
