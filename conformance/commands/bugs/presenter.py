@@ -71,8 +71,8 @@ class BugPresenter(Presenter[BugDetails]):
             self.heading,
             f"{result.subject}: {self._state_effect() if is_found else result.message}",
             ids=(result.property,) if result.property else (),
-            places=(Place("", self.counterexample or result.subject, None),),
-            why=tuple(self._explain()),
+            places=() if is_found else (Place("", self.counterexample or result.subject, None),),
+            why=(self._explain(),),
             all_steps=strip_numbers(self.details.story),
             fixes=() if is_found else make_fixes(AFTER_FAILURE),
             replay=self.replay or "",
@@ -88,16 +88,17 @@ class BugPresenter(Presenter[BugDetails]):
             return effect
         return f"{effect} after {format_step_count(self.details.steps)}"
 
-    def _explain(self) -> Iterator[str]:
+    def _explain(self) -> str:
         details = self.details
+        source = spell_out(details.reference)
         if details.description:
-            yield f"the injected bug: {details.description.removesuffix('.')}"
-        elif details.fault:
-            yield f"the bug occurs with {details.fault}"
-        yield f"it is documented in {spell_out(details.reference)}"
+            return f"the injected bug: {details.description.removesuffix('.')} ({source})"
+        if details.fault:
+            return f"the bug occurs with {details.fault} ({source})"
+        return f"the bug is documented in {source}"
 
     def _note_counterexample(self) -> Note:
-        lines = f"{self.result.subject} violates {self.result.property}", *self._explain(), *self.details.story
+        lines = f"{self.result.subject} violates {self.result.property}", self._explain(), *self.details.story
         return Note("counterexample", lines, code=(self.replay,) if self.replay else ())
 
     def list_steps(self) -> Sequence[Evidence]:

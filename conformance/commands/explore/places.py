@@ -47,20 +47,25 @@ def _locate_in_scenario(file: str, id_: str) -> Place:
 
 
 def _locate_in_model(file: str, id_: str) -> Place:
-    """Return the call that defines a property, if its id is written in exactly one."""
+    """Return the only call that defines a property, or else the function with its name, as for an operator."""
     try:
         source = Path(file).read_text(encoding="utf-8-sig")
-        (call,) = _find_definitions(ast.parse(source), id_)
+        tree = ast.parse(source)
+        (line,) = [*_find_definitions(tree, id_)] or _find_functions(tree, id_)
     except (OSError, SyntaxError, ValueError):
         return Place("", file, None)
-    quote = source.split("\n")[call.lineno - 1].strip()
+    quote = source.split("\n")[line - 1].strip()
     if len(quote) > QUOTE_LENGTH_MAX:
         quote = f"{quote[:QUOTE_LENGTH_MAX]}..."
-    return Place("", file, call.lineno, quote=quote)
+    return Place("", file, line, quote=quote)
 
 
-def _find_definitions(tree: ast.AST, id_: str) -> Iterator[ast.expr]:
+def _find_functions(tree: ast.AST, name: str) -> list[int]:
+    return [node.lineno for node in ast.walk(tree) if isinstance(node, ast.FunctionDef) and node.name == name]
+
+
+def _find_definitions(tree: ast.AST, id_: str) -> Iterator[int]:
     for node in ast.walk(tree):
         if isinstance(node, ast.Call) and ast.unparse(node.func).endswith(DEFINITIONS):
             names = [*node.args[:1], *[keyword.value for keyword in node.keywords if keyword.arg == "id"]]
-            yield from (name for name in names if isinstance(name, ast.Constant) and name.value == id_)
+            yield from (name.lineno for name in names if isinstance(name, ast.Constant) and name.value == id_)

@@ -22,7 +22,12 @@ from kubeproof.conformance.commands.explore.failover_bounds import (
     summarize_bounds,
 )
 from kubeproof.conformance.commands.explore.failover_claims import state_guarantees
-from kubeproof.conformance.commands.explore.hazards import list_forbidden_hazards, list_reachable_hazards, locate_hazards
+from kubeproof.conformance.commands.explore.hazards import (
+    is_built_in,
+    list_forbidden_hazards,
+    list_reachable_hazards,
+    locate_hazards,
+)
 from kubeproof.conformance.commands.explore.places import locate_expectation
 from kubeproof.conformance.commands.explore.searches import note_searches, state_scope
 from kubeproof.conformance.commands.explore.sizes import format_sizes
@@ -97,8 +102,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
     def list_problems(self) -> Iterator[Problem]:
         yield from super().list_problems()
         if self.heading is Heading.MISSED:
-            expected = self.details.expected_property
-            sentence = f"expected a violation of {expected or 'a property'}, found none"
+            sentence = f"expected {self._name_expectation()}, found none"
             yield Problem(Heading.MISSED, sentence, places=locate_expectation(self.result), fixes=make_fixes(AFTER_MISS))
         yield from describe_hazards(locate_hazards(self.result))
 
@@ -137,6 +141,10 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         details = self.details
         yield from super().list_scope()
         yield from state_scope(details)
+        if details.observable and not details.complete:
+            yield "the search has stopped early, and may have more hazards"
+        if self.result.verdict is Verdict.VIOLATED and details.as_expected is False and is_built_in(details):
+            yield f"the scenario expects {self._name_expectation()}, so this result is unexpected"
         if not details.counterexample:
             yield summarize_bounds(list_settings(details), has_sizes=not details.searches)
             yield from format_sizes(details)
@@ -145,6 +153,12 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
             yield "the violation is shown within the bounds; a step beyond them might still lead to the goal"
         if details.scenario and details.scenario.description:
             yield details.scenario.description.removesuffix(".")
+
+    def _name_expectation(self) -> str:
+        expected = self.details.expected
+        if expected is Verdict.VIOLATED:
+            return f"a violation of {self.details.expected_property or 'a property'}"
+        return "no violation" if expected is Verdict.HOLDS else f"the verdict {expected}"
 
     def list_notes(self) -> Iterator[Note]:
         details = self.details

@@ -19,7 +19,7 @@ from kubeproof.conformance.report.steps import merge_repeated_steps, strip_numbe
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation
 from kubeproof.conformance.run.properties import list_violated
-from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
+from kubeproof.conformance.run.verdict import Result, format_step_count
 from kubeproof.conformance.scenarios.findings import NOT_REFINED, NOT_WITNESSED
 
 
@@ -75,8 +75,6 @@ def _explain_run(details: ExplorationDetails) -> Iterator[str]:
     elif details.needs_all_steps:
         yield "the system is stuck after the run below: it does not get to what the property requires"
     yield from state_rejections(details)
-    if details.as_expected is False and details.expected is Verdict.VIOLATED:
-        yield f"the scenario expects a violation of {details.expected_property or 'a property'}, so this result is unexpected"
     if details.steps and details.scenario and not details.scenario.has_sentences:
         yield "each step reads `component: event -> its new state`"
 

@@ -98,9 +98,9 @@ class ReplayPresenter(Presenter[ReplayDetails]):
             f"the saved run was repeated, and its {noun} occurs again",
             ids=(found.property,),
             places=self._locate(),
-            why=((self.result.message or found.message).removesuffix("."),),
+            why=tuple(filter(None, ((self.result.message or found.message).removesuffix("."), found.cause))),
             all_steps=strip_numbers(item.what for item in evidence),
-            fixes=make_fixes(found.advice or AFTER_REPRODUCTION),
+            fixes=make_fixes(found.advice or ""),
         )
 
     def _locate(self) -> tuple[Place, ...]:
@@ -112,9 +112,10 @@ class ReplayPresenter(Presenter[ReplayDetails]):
 
     def list_scope(self) -> Iterator[str]:
         yield from super().list_scope()
-        if self.heading is not Heading.HOLDS or self.details.attempts is UNSET:
-            return
-        yield "real Kubernetes does not behave as the file says; if it is unedited, tell kubeproof's maintainers"
+        if self.heading is Heading.REPRODUCED:
+            yield AFTER_REPRODUCTION
+        elif self.heading is Heading.HOLDS and self.details.attempts is not UNSET:
+            yield "real Kubernetes does not behave as the file says; if it is unedited, tell kubeproof's maintainers"
 
     def list_notes(self) -> Iterator[Note]:
         if self.heading is Heading.HOLDS or self.result.verdict is Verdict.UNKNOWN:

@@ -23,6 +23,15 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 CLAIMS_SHOWN = 3
+MAIN_PROPERTIES = (
+    "election_safety",
+    "leader_completeness",
+    "members_agree",
+    "state_machine_safety",
+    "cas_no_lost_update",
+    "bind_once",
+)
+"""The best known properties of the systems that ship. They stand for the dozens that a run checks."""
 
 
 @dataclass
@@ -85,11 +94,15 @@ class SimulationPresenter(Presenter[SimulationDetails]):
             if not (problem.heading is Heading.MISSED and has_violation):
                 problems.append(structs.replace(problem, is_similar=(problem.heading, problem.ids) in told))
                 told.add((problem.heading, problem.ids))
-        held = sum(presenter.result.verdict is Verdict.HOLDS for presenter in presenters)
+        held = [presenter._list_claims() for presenter in presenters if presenter.result.verdict is Verdict.HOLDS]
+        passed = []
+        if held:
+            passed.append(f"no checked property is violated in {format_count(len(held), 'random run')}")
+            passed += [claim for claim in held[0][:CLAIMS_SHOWN] if all(claim in claims for claims in held)]
         return structs.replace(
             diagnosis,
             problems=tuple(problems),
-            passed=(f"no checked property is violated in {format_count(held, 'random run')}",) if held else (),
+            passed=tuple(passed),
             scope=tuple(dict.fromkeys(text for presenter in presenters for text in presenter.list_scope())),
             notes=(Note("each run", diagnosis.passed), *diagnosis.notes),
         )
@@ -98,7 +111,9 @@ class SimulationPresenter(Presenter[SimulationDetails]):
         yield from super().list_problems()
         if self.heading is Heading.MISSED:
             sentence = f"this run did not expose the injected bug {' and '.join(self.details.bugs or ())}"
-            yield Problem(Heading.MISSED, sentence, fixes=make_fixes("try more runs with --seeds, or other --faults"))
+            yield Problem(
+                Heading.MISSED, sentence, fixes=make_fixes("inject faults with --faults, and try more runs with --seeds")
+            )
         elif self.heading is Heading.HAZARD and self.details.hazard:
             yield Problem(
                 Heading.HAZARD,
@@ -133,8 +148,11 @@ class SimulationPresenter(Presenter[SimulationDetails]):
             yield from self._list_claims()[:CLAIMS_SHOWN]
 
     def _list_claims(self) -> list[str]:
-        claims = self.details.claims or {}
-        return [f"{claims[id_].removesuffix('.')} [{id_}]" for id_ in list_checked(self.result) if claims.get(id_)]
+        checked = list_checked(self.result)
+        if claims := self.details.claims:
+            return [f"{claims[id_].removesuffix('.')} [{id_}]" for id_ in checked if claims.get(id_)]
+        main = [id_ for id_ in MAIN_PROPERTIES if id_ in checked]
+        return [f"the checked properties include {', '.join(main)}"] if main else []
 
     def list_scope(self) -> Iterator[str]:
         yield from super().list_scope()

@@ -21,7 +21,7 @@ def test_either_name_is_accepted(name, tmp_path):
 def test_bugs_prints_the_counterexample():
     done = commands.run(["bugs", "-v", SWITCH])
     assert done.returncode == 0
-    assert "with the bug, a second pod is created after 5 steps" in done.stdout
+    assert ": a second pod is created after 5 steps" in done.stdout
     assert "3. controller-manager crashes" in done.stdout
     assert "replay: kubeproof replay " in done.stdout
 
@@ -33,14 +33,15 @@ def test_simulate_injects_a_bug_by_its_name():
 
 def test_a_misspelt_bug_gets_no_table():
     done = commands.run(["bugs", "vote_granted_twise"])
-    assert (done.returncode, done.stdout.startswith("INVALID"), done.stdout.endswith("?\n")) == (3, True, True)
+    assert (done.returncode, done.stdout.startswith("INVALID"), done.stdout.split("\n\n")[0].endswith("?")) == (3, True, True)
 
 
 def test_a_run_that_misses_its_bug_says_so():
     arguments = ["simulate", "raft", "--events", "300"]
     done = commands.run([*arguments, "--bug", "raft-vote-not-stored"])
     assert (done.returncode, "did not expose the injected bug" in done.stdout) == (0, True)
-    assert done.stdout.startswith("MISSED    raft seed 1  (injected bug vote_not_stored, no faults, 3 nodes, ")
-    assert "next: inject faults with --faults" in done.stdout
+    assert done.stdout.startswith("MISSED  ")
+    assert "(injected bug vote_not_stored, no faults, 3 nodes, " in done.stdout
+    assert "fix:  inject faults with --faults" in done.stdout
     assert (" 1 election, " in done.stdout, " entries committed, " in done.stdout) == (True, True)
     assert "injected bug" not in commands.run(arguments).stdout

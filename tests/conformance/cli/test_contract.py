@@ -191,9 +191,9 @@ def test_bugs_are_listed_and_each_gets_a_line() -> None:
     assert what.endswith(". (Raft paper, section 5.2)")
     assert rows["controller-stale-leader"][2].endswith("a stale cache, and creates a pod again. (kubernetes#59848)")
     row, *rest = run("bugs", "raft-vote-granted-twice").stdout.splitlines()
-    assert row.endswith("with the bug, a second leader is elected in the same term after 6 steps")
-    assert row.startswith("FOUND     raft-vote-granted-twice  ")
-    assert rest[0].strip() == "the injected bug: A vote is granted although another candidate already has it."
+    assert row.endswith("a second leader is elected in the same term after 6 steps [election_safety]")
+    assert row.startswith("FOUND  raft-vote-granted-twice: ")
+    assert "the injected bug: A vote is granted although another candidate already has it" in rest[0]
 
 
 def test_who_stops_reading_is_no_violation() -> None:
@@ -360,11 +360,12 @@ def test_a_file_in_place_of_a_folder_is_named_as_such():
 def test_a_stopped_search_calls_no_hazard_unreachable():
     done = run("explore", "failover", "--set", "workload=replicaset", "fault=pause", "--memory-limit", "1")
     assert done.returncode == 2
-    heading = done.stdout.splitlines()[0]
-    assert heading.endswith("hazards found before the search stopped")
+    assert "the search has stopped early, and may have more hazards" in done.stdout
+    assert "no order of events" not in done.stdout
 
 
 def test_a_complete_search_is_not_said_to_have_stopped():
     done = run("explore", "failover", "--set", "workload=job", "fault=none", "deletions=0", "--require", "nothing")
     assert done.returncode == 2
-    assert done.stdout.splitlines()[0].endswith("0 of 5 hazards found")
+    assert "stopped" not in done.stdout
+    assert "HAZARD" not in done.stdout

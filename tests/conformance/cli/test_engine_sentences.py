@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 from pathlib import Path
 
 from kubeproof.conformance.nodes.narration import describe_changes, name_message
@@ -17,8 +18,8 @@ def tell(*arguments, folder=None):
 
 
 def test_a_simulation_says_what_holds():
-    assert "checked: election_safety: At most one leader is elected in a term." in tell("simulate", "raft", "--events", 300)
-    assert sum(line.startswith("checked: ") for line in tell("simulate", "--spec", FENCING, "--events", 20)) == 2
+    assert tell("simulate", "raft", "--events", 300)[1].startswith("the checked properties include election_safety, ")
+    assert sum(line.endswith("]") for line in tell("simulate", "--spec", FENCING, "--events", 20)) == 2
 
 
 def test_a_simulation_claims_nothing_that_it_has_not_checked():
@@ -26,50 +27,52 @@ def test_a_simulation_claims_nothing_that_it_has_not_checked():
 
 
 def test_a_simulation_explains_more_events_than_were_requested():
-    assert "49 events for a requested minimum of 10, no leader elected yet" in tell("simulate", "raft", "--events", 10)[0]
+    assert "49 events for a requested minimum of 10, no leader elected yet" in tell("simulate", "raft", "--events", 10)[-1]
 
 
 def test_a_false_property_names_its_elements_and_not_its_variables():
     lines = tell("simulate", "--spec", ROOT / "docs/tutorial/failover.py", "--events", 500)
-    assert re.search(r"one_primary is false for db\d and db\d: ", lines[1])
+    assert re.search(r"one_primary is false for db\d and db\d: ", lines[2])
 
 
 def test_many_seeds_say_once_what_holds():
     lines = tell("simulate", "--spec", FENCING, "--events", 20, "--seeds", 3, "--jobs", 1)
-    assert lines.count("HOLDS means that the random run of a seed violates no checked property") == 1
-    assert sum(line.startswith("checked: ") for line in lines) == 2
+    assert lines.count("HOLDS  no checked property is violated in 3 random runs") == 1
+    assert sum(line.endswith("]") for line in lines) == 2
 
 
 def test_a_replay_without_a_violation_says_what_it_has_compared():
-    claim = "the saved run was repeated: it gives exactly the events in the file, and reproduces no violation"
-    assert tell("replay", ROOT / "traces/good-plain.ndjson")[1:] == [claim]
+    claim = "HOLDS  the replay gives exactly the events in the file, and reproduces no violation"
+    assert tell("replay", ROOT / "traces/good-plain.ndjson")[:-1] == [claim, ""]
 
 
-def test_replays_give_their_advice_once():
+def test_replays_give_their_advice_once(tmp_path):
     path = ROOT / "traces/bad-vote-not-stored.ndjson"
-    lines = tell("replay", path, path)
-    assert lines[1] == "the saved run was repeated, and its violation occurs again"
-    assert [sum(line.startswith(start) for line in lines) for start in ("durable_state: ", "next: to test a fix")] == [2, 1]
+    lines = tell("replay", path, shutil.copy(path, tmp_path))
+    assert lines.count("REPRODUCED  the saved run was repeated, and its violation occurs again [durable_state]") == 2
+    assert sum("to test a fix" in line for line in lines) == 1
 
 
 def test_an_interaction_names_who_differs(tmp_path):
     (tmp_path / "a.txt").write_text("log-level info\n----\nfine\n")
-    assert tell("interaction", "a.txt", folder=tmp_path)[1].startswith("kubeproof's Raft prints other output than the file")
+    first, place, *_ = tell("interaction", "a.txt", folder=tmp_path)
+    assert first.startswith("VIOLATED  kubeproof's Raft prints other output than the file")
+    assert place == "--> a.txt:1"
 
 
 def test_an_invalid_input_is_no_reason_for_an_unchecked_property(tmp_path):
     (tmp_path / "a.txt").write_text("hello\n")
-    assert len(tell("replay", "a.txt", "-v", folder=tmp_path)) == 2
+    assert len(tell("replay", "a.txt", "-v", folder=tmp_path)) == 3
 
 
 def test_an_unknown_bug_gets_the_list_of_the_known_ones():
-    problem = tell("simulate", "raft", "--bug", "unknown")[1]
-    assert problem.startswith("--bug: expected one of ")
+    problem = tell("simulate", "raft", "--bug", "unknown")[0]
+    assert problem.startswith("INVALID  --bug: expected one of ")
     assert " vote_not_stored, " in problem
 
 
 def test_a_wrong_size_of_a_simulation_names_its_flag():
-    assert tell("simulate", "raft", "--nodes", "0")[1] == "--nodes: expected 1 to 99, got 0"
+    assert tell("simulate", "raft", "--nodes", "0")[0] == "INVALID  --nodes: expected 1 to 99, got 0"
 
 
 def test_a_message_of_a_node_is_told_without_its_envelope():

@@ -20,8 +20,8 @@ def explore_all(folder, *options):
 
 
 def printed_rows(output, block=0):
-    lines = output.split("\n\n")[block].splitlines()
-    return [re.split(r"  +", line) for line in lines[1 if block else 2 :]]
+    table = [text for text in output.split("\n\n") if text.startswith("hazard ")][block]
+    return [re.split(r"  +", line) for line in table.splitlines()[1:]]
 
 
 def documented_rows():
@@ -34,7 +34,7 @@ def test_the_table_has_the_rows_of_the_manual_and_explains_its_hazards(tmp_path)
     assert (done.returncode, done.stdout.split()[0]) == (0, "HAZARD")
     own = [[hazard, "replicaset", faults] for hazard, workloads, faults in documented_rows() if "replicaset" in workloads]
     assert printed_rows(done.stdout) == own
-    assert re.search(r"^more_pods +There are more pods", done.stdout, re.MULTILINE)
+    assert done.stdout.count("can cause surplus pods [more_pods") == 1
     assert "miscounted_job" not in done.stdout
 
 
@@ -63,24 +63,24 @@ def test_json_has_a_result_for_each_cell_and_forbids_a_hazard_where_it_exists(tm
 def test_a_forbidden_hazard_is_called_a_hazard(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=pause", "--forbid", "two_leaders")
     assert (done.returncode, done.stdout.split()[0]) == (1, "HAZARD")
-    assert "1 hazard reached, of which you forbid two_leaders" in done.stdout
-    assert "in the search of replicaset with fault=pause:\n  two_leaders: " in done.stdout
-    assert "controller-manager-0 can resume at any time, and still acts as leader" in done.stdout
+    assert "FAILED: 1 hazard (" in done.stdout
+    assert re.search(r"a paused leader .* \[two_leaders\]\n  --> .*: replicaset\n", done.stdout)
+    assert "controller-manager-0 is paused until controller-manager-1 takes over" in done.stdout
     assert "VIOLATED" not in done.stdout
 
 
 def test_a_table_without_hazards_says_what_holds(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=none")
     assert done.stdout.split()[0] == "HOLDS"
-    assert "the workload can always recover; these hazards cannot happen: surplus pods, " in done.stdout
+    assert "the workload can recover\n       no order of events reaches a hazard: more_pods, " in done.stdout
 
 
 def test_a_cell_that_reaches_a_limit_is_unknown(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=pause", "--time-limit", "0")
     assert done.returncode == 2
     assert "may have more hazards: replicaset with fault=pause (time limit of 0 s reached" in done.stdout
-    assert "0 hazards reached, but not every search has finished" in done.stdout
-    assert (done.stdout.count("UNKNOWN"), done.stdout.count("next: ")) == (1, 1)
+    assert "no order of events" not in done.stdout
+    assert (done.stdout.count("UNKNOWN"), done.stdout.count("fix: ")) == (1, 1)
 
 
 @pytest.mark.parametrize(
@@ -112,11 +112,11 @@ def test_pairs_add_the_hazards_that_neither_fault_causes_alone(tmp_path):
     assert printed_rows(done.stdout) == [["more_pods", "replicaset", "pause, machine"], ["two_leaders", "replicaset", "pause"]]
     pairs = printed_rows(done.stdout, 1)
     assert pairs == [[hazard, "replicaset", "machine twice"] for hazard in ("outage", "lost_write")]
-    assert "as in `kubeproof failover --search -v --set deletions=0 nodes=1 workload=replicaset fault=" in done.stdout
+    assert "a lost control-plane node (2 times) can stop the cluster [lost_write, outage]" in done.stdout
 
 
 def test_a_table_does_not_hold_if_no_search_has_a_required_property(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=none", "--require", "bound_twice")
     assert (done.returncode, done.stdout.split()[0]) == (2, "UNKNOWN")
-    assert "--require has an unknown name: use one of bound_once, " in done.stdout
+    assert "no input has the required property bound_twice, did you mean bound_once" in done.stdout
     assert "HOLDS" not in done.stdout

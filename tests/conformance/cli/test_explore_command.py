@@ -23,18 +23,17 @@ def kubeproof(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]
 def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     done = kubeproof(tmp_path, "explore", "election-failover", "--verbose")
     assert done.returncode == 0, done.stderr
-    first, scope, story, judged, *claims, bounds, untried, dropped, never, missed = map(str.strip, done.stdout.splitlines())
-    assert len(claims) == 10
-    assert first.startswith("HOLDS     election-failover  (479 states, ")
-    assert judged.startswith("compared with the specification election: 450 distinct steps, 0 rejected; its actions ")
-    assert " steps deep, 10 properties checked, 0 not checked" in first
-    assert "checked: election: Each step of the model is allowed by the formal specification `election`." in claims
-    assert dropped.startswith("steps left out by the search: ")
-    assert never == "cases that no run within these bounds has reached: conflict, fell back from the fast path"
-    assert missed == "probability that a state was missed: at most 6.2e-15"
-    short, *others = (line.strip() for line in kubeproof(tmp_path, "explore", "election-failover").stdout.splitlines())
-    assert ("transitions" in first, "transitions" in short) == (True, False)
-    assert others == [scope, story, *claims[:3], bounds, untried, "-v also prints: 1 refinement check, 7 more checked properties"]
+    lines = [line.strip() for line in done.stdout.splitlines()]
+    assert lines[0] == "HOLDS  450 distinct steps were compared with the specification election: 0 rejected"
+    assert sum(line.endswith("]") for line in lines) == 9
+    assert lines[-1].startswith("passed (479 states, 10 properties checked, ")
+    for fact in " steps deep", "actions of election that none of 450 steps takes: ", "steps left out by the search: ":
+        assert fact in done.stdout
+    assert "cases that no run within these bounds has reached: conflict, fell back from the fast path" in lines
+    assert "probability that a state was missed: at most 6.2e-15" in lines
+    *short, last = (line.strip() for line in kubeproof(tmp_path, "explore", "election-failover").stdout.splitlines())
+    assert short == [*lines[:4], "and 6 more properties", *lines[-4:-1]]
+    assert last.endswith("-v: scenario, more properties, bounds, statistics")
 
 
 def test_what_the_scenario_refines_is_judged_or_said_not_to_be(tmp_path: Path) -> None:

@@ -76,8 +76,9 @@ def test_an_option_of_another_job_is_rejected(words, problem):
     [("crash", "HOLDS", "leader pause, leader partition, "), ("pause", "HAZARD", "leader crash, leader partition, ")],
 )
 def test_a_search_names_its_news_its_bounds_and_the_faults_that_it_has_not_tried(faults, word, untried):
-    done = CliRunner().invoke(cli, ["failover", "--search", "--jobs", "1", "--set", f"fault={faults}", "deletions=0"])
+    done = CliRunner().invoke(cli, ["failover", "--search", "-v", "--jobs", "1", "--set", f"fault={faults}", "deletions=0"])
     assert done.stdout.split()[0] == word
+    assert f"at most 1 fault (only {faults})" in done.stdout
     assert f"faults not tried: {untried}" in done.stdout
     for bound in [
         "masters=3",
@@ -188,9 +189,9 @@ def test_a_slow_disk_gets_one_latency_that_keeps_all_limits(tmp_path):
 
 def test_a_search_that_holds_says_what_holds():
     text = read_text("--search", "--set", "fault=none", "deletions=0", "--forbid", "more_pods", "--always", "any=true")
-    assert "bounds below, no pod is bound twice, no write overwrites a newer one, the workload can always recover, " in text
-    assert "the property any holds and the hazard more_pods cannot happen" in text
-    assert "0 of 3 hazards reachable" in text
+    assert "HOLDS no pod is bound twice, no update is lost, the workload can recover, " in text
+    assert "the property any holds, the hazard more_pods cannot happen" in text
+    assert "no order of events reaches a hazard: two_leaders, overcommitted_node" in text
 
 
 def test_a_file_for_another_command_is_named_as_that():
@@ -244,7 +245,7 @@ def test_a_stopped_search_has_one_next_step(monkeypatch, tmp_path):
     monkeypatch.setattr("kubeproof.conformance.failover.search.result.STATES_MAX", 10)
     (tmp_path / "db.yaml").write_text(STATEFUL_SET)
     text = read_text(str(tmp_path / "db.yaml"), "--search", "--memory-limit", "100000", "--jobs", "1")
-    assert text.count("next:") == 1
+    assert text.partition("HAZARD")[0].count("fix:") == 1
     assert "the limit of 10 states (to search longer, give a --time-limit) was reached" in text
     assert "search fewer kinds of fault at a time" in text
     assert "--memory-limit" not in text
@@ -256,7 +257,7 @@ def test_a_stopped_search_has_one_next_step(monkeypatch, tmp_path):
 )
 def test_only_the_limit_that_was_reached_is_to_be_raised(words, reached, other):
     text = read_text(*f"{words} {reached} {other} --jobs 1".split())
-    assert text.count("next:") == 1
+    assert text.count("fix:") == 1
     assert f"run it again with a higher {reached.split()[0]}" in text
     assert other.split()[0] not in text
 

@@ -4,20 +4,19 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.commands.explore.failover_bounds import FAULT_NOUNS, format_amounts, format_untried, name_faults
-from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES, HAZARD_NOUNS, state_guarantees
+from kubeproof.conformance.commands.explore.failover_bounds import FAULT_NOUNS, format_amounts, format_untried, summarize_bounds
+from kubeproof.conformance.commands.explore.failover_claims import CAUSES, GUARANTEES, HARMS, state_guarantees
 from kubeproof.conformance.failover.search.result import ALL_HAZARDS
-from kubeproof.conformance.report.lines import list_brief
-from kubeproof.conformance.report.steps import merge_repeated_steps
+from kubeproof.conformance.report.steps import merge_repeated_steps, strip_numbers
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
 from kubeproof.conformance.systems.coordinated.properties import LEADER_RETURNS, ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, properties
 
 
 def test_each_fault_hazard_and_guarantee_has_its_words():
-    assert (*FAULT_NOUNS,) == faults.KINDS
+    assert (*FAULT_NOUNS,) == (*CAUSES,) == faults.KINDS
     assert all(kind in noun.split() for kind, noun in FAULT_NOUNS.items())
-    assert (*HAZARD_NOUNS,) == ALL_HAZARDS
+    assert (*HARMS,) == ALL_HAZARDS
     assert {*GUARANTEES} == {*properties.GUARANTEES, ONE_LEADER.id, LEADER_RETURNS}
 
 
@@ -41,7 +40,7 @@ def test_the_bounds_say_what_a_run_may_have(searches, sentence):
 
 def test_several_kinds_of_fault_are_listed():
     assert "faults tried: leader pause, etcd restore" in format_amounts(["fault=pause,restore faults=1"], has_sizes=False)
-    assert name_faults({"fault": "pause,restore"}) == "fault pause or restore"
+    assert summarize_bounds(["fault=pause,restore faults=1"], has_sizes=False) == "at most 1 fault (only pause or restore)"
 
 
 def test_a_fault_counts_as_tried_only_if_a_run_can_have_it():
@@ -53,21 +52,19 @@ def test_a_fault_counts_as_tried_only_if_a_run_can_have_it():
 @pytest.mark.parametrize(
     ("reached", "opening"),
     [
-        (["more_pods"], "still true within the bounds below"),
-        (["outage"], "still true within the bounds below, if an administrator repairs the outage"),
-        (["outage", "lost_write"], "still true within the bounds below, unless a restore of etcd loses writes"),
+        (["more_pods"], ""),
+        (["outage"], "if an administrator repairs the outage: "),
+        (["outage", "lost_write"], "except after a restore: "),
     ],
 )
 def test_a_guarantee_names_the_hazard_that_limits_it(reached, opening):
     hazards = [ExploredHazard(name, "", steps=[]) for name in reached]
-    assert state_guarantees(["bound_once"], hazards) == f"{opening}: no pod is bound twice"
+    assert [*state_guarantees(["bound_once"], hazards)] == [f"{opening}no pod is bound twice"]
 
 
-def test_repeated_steps_are_one_line_unless_all_are_wanted():
-    lines = ["1. a", "2. b", "3. b", "4. b", "5. c", "6. c", "d", "d", "d"]
-    merged = [*merge_repeated_steps(lines)]
-    assert merged == lines
-    assert list_brief(merged) == ["1. a", "2-4. b (3 times)", *lines[4:]]
+def test_repeated_steps_are_one_line_and_a_loop_keeps_its_start():
+    steps = strip_numbers(["1. a", "2. b", "3. b", "4. b", "again:", "5. b", "6. c", "7. c"])
+    assert merge_repeated_steps(steps) == ("a", "b (3 times)", "again: b", "c", "c")
 
 
 @pytest.mark.parametrize(
@@ -84,7 +81,7 @@ def test_repeated_steps_are_one_line_unless_all_are_wanted():
         ("failover --forbid concurrent_jobs --set workload=cronjob deletions=0", ["(active: none -> web-"]),
         (
             "coordinated-election --forbid election_stalled --set component=kube-scheduler fault=crash,lose_grant",
-            ["the leader scheduler-1 crashes", "3-6. 2.5 seconds pass (4 times)", "(which does not respond)", "does not retry"],
+            ["the leader scheduler-1 crashes", "6. 2.5 seconds pass", "(which does not respond)", "does not retry"],
         ),
         (
             "coordinated-election --forbid two_leaders_by_clock --set component=kube-scheduler fault=skew",
@@ -93,5 +90,5 @@ def test_repeated_steps_are_one_line_unless_all_are_wanted():
     ],
 )
 def test_steps_are_told_in_the_words_of_kubernetes(tmp_path, words, fragments):
-    text = CliRunner().invoke(cli, ["explore", "--jobs", "1", "--out", str(tmp_path), *words.split()]).stdout
+    text = CliRunner().invoke(cli, ["explore", "-v", "--jobs", "1", "--out", str(tmp_path), *words.split()]).stdout
     assert [fragment for fragment in fragments if fragment not in text] == []

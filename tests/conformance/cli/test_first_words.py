@@ -71,15 +71,16 @@ def test_a_replay_that_differs_says_which_side_is_expected(tmp_path):
     (tmp_path / "edited.ndjson").write_text("".join([header, events[1], *events[1:]]))
     code, first, text = tell(tmp_path, "replay", "edited.ndjson")
     assert (code, first) == (1, "DIFFERS")
-    assert "at line 2, in the field `action`: the file expects apply_conf_change, but the replay gives start" in text
-    assert "next: the file, your model or kubeproof has changed" in text
+    assert "at line 2, in the field `action`" in text
+    assert "the file expects apply_conf_change, but the replay gives start" in text
+    assert "fix:  the file, your model or kubeproof has changed" in text
 
 
 def test_the_recording_of_an_elector_has_its_cause_and_fix(tmp_path):
     path = ROOT / "docs/findings/electors-python-partition.ndjson"
     text = tell(tmp_path, "check", path)[2]
     assert text.count("hang or fail (no_deadline)") == text.count("fix:  Give each attempt a deadline") == 1
-    assert f"next: `kubeproof check {shlex.quote(str(path))}` says what to do" in tell(tmp_path, "replay", path)[2]
+    assert f"fix:  `kubeproof check {shlex.quote(str(path))}` says what to do" in tell(tmp_path, "replay", path)[2]
 
 
 def test_a_simulation_is_reproduced_only_if_it_has_a_violation(tmp_path):

@@ -11,9 +11,9 @@ LOCK = Path(__file__).parents[3] / "docs/tutorial/lock.py"
 
 def test_a_lost_vote_is_told_without_the_fields_of_the_trace(tmp_path: Path) -> None:
     done = run(["simulate", "raft", "--bug", "vote_not_stored", "--faults", "crash", "--out", str(tmp_path / "run.ndjson")])
-    first, finding, *_ = done.stdout.splitlines()
-    assert "no leader elected yet" in first
-    assert "committed" not in first
+    _, _, _, finding, *_, last = done.stdout.splitlines()
+    assert "no leader elected yet" in last
+    assert "committed" not in last
     assert finding.endswith("got term 2 with no vote")
     assert "state.term" not in finding
 

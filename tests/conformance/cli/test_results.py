@@ -36,7 +36,6 @@ def run(command, columns=None):
     [
         "check traces/good-plain.ndjson",
         "simulate raft --events 500",
-        "bugs raft-vote-granted-twice",
         "explore failover --jobs 1",
         "manifests docs/tutorial/api.yaml --event install --jobs 1",
     ],
@@ -45,6 +44,13 @@ def test_a_result_that_holds_has_at_most_six_lines(command):
     done = run(command)
     assert done.returncode == 0
     assert len(done.stdout.splitlines()) <= 6
+
+
+def test_a_found_bug_has_at_most_six_lines_before_the_ending():
+    done = run("bugs raft-vote-granted-twice")
+    block, ending = done.stdout.split("\n\n")
+    assert (done.returncode, len(ending.splitlines())) == (0, 2)
+    assert len(block.splitlines()) <= 6
 
 
 @pytest.mark.parametrize("columns", [None, 80])
@@ -57,11 +63,11 @@ def test_a_result_with_hazards_fits_a_screen(columns):
 @pytest.mark.parametrize("faults", [1, 2])
 def test_a_search_without_faults_counts_none(faults):
     text = run(f"explore failover --set fault=none faults={faults} --jobs 1").stdout
-    assert "(workload replicaset, no fault, " in text
-    assert "bounds (--set changes them): at most 1 late write" in text
+    assert "built-in replicaset: " in text
+    assert "; no fault; at most 1 delay" in text
 
 
-@pytest.mark.parametrize("columns", [80, 120])
+@pytest.mark.parametrize("columns", [80, 100])
 @pytest.mark.parametrize(
     "command",
     [
@@ -75,18 +81,21 @@ def test_a_terminal_has_the_words_of_a_pipe_in_rows_that_fit(command, columns):
     shown = run(command, columns).stdout
     piped = run(command).stdout
     assert max(map(len, shown.splitlines())) <= columns < max(map(len, piped.splitlines()))
-    assert sorted(re.findall(r"[a-z_-]+", shown)) == sorted(re.findall(r"[a-z_-]+", piped))
+    words, expected = (Counter(re.findall(r"[a-z_-]+", text)) for text in (shown, piped))
+    if shown.count("\n\n") > piped.count("\n\n"):  # A table that is too wide is split, and repeats its first column.
+        table = piped.split("\n\n")[-2]
+        expected.update(word for row in table.splitlines() for word in re.findall(r"[a-z_-]+", row.partition("  ")[0]))
+    assert words == expected
 
 
 def test_unchecked_properties_are_counted_and_verbose_has_their_reasons():
     command = "check docs/tutorial/misplaced-pod.ndjson"
     unchecked = json.loads(run(f"{command} --json").stdout)["not_judged"]
-    assert run(command).stdout.splitlines()[-1] == f"-v also prints: 1 assumption, {len(unchecked)} unchecked properties"
+    assert re.search(rf", {len(unchecked)} not checked, .* -v: .*unchecked properties", run(command).stdout.splitlines()[-1])
     text = run(f"{command} -v").stdout
     for reason, count in Counter(unchecked.values()).items():
-        [line] = [line for line in text.splitlines() if line.endswith(f": {reason}")]
-        names = [name for name in unchecked if unchecked[name] == reason]
-        assert (f"{count} properties, such as {names[0]}" if count > 5 else ", ".join(names)) in line
+        names = ", ".join(name for name in unchecked if unchecked[name] == reason)
+        assert (f"  {count} properties: {reason} ({names})" if count > 5 else f"  {names}: {reason}") in text.splitlines()
 
 
 @pytest.mark.parametrize(
@@ -106,7 +115,8 @@ def test_a_limit_is_named_with_what_to_do(command):
 
 
 def test_a_failover_names_its_workload_and_fault():
-    assert "(workload replicaset, fault pause, " in run("explore failover --set fault=pause deletions=0 --jobs 1").stdout
+    text = run("explore failover --set fault=pause deletions=0 --jobs 1").stdout
+    assert re.search(r"built-in replicaset: .* 1 fault \(only pause\)", text)
 
 
 @pytest.mark.parametrize("options", ["", "--clock-ratio 1.1", "--renew 13 --retry 3", "--component kube-controller-manager"])

@@ -135,7 +135,7 @@ def test_only_a_forced_deletion_runs_an_ordinal_twice(tmp_path):
     assert all(goal.kind == "witness" for goal in twice.take("regains its connection").run_on().reached)
     twice.save(tmp_path / "path.ndjson")
     assert kubeproof.step(str(tmp_path / "path.ndjson")).address == twice.address
-    assert "violation occurs again\n          one_pod_per_ordinal: " in run(["replay", str(tmp_path / "path.ndjson")]).stdout
+    assert "violation occurs again [one_pod_per_ordinal]" in run(["replay", str(tmp_path / "path.ndjson")]).stdout
     assert run(["check", str(tmp_path / "path.ndjson")]).stdout.startswith("VIOLATED")
 
 
@@ -319,9 +319,9 @@ def test_the_commands_take_a_saved_path(start, tmp_path):
         assert "again and again" not in replayed.stdout
         assert "etcd elects a new leader" in run(["show", "harmless.ndjson"]).stdout
         verified = run(["verify"])
-        assert (verified.returncode, verified.stdout.partition("  (")[0]) == (0, "REPRODUCED  replays")
-        assert "(2 of 2 as expected, " in verified.stdout
-        assert "reproduced: hazard.ndjson: the saved run was repeated, and its hazard occurs again: more_pods" in verified.stdout
+        assert (verified.returncode, verified.stdout.split()[0]) == (0, "REPRODUCED")
+        assert "(2 of 2 checks passed, " in verified.stdout
+        assert "its hazard occurs again [more_pods]\n  --> hazard.ndjson" in verified.stdout
         assert run(["report", "harmless.ndjson"]).returncode == 0
         assert "etcd elects a new leader" in (tmp_path / "report.html").read_text()
         assert run(["report", "hazard.ndjson"]).returncode == 1

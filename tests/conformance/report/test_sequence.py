@@ -99,4 +99,4 @@ def test_the_first_line_says_if_the_fault_stops_the_cluster(masters):
     settings = [f"masters={masters}", "fault=machine", "deletions=0", "delays=0"]
     first = CliRunner().invoke(cli, ["explore", "failover", "--set", *settings]).stdout.splitlines()[0]
     assert first.startswith("HAZARD" if masters == 2 else "HOLDS")
-    assert ("lost control-plane nodes stop the cluster" in first) == (masters == 2)
+    assert ("a lost control-plane node can stop the cluster" in first) == (masters == 2)

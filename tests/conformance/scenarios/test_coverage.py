@@ -14,6 +14,7 @@ from kubeproof.conformance.commands.explore.cli import explore as explore_comman
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.commands.verify.cli import verify as verify_command
 from kubeproof.conformance.explore import known_steps
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario
@@ -77,7 +78,7 @@ def walked(**parts: str) -> Result:
 
 
 def text(result: Result) -> str:
-    return "\n".join(present(result).format_text())
+    return format_plain_text([present(result)], is_verbose=True)
 
 
 # ---- nothing to check
@@ -144,10 +145,8 @@ def test_only_without_dropped_steps_something_cannot_happen() -> None:
     assert (free.details["bounds"], "cannot happen: five" in text(free)) == ({}, True)
     by_budget = explored(fields=fields, events='[Event("count", costs="c")]')
     assert by_budget.details["bounds"] == {"c": {"value": 2, "dropped": 1, "is_size": False}}
-    assert (
-        "not reachable within c=2: five\n          steps left out by the search: 1 beyond the bound c=2; to explore more, raise c"
-        in text(by_budget)
-    )
+    assert "not reachable within c=2: five" in text(by_budget)
+    assert "steps left out by the search: 1 beyond the bound c=2; to explore more, raise c" in text(by_budget)
     by_itself = explored(fields=fields, events='[Event("count")]', step='Step(state + 1, beyond="top" if state == 3 else None)')
     assert (by_itself.verdict, by_itself.details["distinct"]) == (Verdict.HOLDS, 4)
     assert "not reachable within top=3: five" in text(by_itself)

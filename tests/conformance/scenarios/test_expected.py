@@ -53,7 +53,7 @@ def test_an_unexpected_outcome_is_visible(
     path = tmp_path / "own.yaml"
     path.write_text(text)
     assert Report(as_json=False).run_all(Job("exploration", str(path), judge)) == code
-    printed = [each.strip() for each in capsys.readouterr().out.splitlines()]
+    printed = [each.partition("  ")[2].strip() for each in capsys.readouterr().out.splitlines()]
     lines = [each for each in printed if each.startswith(("expected", "the scenario expects"))]
     assert lines == ([] if line is None else [line])
     junit = tmp_path / "junit.xml"
@@ -69,5 +69,7 @@ def test_a_missed_violation_does_not_reassure(tmp_path: Path) -> None:
     (tmp_path / "sound.yaml").write_text(SOUND)
     done = run(["explore", "missed.yaml", "sound.yaml", "--jobs", "1", "--report", "page.html"], tmp_path)
     assert done.returncode == 1
-    assert [line.split()[0] for line in done.stdout.splitlines() if ".yaml" in line] == ["MISSED", "HOLDS"]
-    assert "1 of 2 results needs your attention." in (tmp_path / "page.html").read_text()
+    assert done.stdout.startswith("MISSED  ")
+    assert "--> missed.yaml:3 | expected: violated" in done.stdout
+    assert "FAILED: 1 missed bug (1 of 2 checks passed, " in done.stdout
+    assert "1 of 2 checks passed" in (tmp_path / "page.html").read_text()

@@ -40,7 +40,7 @@ def invoke(*arguments):
     return CliRunner().invoke(cli, [*arguments, "--jobs", "1"], catch_exceptions=False).stdout
 
 
-def test_the_first_line_names_the_workload_the_faults_and_the_release():
+def test_the_text_names_the_workload_the_faults_and_the_release():
     Path("cluster.yaml").write_text("release: 1.35\nzones: {a: {control-plane: 3, workers: 2}}")
     manifests = Path(write_objects(Path("app.yaml"), {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}}))
     text = f"{manifests.read_text()}---\n{json.dumps(make_workload('StatefulSet', 'db', 5))}"
@@ -59,8 +59,9 @@ def test_the_first_line_names_the_workload_the_faults_and_the_release():
     ]
     done = commands.run(arguments, stdin=text)
     assert done.returncode == 0
-    assert "(workload StatefulSet prod/db, 2 faults of the kind pause or etcd-leader, " in done.stdout.splitlines()[0]
-    assert "Kubernetes 1.35" in done.stdout.splitlines()[0]
+    assert "--> standard input:3: StatefulSet prod/db" in done.stdout
+    assert "at most 2 faults (only pause or etcd-leader)" in done.stdout
+    assert "Kubernetes 1.35" in done.stdout.splitlines()[-1]
     assert "1 of 5" in done.stdout
 
 
@@ -113,7 +114,7 @@ def test_a_search_that_exceeds_its_states_does_not_hold(monkeypatch):
     monkeypatch.setattr(of_result, "STATES_MAX", 10)
     found = explore(make_workload("StatefulSet", "db", 1))
     assert (found.verdict, found.complete) == ("unknown", False)
-    assert "next: search fewer kinds of fault at a time, as with --set fault=pause" in found.text
+    assert "fix:  search fewer kinds of fault at a time, as with --set fault=pause" in found.text
 
 
 @pytest.mark.parametrize(

@@ -272,15 +272,12 @@ def test_without_delays_a_surplus_pod_is_beyond_the_bounds() -> None:
 def test_hazards_are_reported_with_runs_that_replay() -> None:
     result = explore("failover", ["fault=pause", "deletions=0"], Limits())
     assert result.verdict is Verdict.HOLDS
-    assert present(result).format_text()[0].endswith("2 of 3 hazards reachable: more_pods, two_leaders")
+    assert [problem.ids for problem in present(result).diagnose().problems] == [("more_pods", "two_leaders")]
     sarif, junit = io.BytesIO(), io.BytesIO()
     write_sarif(sarif, [present(result)])
     write_junit(junit, [present(result)])
-    assert [each["ruleId"] for each in json.loads(sarif.getvalue())["runs"][0]["results"]] == [
-        "hazard/more_pods",
-        "hazard/two_leaders",
-    ]
-    assert b"prevented by: a ResourceQuota" in junit.getvalue()
+    assert [each["ruleId"] for each in json.loads(sarif.getvalue())["runs"][0]["results"]] == ["hazard/more_pods"]
+    assert b"prevented by a ResourceQuota" in junit.getvalue()
     surplus = result.as_json()["observable"][0]  # type: ignore[index]
     assert replay(surplus["run"], Limits()).verdict is Verdict.HOLDS
 

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.explore import explore
 
@@ -20,7 +21,7 @@ SHOWN = {name: text for page in sorted(PAGES.glob("kube-*.md")) for name, text i
 @pytest.mark.parametrize("name", SHOWN)
 def test_a_page_shows_the_shortest_schedule(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    seen = "\n".join(present(explore(name, (), Limits())).format_text())
+    seen = format_plain_text([present(explore(name, (), Limits()))])
     assert doctest.OutputChecker().check_output(SHOWN[name], seen, doctest.ELLIPSIS | doctest.NORMALIZE_WHITESPACE), seen
 
 
