@@ -29,6 +29,8 @@ def locate_field(workload: Found, keys: Keys = ()) -> Place | None:
     origin = workload.origin
     if origin is None:
         return None
+    if keys[-2:-1] == ("requests",) and origin.find_line(*keys) == origin.find_line(*keys[:-2]):
+        keys = (*keys[:-2], "limits", keys[-1])  # The defaults of a Pod have copied it from there.
     return Place("", origin.file, origin.find_line(*(keys or ("metadata", "name"))), origin.foreign_source)
 
 

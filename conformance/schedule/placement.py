@@ -130,7 +130,7 @@ def place(
     details = _explain_decision(example) if example else PlacementDetails()
     details.notes = notes or UNSET
     details.replicas = replicas or UNSET
-    details.rejections = [f"{ref}: {reason}" for ref, reason in installed.rejections.items()] or UNSET
+    details.rejections = {str(ref): reason for ref, reason in installed.rejections.items()} or UNSET
     if not details.node and (written := _find_written(example, installed, workloads, manifest)):
         details.place = locate_field(written) or UNSET
         details.blamed = blame_fields(written, details.refused or {})

@@ -48,15 +48,17 @@ class PlacementPresenter(Presenter[PlacementDetails]):
 
         details = self.details
         ids = (self.result.property,) if self.result.property else ()
-        if not details.pod:
+        for number, (workload, reason) in enumerate((details.rejections or {}).items()):
+            is_explained = number == 0 and not details.pod
             yield Problem(
                 self.heading,
-                "the API server rejects a new pod",
+                f"the API server rejects a pod of {workload}",
                 ids,
-                self._select_places(()),
-                why=(*(details.rejections or ()), *(details.replicas or ())),
-                fixes=make_fixes("change the workload, or the object for which the API server rejects its pod"),
+                self._select_places(()) if is_explained else (Place("", self.result.subject, None),),
+                why=(reason, *(details.replicas or ())) if is_explained else (reason,),
+                fixes=make_fixes(f"change {workload}, or the object for which the API server rejects its pod"),
             )
+        if not details.pod:
             return
         sentence = f"pod {details.pod} fits on no node, and stays Pending"
         if preemption := details.preemption:
@@ -65,7 +67,7 @@ class PlacementPresenter(Presenter[PlacementDetails]):
         remedies = list_remedies((details.refused or {}).values(), details.blamed or {})
         places = self._select_places(next(iter(remedies.values()), []))
         fixes = [Fix(what, next((place for place in own if place not in places), None)) for what, own in remedies.items()]
-        why = (details.why_pending or "", *(details.replicas or ()), *(details.rejections or ()))
+        why = (details.why_pending or "", *(details.replicas or ()))
         yield Problem(self.heading, sentence, ids, places, why, fixes=tuple(fixes))
 
     def _select_places(self, blamed: Sequence[Place]) -> tuple[Place, ...]:

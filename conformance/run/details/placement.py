@@ -85,5 +85,5 @@ class PlacementDetails(Details):
     """Where the workload is written whose pod stays pending, or is rejected."""
     blamed: dict[str, list[Place]] | UnsetType = UNSET
     """For each reason in `refused`, the fields of that workload that lead to it."""
-    rejections: list[str] | UnsetType = UNSET
+    rejections: dict[str, str] | UnsetType = UNSET
     """Each workload of which the API server rejects a pod, with the reason."""

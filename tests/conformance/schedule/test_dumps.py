@@ -7,6 +7,7 @@ import json
 import pytest
 
 from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.schedule.placement import place
@@ -262,25 +263,25 @@ WANTED = {"accessModes": ["ReadWriteOnce"], "storageClassName": "fast", "resourc
         (
             [URGENT],
             pod("web", "2", priorityClassName="urgent"),
-            "pod default/web fits on no node, so the scheduler evicts ",
-            "next: to avoid the eviction, lower the pod's requests",
+            "pod default/web fits only by evicting ",
+            "fix:  lower the pod's requests",
         ),
         (
             [saved(new("ResourceQuota", "few", spec={"hard": {"pods": "2"}}))],
             workload(spec=PLAIN, replicas=2),
             "the API server rejects a pod of Deployment web",
-            "next: change the workload, or the object for which the API server rejects its pod",
+            "fix:  change Deployment web, or the object for which the API server rejects its pod",
         ),
         (
             [FAST, new("PersistentVolumeClaim", "data", spec=WANTED)],
             pod("web", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]),
             "the provisioner chooses the zone of a new volume",
-            "next: save the cluster again once the claim exists and is Bound",
+            "fix:  save the cluster again once the claim is Bound",
         ),
     ],
     ids=["eviction", "quota", "unbound claim"],
 )
 def test_the_advice_fits_the_obstacle(placed, cluster, manifest, outcome, advice):
-    text = "\n".join(present(placed(cluster, manifest)).format_text())
+    text = format_plain_text([present(placed(cluster, manifest))])
     assert outcome in text
     assert advice in text

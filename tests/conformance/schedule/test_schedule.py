@@ -11,9 +11,8 @@ from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.schedule.advice import list_remedies
-from kubeproof.conformance.commands.schedule.presenter import format_table
 from kubeproof.conformance.commands.table import present
-from kubeproof.conformance.report.lines import list_brief
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.details.placement import NodeRejection
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
@@ -56,7 +55,18 @@ def test_program(tmp_path):
     done = run("schedule", "--cluster", "-", tmp_path / "nodes", "--pod", "waits", "--json", stdin=json.dumps(listed(*PODS)))
     answer = json.loads(done.stdout)
     assert (answer["node"], answer["verdict"], done.returncode) == ("large", "holds", 0)
-    assert answer.keys() == COMMON | {"pod", "node", "best", "refused", "scores", "preemption", "ignored", "pods", "release"}
+    assert answer.keys() == COMMON | {
+        "diagnosis",
+        "pod",
+        "node",
+        "best",
+        "refused",
+        "scores",
+        "preemption",
+        "ignored",
+        "pods",
+        "release",
+    }
     assert answer["scores"].keys() == {"small", "large"}
     reason = {"by": "TaintToleration", "code": "UnschedulableAndUnresolvable", "reasons": ["node(s) had untolerated taint(s)"]}
     assert answer["refused"] == {"closed": reason}
@@ -65,53 +75,72 @@ def test_program(tmp_path):
 def test_table(tmp_path):
     result = placed(tmp_path, TEXT, "default/waits")
     assert result.message == "default/waits goes to large"
-    *_, best, fits, rejected = [line.split(maxsplit=1) for line in format_table(result.details)]
+    (_, best, fits), (_, rejected) = [table.rows for table in present(result).list_tables()]
     assert (best[0], fits[0]) == ("large", "small")
-    assert rejected == ["closed", "TaintToleration: node(s) had untolerated taint(s)"]
+    assert rejected == ("closed", "TaintToleration: node(s) had untolerated taint(s)")
 
 
 def test_the_advice_for_a_missing_claim_names_claims(tmp_path):
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
     (tmp_path / "cluster.json").write_text(json.dumps(listed(node("small"), pod("waits", volumes=volumes))))
     done = CliRunner().invoke(cli, ["schedule", "--cluster", str(tmp_path / "cluster.json"), "--pod", "waits"])
-    assert "next: give the pod PersistentVolumeClaims that exist" in done.stdout
+    assert "fix:  give the pod PersistentVolumeClaims that exist" in done.stdout
     assert "not found. not found" not in done.stdout
 
 
 @pytest.mark.parametrize(
     ("nodes", "outcome"),
     [
-        ([node("a")], "can be scheduled: it goes to node a"),
-        ([node("a"), node("b", "64")], "can be scheduled: it goes to node b, which has the highest score"),
-        ([node("node-1"), node("node-2")], "can be scheduled: it goes to node-1 or node-2, which are equally good"),
-        ([*map(node, "abcd")], "can be scheduled: it goes to node a or one of 3 others that are equally good"),
-        ([node("a", "1m")], "stays Pending: it fits on no node, and the scheduler evicts no pod for it"),
+        ([node("a")], "goes to node a"),
+        ([node("a"), node("b", "64")], "goes to node b, which has the highest score"),
+        ([node("node-1"), node("node-2")], "goes to node-1 or node-2, which are equally good"),
+        ([*map(node, "abcd")], "goes to node a or one of 3 others that are equally good"),
+        ([node("a", "1m")], "fits on no node, and stays Pending [schedulable]"),
     ],
 )
 def test_the_first_sentence_says_what_happens_to_the_pod(tmp_path, nodes, outcome):
-    assert present(placed(tmp_path, json.dumps([*nodes, pod("waits")]))).state_outcome() == f"pod default/waits {outcome}"
+    text = format_plain_text([present(placed(tmp_path, json.dumps([*nodes, pod("waits")])))])
+    assert text.splitlines()[0].endswith(f"  pod default/waits {outcome}")
 
 
-@pytest.mark.parametrize(("count", "has_summary"), [(3, False), (4, True)])
-def test_only_a_long_table_has_the_schedulers_summary(tmp_path, count, has_summary):
-    result = placed(tmp_path, json.dumps([*[node(f"n{number}", "1m") for number in range(count)], pod("waits")]))
-    summary = f"the scheduler says: 0/{count} nodes are available: {count} Insufficient cpu."
-    assert (summary in map(str.strip, list_brief(present(result).format_text()))) == has_summary
+def test_the_cause_is_the_schedulers_summary(tmp_path):
+    result = placed(tmp_path, json.dumps([*[node(f"n{number}", "1m") for number in range(4)], pod("waits")]))
+    assert present(result).diagnose().problems[0].why == ("0/4 nodes are available: 4 Insufficient cpu.",)
+
+
+@pytest.mark.parametrize("kind", ["Pod", "CronJob"])
+@pytest.mark.parametrize(
+    ("spec", "quote"),
+    [
+        ({"nodeSelector": {"disk": "sdd"}}, "disk: sdd"),
+        ({"initContainers": [{"name": "big", "image": "big", "resources": {"limits": {"cpu": 99}}}]}, "cpu: 99"),
+        ({"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "dat"}}]}, "claimName: dat"),
+    ],
+)
+def test_the_field_that_keeps_a_pod_pending_is_quoted(tmp_path, kind, spec, quote):
+    value = pod("new", restartPolicy="Never", **spec)
+    if kind == "CronJob":
+        job = {"spec": {"template": {"spec": value["spec"]}}}
+        value |= {"apiVersion": "batch/v1", "kind": kind, "spec": {"schedule": "@daily", "jobTemplate": job}}
+    (tmp_path / "pod").write_text(yaml.safe_dump(value))
+    [problem] = present(placed(tmp_path, json.dumps(NODES), tmp_path / "pod")).diagnose().problems
+    assert [place.quote.strip() for place in problem.places] == [quote]
 
 
 def test_each_reason_has_one_remedy():
     full = NodeRejection("NodeResourcesFit", "", ["Too many pods", "Insufficient cpu", "Insufficient memory"])
-    assert list_remedies([full, full, NodeRejection("Teams", "", ["another team"])]) == [
+    assert [*list_remedies([full, full, NodeRejection("Teams", "", ["another team"])], {})] == [
+        "change what the plugin Teams rejects",
         "add a node, or raise maxPods of a kubelet",
         "lower the pod's requests, or add a node with room for them",
-        "change what the plugin Teams rejects",
     ]
 
 
 def test_many_nodes_with_the_same_reason_share_a_row(tmp_path):
     small = [node(f"small-{number:03}", "500m") for number in range(100)]
     result = placed(tmp_path, json.dumps([*small, pod("waits")]))
-    assert format_table(result.details)[1:] == ["small-000 and 99 others  NodeResourcesFit: Insufficient cpu"]
+    [table] = present(result).list_tables()
+    assert table.rows[1:] == (("small-000 and 99 others", "NodeResourcesFit: Insufficient cpu"),)
 
 
 def test_a_manifest_gets_defaults_and_its_priority(tmp_path):
@@ -125,7 +154,13 @@ def test_a_manifest_gets_defaults_and_its_priority(tmp_path):
         "best": ["only"],
         "candidates": [{"node": "only", "victims": ["default/old"], "pdbViolations": 0}],
     }
-    assert format_table(result.details)[-1].endswith("NodeResourcesFit: Insufficient cpu; a preemption here evicts default/old")
+    assert (
+        present(result)
+        .diagnose()
+        .tables[0]
+        .rows[-1][1]
+        .endswith("NodeResourcesFit: Insufficient cpu; a preemption here evicts default/old")
+    )
 
 
 def test_a_pod_with_only_a_uid_gets_its_priority(tmp_path):
