@@ -329,7 +329,7 @@ def _spread_members(spec: ClusterSpec) -> Changed:
         )
         spec = replace(spec, workloads=spec.workloads.change(objects))
     hosts = tuple(moved.get(host.name, host) for host in plane.hosts)
-    return _change_plane(spec, f"spread etcd (move {join_with_and(moves)})", hosts=hosts)
+    return _change_plane(spec, f"spread etcd to keep its quorum (move {join_with_and(moves)})", hosts=hosts)
 
 
 def _name_zone(plane: Plane, zone: str) -> str:

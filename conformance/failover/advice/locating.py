@@ -8,6 +8,7 @@ from typing import NamedTuple
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.flags import GATES_FLAG
 from kubeproof.conformance.failover.inputs.lines import Lines
+from kubeproof.conformance.failover.inputs.readers.facts import Tree
 from kubeproof.conformance.failover.inputs.records import COMPONENTS, ENDPOINT, KUBELET, Endpoint, Process
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.run.details.evidence import Place
@@ -37,7 +38,8 @@ def locate_change(before: ClusterSpec, after: ClusterSpec, endpoint: str, worklo
     if place := next(_locate_machines(before, after), None):
         return [place]
     if before.plane.endpoint != after.plane.endpoint:
-        return [lines.locate_endpoint(*_name_setting(before.plane.endpoint, after.plane.endpoint), of=endpoint)]
+        keys = _name_setting(before.plane.endpoint, after.plane.endpoint, lines.tree[ENDPOINT])
+        return [lines.locate_endpoint(*keys, of=endpoint)]
     if before.plane.processes != after.plane.processes:
         pairs = zip(before.plane.processes, after.plane.processes, strict=True)
         return [*dict.fromkeys(_locate_setting(lines, old, new) for old, new in pairs if old != new)]
@@ -75,9 +77,11 @@ def _locate_machines(before: ClusterSpec, after: ClusterSpec) -> Iterator[Place]
             yield before.lines.locate_key("machines", *(neighbours or peers)[:1])
 
 
-def _name_setting(old: Endpoint, new: Endpoint) -> tuple[str, ...]:
-    if old.kind != new.kind or old.is_hosted != new.is_hosted:
+def _name_setting(old: Endpoint, new: Endpoint, written: Tree) -> tuple[str, ...]:
+    if old.kind != new.kind:
         return ("kind",)
+    if old.is_hosted != new.is_hosted:
+        return (next((key for key in ("machines", "zone") if key in written), "kind"),)
     if old.backends != new.backends:
         return ("backends",)
     if old.vrrp != new.vrrp:

@@ -31,7 +31,8 @@ CREDENTIAL = re.compile(r"pass|token|secret|auth|key|credential|cookie|hdr|heade
 KEY = re.compile(r"[A-Za-z_-]+")
 AMOUNT = re.compile(r"\d{1,5}(\.\d{1,3})?|(\d{1,6}(ms|s|m|h))+")
 KEYWORD = re.compile(
-    r"|true|false|stacked|Node|Pod|v1|backend|listen|(default-)?server|check(-ssl)?|verify|none|inter|fall|rise|option|httpchk"
+    r"|true|false|stacked|control-plane|workers|replicas|value|maxSurge|leaseDuration|renewDeadline|retryPeriod|Node|Pod|v1"
+    r"|backend|listen|(default-)?server|check(-ssl)?|verify|none|inter|fall|rise|option|httpchk"
     r"|GET|(tcp|http)-check|timeout|connect|on-marked-down|shutdown-sessions|vrrp_instance|advert_int|interval|vip_[a-z]+"
 )
 
@@ -103,15 +104,18 @@ def conceal_words(line: str, known: Collection[str]) -> str:
     line = COMMENT.sub("", line).rstrip()
     quote = ""
     end = 0
-    is_shown = True
+    is_harmless = True
     for found in WORD.finditer(line):
         word, colon = found.groups()
-        quote += line[end : found.start()]
+        separator = line[end : found.start()]
         end = found.end()
         if word not in known and CREDENTIAL.search(word):
-            return quote + HIDDEN
-        if not AMOUNT.fullmatch(word):  # A number is as harmless as the word before it.
+            return quote if quote.endswith(HIDDEN) else quote + separator + HIDDEN
+        if not AMOUNT.fullmatch(word):  # A number is as harmless as the word before it, and an unknown key may name a secret.
             name = word.lstrip("-")
-            is_shown = name in known or bool(KEYWORD.fullmatch(name) or (colon and KEY.fullmatch(name)))
-        quote += word if is_shown else HIDDEN
+            is_harmless = name in known or bool(KEYWORD.fullmatch(name))
+        if is_harmless or (colon and KEY.fullmatch(word)):
+            quote += separator + word
+        elif not quote.endswith(HIDDEN):
+            quote += separator + HIDDEN
     return quote + line[end:]

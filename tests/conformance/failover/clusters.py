@@ -3,8 +3,10 @@
 import json
 from dataclasses import replace
 
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.result import Checker
+from kubeproof.conformance.report.together import diagnose_all, format_plain_text
 from kubeproof.conformance.run.limits import Limits
 
 MANAGER = "kube-controller-manager"
@@ -61,3 +63,11 @@ def change(spec, component, hosts, **fields):
         for process in spec.plane.processes
     )
     return replace(spec, plane=replace(spec.plane, processes=processes))
+
+
+def diagnose(results):
+    return diagnose_all([*map(present, results)])
+
+
+def format_results(results):
+    return format_plain_text([*map(present, results)])

@@ -5,11 +5,9 @@ from itertools import product
 
 import pytest
 
-from kubeproof.conformance.commands.failover.outages import format_cluster
 from kubeproof.conformance.failover.inputs import workloads
 from kubeproof.conformance.failover.inputs.records import ELECTED
 from kubeproof.conformance.failover.result import check_failover
-from kubeproof.conformance.report.lines import list_brief
 from kubeproof.conformance.run.limits import Limits
 from tests.commands import run
 from tests.conformance.failover.clusters import (
@@ -18,6 +16,8 @@ from tests.conformance.failover.clusters import (
     MANAGER,
     SCHEDULER,
     check,
+    diagnose,
+    format_results,
     make_workload,
     make_zones,
     read,
@@ -121,16 +121,16 @@ def test_a_fix_names_the_two_leaders_that_its_timers_allow(tmp_path, lease, pres
 )
 def test_timers_that_are_less_safe_than_the_defaults_get_a_warning(tmp_path, timers, warned):
     results = check(tmp_path, failures=["machine"], flags=set_timers(*timers))
-    warnings = [line for line in format_cluster(results) if line.startswith("warning: the timers of ")]
-    assert ([line.split()[4] for line in warnings], results[0].verdict) == ([*warned], "holds")
-    assert all("--lease {} --renew {} --retry {}`".format(*timers) in line for line in warnings)
+    warnings = [problem for problem in diagnose(results).problems if problem.heading.word == "warning"]
+    assert ([problem.sentence.split()[3] for problem in warnings], results[0].verdict) == ([*warned], "holds")
+    assert all("--lease {} --renew {} --retry {}`".format(*timers) in problem.fixes[0].what for problem in warnings)
 
 
 def test_the_fix_that_restores_the_quorum_comes_first(tmp_path):
     results = check(tmp_path, zones=make_zones(2, 1), endpoint=KEEPING, failures=["zone"], require={"api-writes": "30s"})
     quorum, *others = results[0].details.excesses[0].fix.split(", and let ")
-    assert quorum == "spread etcd so that it keeps its quorum (move 1 member from zone a to a new zone)"
-    assert "close its connections" in others[0]
+    assert quorum == "spread etcd to keep its quorum (move 1 member from zone a to a new zone)"
+    assert "close dead connections" in others[0]
 
 
 @pytest.mark.parametrize("containers", ["containers", "initContainers"])
@@ -157,13 +157,13 @@ def test_an_invalid_copy_of_a_workload_is_not_blamed_on_the_user(tmp_path, monke
 @pytest.mark.parametrize(
     ("keys", "outcome"),
     [
-        ({"zones": make_zones(2, 1)}, 'does not recover from "lose zone a"'),
-        ({}, "recovers from each failure; any duration passes, as you have set no limit (the key `require`)"),
-        ({"require": {"leader": "2m"}}, "recovers from each failure within your limits (120 s without a leader)"),
+        ({"zones": make_zones(2, 1)}, "VIOLATED  lose zone a: no API writes permanently"),
+        ({}, "scope:  any duration passes, as you have set no limit (the key `require`)"),
+        ({"require": {"leader": "2m"}}, "in time\n       your limits are leader 120 s\n"),
     ],
 )
-def test_the_first_line_names_only_the_limits_that_are_set(tmp_path, keys, outcome):
-    assert format_cluster(check(tmp_path, failures=["zone"], **keys))[0].endswith(outcome)
+def test_the_text_names_only_the_limits_that_are_set(tmp_path, keys, outcome):
+    assert outcome in format_results(check(tmp_path, failures=["zone"], **keys))
 
 
 @pytest.mark.parametrize(
@@ -171,7 +171,7 @@ def test_the_first_line_names_only_the_limits_that_are_set(tmp_path, keys, outco
     [("balancer", "HOLDS", True), ({"kind": "balancer", "zone": "a"}, "VIOLATED", False), ("local", "HOLDS", False)],
 )
 def test_a_result_that_holds_names_a_balancer_that_cannot_fail(tmp_path, endpoint, verdict, is_named):
-    text = "\n".join(list_brief(format_cluster(check(tmp_path, failures=["zone"], endpoint=endpoint))))
+    text = format_results(check(tmp_path, failures=["zone"], endpoint=endpoint))
     assert verdict in text.split()[0]
     assert ("write `endpoint: {kind: balancer, zone: a}` to try its loss too" in text) == is_named
 
@@ -182,7 +182,7 @@ def test_a_bound_over_the_limit_is_a_violation_only_with_a_witness(tmp_path):
     [result] = check(tmp_path, seeds=1, **keys)
     assert (result.verdict, result.property) == ("violated", "leader")
     assert "45 s on their dead connections" in result.message
-    assert "close its connections" in result.details.excesses[0].fix
+    assert "close dead connections" in result.details.excesses[0].fix
 
 
 @pytest.mark.parametrize(
@@ -363,7 +363,7 @@ def test_the_command_writes_a_table_json_and_a_page_in_which_names_stay_text(tmp
     files = ["--report", "page.html", "--junit", "junit.xml", "--sarif", "sarif.json"]
     done = run(["failover", path, *files], tmp_path)
     assert done.returncode == 1
-    assert done.stdout.splitlines()[2].split() == ["<b>two", *["permanent"] * 3]
+    assert ["<b>two", *["permanent"] * 3] in map(str.split, done.stdout.splitlines())
     page = (tmp_path / "page.html").read_text()
     assert "<b>two" not in page
     assert page.count('<i class="never"') == 3

@@ -196,7 +196,7 @@ def test_a_dump_and_its_description_have_the_version_of_each_process(tmp_path, k
 def test_the_search_reports_a_skew(tmp_path):
     done = run(["explore", "failover", write(tmp_path, versions={"cp-1": "1.36"}), "--set", "fault=none", "delays=0"], tmp_path)
     assert done.returncode == 1
-    assert "next: correct that in your files" in done.stdout
+    assert "fix:  correct that in your files" in done.stdout
     assert "is 1.36 on cp-1 and 1.34 on cp-2 and cp-3" in " ".join(done.stdout.split())
 
 

@@ -71,8 +71,9 @@ def test_manifests_names_the_hazards_under_either_name_of_the_event(tmp_path):
 
 def test_a_result_without_hazards_names_the_states_after_which_their_search_stops(tmp_path):
     cluster = write_cluster(tmp_path, "node", make_workload("Deployment", "web", 1, strategy={"type": "Recreate"}))
-    table = CliRunner().invoke(cli, ["failover", cluster, "--seeds", "0", "--jobs", "1"]).stdout
-    assert "a quick search of at most 1,200 states found no hazard for your workloads" in table
+    table = CliRunner().invoke(cli, ["failover", cluster, "--seeds", "0", "--jobs", "1", "-v"]).stdout
+    assert "a quick search of at most 1,200 states" in table
+    assert "a quick search found no hazard for your workloads" in table
     event = CliRunner().invoke(cli, ["manifests", str(tmp_path / "app.yaml"), "--event", "failover", "--jobs", "1"]).stdout
     assert "1,200 states" in event
     assert "--search" in event

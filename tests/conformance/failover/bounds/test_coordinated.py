@@ -87,7 +87,8 @@ def test_the_command_of_each_hazard_reproduces_it(tmp_path):
     [result] = check(tmp_path, flags=FLAGS, story=[CRASH])
     assert {hazard.workload for hazard in result.details.hazards} == {SCHEDULER}
     for hazard in result.details.hazards:
-        assert f"{hazard.id}: {hazard.sentence} The hazard is reached" in run(hazard.command.split()[1:]).stdout
+        done = run(hazard.command.split()[1:])
+        assert (done.returncode, done.stdout.splitlines()[0].split()[-1]) == (1, f"[{hazard.id}]")
 
 
 def test_an_older_candidate_deposes_the_leader_when_it_returns(tmp_path):

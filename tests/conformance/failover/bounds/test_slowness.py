@@ -6,7 +6,6 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.commands.failover.outages import format_cluster
 from kubeproof.conformance.failover.bounds import slowness
 from kubeproof.conformance.failover.bounds.outages import bound_failure
 from kubeproof.conformance.failover.inputs.periods import find_longest
@@ -15,7 +14,7 @@ from kubeproof.conformance.failover.simulation.simulation import simulate
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.failover.bounds.test_bounds import generate_cluster, generate_story, list_excesses
-from tests.conformance.failover.clusters import MANAGER, check, make_zones, read
+from tests.conformance.failover.clusters import MANAGER, check, format_results, make_zones, read
 from tests.sampling import sample
 
 RECORDED = Path(__file__).parents[4] / "benchmarks/real_failover/slow-etcd.ndjson"
@@ -143,7 +142,7 @@ def test_a_returning_member_is_tried_by_default_without_pre_vote(tmp_path, keys,
     spec = read(tmp_path, **keys)
     assert not spec.unmodelled
     assert any(kind.name == "returning-member" for kind in spec.kinds) == is_tried
-    text = "\n".join(format_cluster(check(tmp_path, failures=["returning-member"], **keys)))
+    text = format_results(check(tmp_path, failures=["returning-member"], **keys))
     assert ("--pre-vote=true" in text) == is_tried
 
 

@@ -1,5 +1,6 @@
 """The bounds against the simulation, on random control planes whose machines differ and of which parts are down already."""
 
+import re
 from dataclasses import replace
 from fractions import Fraction
 from itertools import permutations, product
@@ -8,7 +9,6 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.commands.failover.outages import format_cluster
 from kubeproof.conformance.failover.bounds.outages import bound_failure
 from kubeproof.conformance.failover.bounds.servers import ServerBounds
 from kubeproof.conformance.failover.inputs.description import GivenStep
@@ -23,7 +23,7 @@ from kubeproof.conformance.failover.simulation.simulation import simulate
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.control_plane.cluster import API_SERVER
-from tests.conformance.failover.clusters import change, make_zones, read
+from tests.conformance.failover.clusters import change, format_results, make_zones, read
 from tests.sampling import sample
 
 NODES = ("cp-1", "cp-2", "cp-3")
@@ -157,4 +157,4 @@ def test_bounds_that_forget_a_member_that_is_down_are_found(tmp_path, monkeypatc
 def test_what_never_recovers_is_a_violation_with_a_table(tmp_path, seed):
     spec, failure = draw_case(tmp_path, seed)
     result = Checker(spec, 0, Limits()).check("drawn", failure)
-    assert (result.verdict == "violated") == ("does not recover" in format_cluster([result])[0])
+    assert (result.verdict == "violated") == (re.match("VIOLATED .* permanently", format_results([result])) is not None)

@@ -5,7 +5,6 @@ from itertools import combinations
 
 import pytest
 
-from kubeproof.conformance.commands.failover.outages import format_cluster
 from kubeproof.conformance.failover.bounds.outcomes import list_outcomes
 from kubeproof.conformance.failover.inputs.faults import list_steps
 from kubeproof.conformance.failover.inputs.procedures import load_shipped
@@ -13,7 +12,16 @@ from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests import commands
-from tests.conformance.failover.clusters import BALANCER, KEEPING, check, make_workload, make_zones, read, write
+from tests.conformance.failover.clusters import (
+    BALANCER,
+    KEEPING,
+    check,
+    format_results,
+    make_workload,
+    make_zones,
+    read,
+    write,
+)
 
 CREATE = {"create": "new"}
 JOIN = [CREATE, {"run": "kubeadm-join on new"}]
@@ -93,11 +101,11 @@ def test_a_loss_is_permanent_if_the_other_voters_cannot_form_a_majority(tmp_path
 
 def test_the_risk_is_named_with_a_safer_order(tmp_path):
     result = replace(tmp_path)
-    text = "\n".join(format_cluster([result]))
-    assert "with the steps of kubeadm (assumed)" in text
+    text = format_results([result])
+    assert "the steps are those of kubeadm (assumed)" in text
     assert "from step 1 (remove the member cp-1) until step 5 (promote cp-1), with 2 voters, `lose cp-2` or `lose cp-3`" in text
-    assert "not checked: the tool that performs the maintenance" in text
-    assert f"safer: {ADD_FIRST}" in text
+    assert "does not check the tool that performs the maintenance" in text
+    assert f"fix:  {ADD_FIRST}" in text
     assert [len(step.voters) for step in result.details.procedure.proposed_steps] == [3, 3, 3, 4, 3, 3]
 
 

@@ -5,7 +5,7 @@ from math import inf
 
 import pytest
 
-from kubeproof.conformance.commands.failover.outages import format_cell, format_cluster
+from kubeproof.conformance.commands.failover.outages import format_cell
 from kubeproof.conformance.failover.bounds.outages import bound_failure
 from kubeproof.conformance.failover.inputs.records import ETCD, Health, Timers, point_to
 from kubeproof.conformance.failover.result import Checker
@@ -20,6 +20,7 @@ from tests.conformance.failover.clusters import (
     SCHEDULER,
     change,
     check,
+    diagnose,
     make_workload,
     make_zones,
     read,
@@ -55,7 +56,8 @@ def test_a_degraded_cluster_says_so_first(tmp_path):
     spec = change(read(tmp_path, failures=["worker"]), ETCD, ["cp-2"], health=Health.DOWN, symptom="CrashLoopBackOff")
     [result] = check_all(spec)
     assert result.message.startswith("already degraded: etcd on cp-2 is down (CrashLoopBackOff)")
-    assert format_cluster([result])[2] == "already degraded: etcd has 2 of 3 members, and can lose no more"
+    [warning] = [problem for problem in diagnose([result]).problems if problem.sentence == "the cluster is already degraded"]
+    assert warning.why[1] == "etcd has 2 of 3 members, and can lose no more"
 
 
 def test_different_leases_are_a_violation_that_no_failure_accepts(tmp_path):
@@ -144,12 +146,12 @@ def test_only_the_named_failure_is_accepted(tmp_path):
 @pytest.mark.parametrize(
     ("replicas", "pod", "failure", "words"),
     [
-        (1, {}, "worker", ", its only pod"),
-        (3, {}, "worker", ", possibly all 3 pods"),
-        (3, {}, "cold-start", ", all 3 pods"),
-        (3, {"affinity": {"podAntiAffinity": APART}}, "worker", ", 1 of 3 pods"),
-        (3, {"affinity": {"podAntiAffinity": APART}}, "zone", ", up to 2 of 3 pods"),
-        (3, {"topologySpreadConstraints": [SPREAD]}, "worker", ", 1 of 3 pods"),
+        (1, {}, "worker", ", 1 of 1"),
+        (3, {}, "worker", ", up to 3 of 3"),
+        (3, {}, "cold-start", ", 3 of 3"),
+        (3, {"affinity": {"podAntiAffinity": APART}}, "worker", ", 1 of 3"),
+        (3, {"affinity": {"podAntiAffinity": APART}}, "zone", ", up to 2 of 3"),
+        (3, {"topologySpreadConstraints": [SPREAD]}, "worker", ", 1 of 3"),
     ],
 )
 def test_the_table_tells_a_missing_pod_from_a_workload_that_is_down(tmp_path, replicas, pod, failure, words):

@@ -1,0 +1,131 @@
+"""Each cause has one block, which points at the line that a user has to change."""
+
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.cli.help import find_entries
+from kubeproof.conformance.cli.manual import read_entries
+from kubeproof.conformance.failover.inputs.lines import conceal_words
+from kubeproof.conformance.failover.inputs.reading import KEYS, read_spec
+from kubeproof.conformance.report.screen import format_table
+from kubeproof.conformance.run.limits import Limits
+from tests.conformance.failover import files
+from tests.conformance.failover.clusters import check, check_spec, diagnose, format_results, make_workload, tolerate
+
+ZONES = "zones: {a: {control-plane: 3, workers: 2}}"
+SILENT = "failures: [silent-machine]"
+SERVER = "  server m{0} 10.0.0.{0}:6443 check"
+HAPROXY = "\n".join(["listen api", "  bind *:6443", "  mode tcp", *map(SERVER.format, (1, 2, 3))])
+KUBEADM = """apiVersion: kubeadm.k8s.io/v1beta3
+kind: ClusterConfiguration
+scheduler:
+  extraArgs: {leader-elect-lease-duration: 90s, tls-private-key-file: hunter2}
+"""
+
+
+@pytest.fixture(autouse=True)
+def _enter_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def check_lines(*lines):
+    Path("cluster.yaml").write_text("\n".join(lines))
+    return check_spec(read_spec(["cluster.yaml"], Limits()))
+
+
+def test_failures_with_one_cause_share_a_block_and_each_fix_stands_once():
+    zones = ["zones:", "  b: {control-plane: 1}", "  a: {control-plane: 2}"]
+    endpoint = ["endpoint:", "  check: {every: 2s}", "  closes-connections: false  # as by default"]
+    results = check_lines(*zones, *endpoint, "failures: [silent-machine, zone]", "require: {api-writes: 30s}")
+    quorum, connections = diagnose(results).problems
+    assert [(place.line, place.quote) for place in quorum.places] == [(3, zones[2])]
+    assert [(place.line, place.quote) for place in connections.places] == [(6, "  closes-connections: false")]
+    assert quorum.fixes[0].what.endswith('and apply the fix for "cp-1 goes silent"')
+    assert format_results(results).count("shutdown-sessions") == 1
+    assert all("shutdown-sessions" in format_results([result]) for result in results)
+
+
+@pytest.mark.parametrize(
+    ("setting", "limit", "expected"),
+    [
+        ("endpoint: {check: {every: 2s}}", "api-writes: 30s", ("cluster.yaml", 2, "endpoint: {check: {every: 2s}}")),
+        ("endpoint: single", "leader: 1h", ("cluster.yaml", 2, "endpoint: single")),
+        ("endpoint:\n  kind: balancer\n  machines: [lb]", "leader: 1h", ("cluster.yaml", 4, "  machines: [lb]")),
+        ("endpoint: vip", "api-writes: 60s", ("cluster.yaml", 2, "endpoint: vip")),
+        ("from: [haproxy.cfg]", "api-writes: 30s", ("haproxy.cfg", 4, SERVER.format(1))),
+        (
+            "from: [kubeadm.yaml]\nendpoint: balancer",
+            "leader: 40s",
+            ("kubeadm.yaml", 4, "  extraArgs: {leader-elect-lease-duration: 90s, ..."),
+        ),
+        ("flags: {etcd: {odd: hunter2}}", "leader: 1h", ("cluster.yaml", 2, "flags: {etcd: {odd: ...}}")),
+        ("versions: {worker-1: 1.29}\nrelease: 1.34", "leader: 1h", ("cluster.yaml", 2, "versions: {worker-1: 1.29}")),
+    ],
+)
+def test_the_first_place_is_the_line_to_change(setting, limit, expected):
+    Path("haproxy.cfg").write_text(HAPROXY)
+    Path("kubeadm.yaml").write_text(KUBEADM)
+    place = diagnose(check_lines(ZONES, setting, SILENT, f"require: {{{limit}}}")).problems[0].places[0]
+    assert (place.file, place.line, place.quote) == expected
+
+
+def test_a_long_toleration_is_found_in_the_workload(tmp_path):
+    results = check(tmp_path, [make_workload(tolerations=tolerate(900))], failures=["worker"], require={"pods-replaced": "3m"})
+    [problem] = diagnose(results).problems
+    assert Path(problem.places[0].file).name == "workloads.json"
+
+
+def test_the_advice_for_an_address_without_timers_gives_a_verdict():
+    others = ZONES, SILENT, "require: {api-writes: 60s}"
+    diagnosis = diagnose(check_lines("endpoint: vip", *others))
+    assert diagnosis.tables[0].rows[1][1] == "unknown"
+    [result] = check_lines(diagnosis.problems[0].fixes[0].what.split("`")[1], *others)
+    assert result.verdict == "holds"
+
+
+@pytest.mark.parametrize(
+    ("setting", "sentence"),
+    [
+        ("etcd: {external: {a: 4}}", "etcd has an even number of members"),
+        ("endpoint: {backends: [cp-1, cp-2]}", "the endpoint does not lead to the API server on cp-3"),
+        ("endpoint: {check: {path: none}}", "the endpoint has no health check"),
+        ("flags: {kube-controller-manager: {pod-eviction-timeout: 1m}}", "pod-eviction-timeout has no effect"),
+    ],
+)
+def test_what_looks_like_a_mistake_is_a_warning(setting, sentence):
+    [result] = check_lines(ZONES, setting, "failures: [worker]")
+    [problem] = diagnose([result]).problems
+    assert (result.verdict, problem.heading.word, problem.sentence) == ("holds", "warning", sentence)
+    assert problem.places[0].quote == setting
+
+
+@pytest.mark.parametrize(
+    ("line", "quote"),
+    [
+        ("k3s --election-timeout=5000 --token=1234 --x=5", "... --election-timeout=5000 ..."),
+        ("server -t 1234 postgres://me:1234@db", "server ..."),
+        ("advert_int 1 ! the pin is 1234", "advert_int 1"),
+        ("advert_int 1 authentication { auth_pass 1111 }", "advert_int 1 ..."),
+        ("{odd: 1234, election-timeout: 5000}", "{odd: ..., election-timeout: 5000}"),
+    ],
+)
+def test_a_quote_has_only_harmless_words(line, quote):
+    assert conceal_words(line, {"election-timeout"}) == quote
+
+
+@pytest.mark.parametrize("name", files.ALL)
+def test_no_line_of_any_tool_is_quoted_with_its_secret(name):
+    assert [line for line in files.ALL[name].splitlines() if files.SECRET in conceal_words(line, ())] == []
+
+
+def test_columns_that_do_not_fit_continue_in_another_table(tmp_path):
+    tables = diagnose(check(tmp_path, [*map(make_workload, ("shop", "billing", "search"))], failures=["worker"])).tables
+    assert max(len(line) for table in tables for line in format_table(table)) <= 100
+    assert sum(len(table.rows[0]) - 1 for table in tables) == 6
+
+
+def test_help_explains_the_keys_and_values_of_a_description():
+    entries = [*read_entries("reference/control-plane.md")]
+    words = [*KEYS, "vip", "vrrp", "endpoint.closes-connections", "endpoint.check.every", "slow-disk", "add-learner", "pod-start"]
+    assert [word for word in words if not find_entries(word, entries)] == []
