@@ -12,6 +12,7 @@ from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import list_steps, make_fixes
 from kubeproof.conformance.report.screen import PLACES_MAX
+from kubeproof.conformance.report.steps import strip_numbers
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Place, PropertyViolation
 from kubeproof.conformance.run.details.manifests import ManifestViolation
@@ -31,7 +32,10 @@ def describe_finding(heading: Heading, violation: PropertyViolation, result: Res
     sentence = violation.sentence or violation.message
     cited = [item for item in violation.evidence if item.file]
     steps = list_steps(item for item in violation.evidence if not item.file)
-    if details.rules:  # The checkers of Raft cite their lines in the order of the trace.
+    if details.format == "run" and not any(item.line for item in cited):  # These are the steps of a counterexample.
+        steps = strip_numbers(item.what for item in violation.evidence)
+        cited = []
+    elif details.rules:  # The checkers of Raft cite their lines in the order of the trace.
         cited = [*cited[-1:], *cited[:-1]]
     elif details.format == "run" and len(cited) > PLACES_MAX:  # These lines tell a story, as in the test of an elector.
         steps = (*[f"line {item.line}: {item.what}" if item.line else item.what for item in cited[1:]], *steps)
@@ -41,6 +45,7 @@ def describe_finding(heading: Heading, violation: PropertyViolation, result: Res
         places[0] = structs.replace(places[0], what="")
     if isinstance(violation, ManifestViolation):
         places = violation.places
+        steps = (*filter(None, [violation.start.sentence]), *[step.sentence for step in violation.steps], *violation.ending)
     return Problem(
         heading,
         sentence,

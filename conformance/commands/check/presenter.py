@@ -23,6 +23,7 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.check import CheckDetails, TimelineLane
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, Place, PropertyViolation
+from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.names import JOINED, join_names
 from kubeproof.conformance.run.properties import list_checked, list_violated
@@ -78,7 +79,8 @@ class CheckPresenter(Presenter[CheckDetails]):
             incident = self._completed.get_details(CheckDetails).incident
             assert incident
             diagnosis = add_incident(diagnosis, incident, is_violated=self.result.verdict is Verdict.VIOLATED)
-        if not self.details.format:
+        # A Run of manifests may name any file as its source.
+        if not self.details.format or any(isinstance(violation, ManifestViolation) for violation in self.violations):
             return diagnosis
         quotes = quote_lines([place for problem in diagnosis.problems for place in problem.places], self.details.format)
 

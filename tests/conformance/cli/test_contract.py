@@ -153,13 +153,14 @@ def test_an_exception_of_the_engine_is_code_4_and_hides_no_subject(capsys: pytes
 
 
 def test_control_characters_of_the_input_do_not_reach_the_terminal(capsys: pytest.CaptureFixture[str]) -> None:
-    Report(as_json=False).print(Result("\x1b[31mred", "check", Verdict.INVALID, message="a\x07b"))
+    report = Report(as_json=False)
+    report.end([report.take(Result("\x1b[31mred", "check", Verdict.INVALID, message="\x1b[31mred: a\x07b"))])
     assert "\x1b" not in capsys.readouterr().out
 
 
 def test_the_event_that_is_wrong_has_a_line() -> None:
     """Events are counted from the first one, lines from the header."""
-    assert "  line 77: the violation happens here\n" in run("check", BAD).stdout
+    assert f'  --> {BAD}:77 | {{"action":"become_follower",' in run("check", BAD).stdout
 
 
 def test_an_output_folder_that_cannot_be_made_is_invalid(tmp_path: Path) -> None:

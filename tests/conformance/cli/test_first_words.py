@@ -60,6 +60,7 @@ def test_each_command_tells_the_same_of_a_saved_path(tmp_path, search, word, adv
     assert (code, first) == (1, word)
     assert advice in text
     assert "recorded" not in text
+    assert ".ndjson: 1. " not in text
     assert "next:" not in text
     assert tell(tmp_path, "replay", path)[:2] == (0, "REPRODUCED")
     # A replay would ignore the invariant.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -68,7 +69,7 @@ def test_a_property_that_reached_a_limit_is_not_checked() -> None:
 def test_every_engine_counts_and_requires(command: list[str], name: str) -> None:
     done = commands.run([*command, "-v", "--require", name, "--require", f"{name}x"])
     assert done.returncode == 2
-    assert " checked, " in done.stdout.splitlines()[0]
+    assert re.search(r"\d (propert(y|ies) checked|checks passed)", done.stdout.splitlines()[-1])
     missing = f"the required property '{name}x' does not exist in this check"
     if command[0] == "prove":  # It has a result for each property, and one more for the requirement.
         missing = f"no input has the required property {name}x"

@@ -51,7 +51,7 @@ def draw(command, *arguments):
 
 def require_reproduction(found, picture, *options):
     assert draw("replay", found["counterexample"], *options) == ("holds", None, picture)
-    assert f"occurs again: {found['property']}" in Path("page.html").read_text()
+    assert re.search(rf"occurs again.{{,80}}{found['property']}", Path("page.html").read_text(), re.DOTALL)
     assert draw("check", found["counterexample"], *options) == ("violated", found["property"], picture)
 
 
