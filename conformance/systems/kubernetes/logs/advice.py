@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from kubeproof.conformance.run.format import TraceFinding
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import COORDINATED
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 
 
@@ -42,11 +43,12 @@ _FIND_PAUSE = "find the pause (throttling, swapping, a frozen machine)"
 FORMER_LEADER = Advice(
     "a former leader was still active, and Kubernetes has no fencing", f"{_FIND_PAUSE}, or make the lease longer than it"
 )
-COORDINATED = Advice(
+_OF_COORDINATED = Advice(
     "in a coordinated election, the API server compares the holder's renewTime with its own clock",
     "check the holder's clock, and whether it was slow or paused, or turn off the gate CoordinatedLeaderElection",
 )
 _OF_HAZARDS = {
+    COORDINATED: _OF_COORDINATED,
     "one_active_leader": FORMER_LEADER,
     "bind_within_capacity": Advice(
         "two schedulers were active, and neither waits for the other's bindings; the kubelet rejects such a pod",
@@ -62,6 +64,7 @@ _OF_HAZARDS = {
     ),
 }
 _ADVICE = {
+    COORDINATED: _OF_COORDINATED,
     "one_active_leader": Advice(
         "the process writes without the Lease, and the logs do not show that it has held it before",
         "make it wait for the Lease (--leader-elect), or add the earlier logs if it was leader",
@@ -167,7 +170,7 @@ _FOR_ANY_USER = frozenset({"write_takes_effect", "unique_cluster_ip"})
 """The advice on these needs no access to the control plane."""
 _OF_ANY_COMPONENT = frozenset(
     {"one_active_leader", "release_only_own", "lease_takeover_after_expiry", "lease_transitions_counted"}
-    | {"bind_within_capacity", "bind_to_existing_node"}
+    | {COORDINATED, "bind_within_capacity", "bind_to_existing_node"}
 )
 """These may also be about the user's own operators and schedulers."""
 

@@ -13,8 +13,8 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CheckedTrace, Recap
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.systems.kubernetes.logs.advice import COORDINATED, add_advice
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
+from kubeproof.conformance.systems.kubernetes.logs.advice import add_advice
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import COORDINATED, ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
 from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, coordinated, errors, faults, leases, starts, terms
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_events
@@ -112,9 +112,7 @@ def add_ordinary_logs(
     # Either kind of log suffices to check a property, unless the other one has an obstacle.
     of_elections = {belief.last for lease in elections for belief in by_lease.get(lease, ())}
     account.findings[:0] = [
-        finding._replace(cause=COORDINATED.cause, advice=COORDINATED.fix)
-        if entry in of_elections
-        else add_advice(finding, provider)
+        add_advice(finding._replace(code=COORDINATED, cause="") if entry in of_elections else finding, provider)
         for entry, finding in outcomes.violations
     ]
     account.gaps += [Gap(GapKind.UNSETTLED, why, (id_,)) for id_, why in outcomes.doubts.items()]

@@ -9,6 +9,8 @@ from typing import NamedTuple
 
 ONE_LEADER = "one_active_leader"
 """The id of the property that both audit logs and the ordinary logs of components can violate."""
+COORDINATED = "coordinated_election"
+"""The code of a finding about a Lease whose holder the API server chooses."""
 KEPT = 20
 """At most this many violations of a property are reported."""
 MAX_SUSPECTED = 1000

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from functools import partial
 
-from kubeproof.conformance.systems.kubernetes.logs.advice import COORDINATED
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import (
     CLOCKS_DIFFER_S,
     Moment,
@@ -21,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import (
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, Lease, LeaseSpec
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import API_SERVER
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import COORDINATED
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import ELECTION_S, Line, Tenure, Vacancy
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
@@ -169,7 +169,7 @@ class Elections(Rule):
                 (version.place, f"{new.holder_identity} {takes} it at {new.renew_time}"),
             )
             if new.strategy:
-                finding = finding._replace(cause=COORDINATED.cause, advice=COORDINATED.fix)
+                finding = finding._replace(code=COORDINATED)
             self.findings.add(finding, partial(self.clocks.is_within, duration_s, begin, end))
 
 

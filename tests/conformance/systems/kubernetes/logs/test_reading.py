@@ -350,6 +350,7 @@ def test_lines_pasted_to_an_audit_log_are_read(tmp_path, monkeypatch, content, i
         monkeypatch.setattr("sys.stdin", file)
         result = check_file("-" if is_piped else file.name, None, Limits())
     assert "believes it is leader 15.0 s after" in result.message
+    assert any("holds Lease kube-system/kcm" in line.what for line in result.details.evidence)
     assert result.details["properties"]["cas_no_lost_update"] == "holds"
     lines = content.splitlines()
     assert all("lease" in lines[each["line"] - 1] for each in result.details["violations"][0]["evidence"])
