@@ -43,9 +43,12 @@ class Alert(NamedTuple):
         return locate_finding(self.presenter, next(iter(self.problem.places), None))
 
     def format_message(self) -> str:
-        """Return the block of the terminal. CI has fields of its own for the first word and the id."""
+        """Return the block of the terminal. CI has fields of its own for the first word and for one id."""
+        sentence = self.problem.sentence
+        if len(self.problem.ids) > 1:
+            sentence += f" [{', '.join(self.problem.ids)}]"
         _, *explanation = format_problem(self.problem)
-        return "\n".join([self.problem.sentence, *map(click.unstyle, explanation)])
+        return "\n".join([sentence, *map(click.unstyle, explanation)])
 
 
 def list_alerts(presenters: Sequence[AnyPresenter]) -> list[Alert]:
