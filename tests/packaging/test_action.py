@@ -105,7 +105,7 @@ def test_a_push_fails_and_uploads_old_and_new_findings(origin, run_action):
     commit(origin, {"deploy/new/web.yaml": BLOCKS_DRAINS})
     job = run_action("push", {"before": before, "created": False})
     assert (job.exit_code, list_alerts(job)) == (1, ["deploy/new/web.yaml"])
-    assert "the same happens to: Deployment old" in job.sarif  # Workloads with one cause share an alert.
+    assert "also PodDisruptionBudget old" in job.sarif  # Workloads with one cause share an alert.
 
 
 @pytest.mark.slow

@@ -136,9 +136,9 @@ def test_what_neither_side_renders_is_counted_and_named_but_does_not_hold():
     write({"release.yaml": make_remote_release("1.1.0")})
     done = CliRunner().invoke(cli, ["verify", "--base", "HEAD"])
     assert done.exit_code == 0
-    assert done.stdout.startswith("SKIPPED   manifests  (0 of 1 changed application checked")
+    assert done.stdout.startswith("SKIPPED  0 of 1 changed application checked")
     assert "not checked: HelmRelease web" in done.stdout
-    assert done.stdout.endswith("nothing was checked\n")
+    assert not re.search("^(HOLDS|ok:)", done.stdout, re.MULTILINE)
     assert [check(["left_out"])[0], check(["left_out"], ["left_out"])[0]] == [2, 0]
 
 

@@ -1,4 +1,4 @@
-"""`kubeproof verify --shipped` prints a line for each group, and then what does not hold."""
+"""`kubeproof verify --shipped` prints what does not hold, the table of parts, and whether it fails."""
 
 import json
 from importlib import import_module
@@ -27,18 +27,36 @@ WRONG = Result("failover", "exploration", Verdict.VIOLATED, "bound_once", "A pod
 RESULTS = [("proofs", [PROVEN, PROVEN]), ("explorations", [EMPTY, WRONG, PROVEN])]
 
 
-def test_failures_follow_the_groups(capsys):
+def test_failures_come_first_and_a_log_gets_the_progress(capsys):
     assert print_groups(RESULTS, Report(as_json=False)) == 1
-    lines = capsys.readouterr().out.splitlines()
-    assert lines[0].startswith("HOLDS     proofs  (2 of 2 hold, ")
-    assert lines[1].startswith("VIOLATED  explorations  (1 of 3 hold, 1 unknown, 1 violated, ")
-    assert [line.split()[:2] for line in lines[-5:-1:2]] == [["UNKNOWN", "empty"], ["VIOLATED", "failover"]]
-    assert lines[-1] == "3 of 5 checks passed, 1 unknown, 1 violated"
+    printed, progress = capsys.readouterr()
+    groups = [line.partition(" (")[0] for line in progress.splitlines()]
+    assert groups == ["proofs: 2 of 2 checks passed", "explorations: 1 of 3 checks passed"]
+    wrong, empty, table, ending = printed.split("\n\n")
+    assert [block.split()[0] for block in (wrong, empty, table)] == ["VIOLATED", "UNKNOWN", "part"]
+    assert "failover" in wrong
+    assert "empty" in empty
+    assert ending.startswith("FAILED: 1 problem, 1 incomplete check (3 of 5 checks passed, ")
 
 
 def test_a_part_that_checked_nothing_is_no_pass(capsys):
     assert print_groups([("explorations", [PROVEN, EMPTY])], Report(as_json=False)) == 2
-    assert capsys.readouterr().out.startswith("UNKNOWN   explorations")
+    assert capsys.readouterr().out.startswith("UNKNOWN  ")
+
+
+def test_a_pass_without_a_configuration_is_not_about_the_repository(capsys):
+    assert print_groups([("proofs", [PROVEN])], Report(as_json=False), is_requested=False) == 0
+    assert capsys.readouterr().out.splitlines()[-1].startswith("passed (kubeproof itself; your repository was not checked, ")
+
+
+@pytest.mark.slow
+def test_without_a_configuration_the_first_and_the_last_line_say_what_was_not_checked(tmp_path):
+    done = commands.run(["verify", "--quick", "--time-limit", "0", "--jobs", "1", "--summary", "summary.md"], tmp_path)
+    first, *_, last = done.stdout.splitlines()
+    assert done.returncode == 2
+    assert "not your repository" in first
+    assert "your repository was not checked" in last
+    assert "your repository was not checked" in (tmp_path / "summary.md").read_text()
 
 
 def test_a_search_that_a_limit_has_stopped_is_only_counted(capsys):
@@ -46,21 +64,20 @@ def test_a_search_that_a_limit_has_stopped_is_only_counted(capsys):
     assert print_groups([("explorations", [stopped])], Report(as_json=False, time_limit=9)) == 2
     printed = capsys.readouterr().out
     assert "register" not in printed
-    assert "1 stopped check" in printed
+    assert "a limit has stopped 1 check" in printed
 
 
 def test_the_parts_that_a_limit_has_stopped_are_only_counted(capsys):
     stopped = report_gap("raft", "proof", Gap(GapKind.LIMIT, "time limit of 0 s reached"))
     assert print_groups([("proofs", [stopped, stopped, EMPTY])], Report(as_json=False, time_limit=9)) == 2
-    group, _, failures = capsys.readouterr().out.split("\n\n")
-    shown, _, *ending = failures.splitlines()
-    assert group.startswith("UNKNOWN   proofs  (0 of 3 hold, 3 unknown, ")
-    assert shown.startswith("UNKNOWN   empty")
-    assert ending == [
-        "0 of 3 checks passed, 3 unknown",
-        "next: the check is incomplete; run it again with a higher --time-limit",
-        "-v also prints: 2 stopped checks",
+    shown, counted, _, ending = capsys.readouterr().out.split("\n\n")
+    assert "empty" in shown
+    assert counted.splitlines() == [
+        "UNKNOWN  a limit has stopped 2 checks",
+        "  why:  time limit of 0 s reached",
+        "  fix:  run it again with a higher --time-limit",
     ]
+    assert ending.startswith("FAILED: 2 incomplete checks (0 of 3 checks passed, ")
 
 
 def test_json_has_every_part(capsys):

@@ -71,32 +71,34 @@ def test_evidence_is_kept(tmp_path: Path) -> None:
     assert "replay: kubeproof check bad.ndjson" in kubeproof(tmp_path, "verify").stdout
 
 
-def test_failures_follow_a_line_for_each_group(tmp_path: Path) -> None:
+def test_results_of_several_kinds_share_one_screen(tmp_path: Path) -> None:
     for name in ("bad-vote-not-stored", "good-plain"):
         shutil.copy(ROOT / f"traces/{name}.ndjson", tmp_path)
     (tmp_path / "pause.yaml").write_text("system: failover\nexpected: holds\noptions: {workload: replicaset, fault: pause}\n")
     (tmp_path / "kubeproof.toml").write_text('check = ["*.ndjson"]\nexplore = ["pause.yaml"]\n')
-    done = kubeproof(tmp_path, "verify")
-    traces, explorations, failure, total, rest = [line for line in done.stdout.splitlines() if not line.startswith(" ")]
-    assert traces.startswith("VIOLATED  traces  (1 of 2 hold, 1 violated, ")
-    assert re.search(r"  not checked: \d+ properties \(-v says why\)", traces)
-    assert re.search(r"\n          passed: good-plain.ndjson: .*\d+ (checked )?properties", done.stdout)
-    assert "\n          passed with hazards: pause.yaml: these hazards can happen, but fail no check: more_pods: " in done.stdout
-    assert explorations.startswith("HAZARD    explorations  (1 of 1 hold, ")
-    assert "  hazards reachable: more_pods, two_leaders; release: Kubernetes " in explorations
-    assert failure.startswith("VIOLATED  bad-vote-not-stored.ndjson")
-    assert (done.returncode, total) == (1, "2 of 3 checks passed, 1 violated")
-    assert rest.startswith("-v also prints: ")
-    assert rest.endswith("2 passed checks")
-    assert "HOLDS     good-plain.ndjson" in kubeproof(tmp_path, "verify", "--verbose").stdout
+    done = kubeproof(tmp_path, "verify", "--sarif", "out.sarif")
+    failure, hazard, ending = done.stdout.split("\n\n")
+    assert re.match(r"VIOLATED  .*\n  --> bad-vote-not-stored.ndjson:77", failure)
+    assert re.match(r"HAZARD  .*\[more_pods, two_leaders\]\n  --> pause.yaml", hazard)
+    assert ending.startswith("ok:     good-plain.ndjson: ")
+    assert "good-plain.ndjson: not checked: " in ending
+    assert ending.splitlines()[-1].startswith("FAILED: 1 problem, 1 hazard (2 of 3 checks passed, Kubernetes ")
+    assert done.returncode == 1
+    alerts = json.loads((tmp_path / "out.sarif").read_text())["runs"][0]["results"]
+    assert {alert["ruleId"]: alert["level"] for alert in alerts} == {
+        "check/durable_state": "error",
+        "hazard/more_pods": "warning",
+    }
+    assert "two_leaders" in alerts[1]["message"]["text"]
+    assert "\nunchecked properties:\n" in kubeproof(tmp_path, "verify", "--verbose").stdout
 
 
 def test_a_missed_violation_is_a_failure(tmp_path: Path) -> None:
     (tmp_path / "own.yaml").write_text("system: two-phase-commit\nexpected: violated\nsize: {managers: 1}\n")
     (tmp_path / "kubeproof.toml").write_text('explore = ["own.yaml"]\n')
     done = kubeproof(tmp_path, "verify")
-    assert (done.returncode, done.stdout.startswith("MISSED    explorations  (0 of 1 hold")) == (1, True)
-    assert done.stdout.endswith("0 of 1 check passed, 1 without the expected violation\n-v also prints: 3 checked properties\n")
+    assert (done.returncode, done.stdout.startswith("MISSED  ")) == (1, True)
+    assert done.stdout.splitlines()[-1].startswith("FAILED: 1 missed bug (")
     assert "At least one run reaches" not in done.stdout
     assert "expected a violation of a property, found none" in done.stdout
 

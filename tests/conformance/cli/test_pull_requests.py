@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import subprocess
 from functools import partial
 from pathlib import Path
@@ -220,14 +221,14 @@ def test_a_reason_stands_once_and_what_is_not_checked_has_one():
     for command in "manifests . --event install --event drain --nodes 2 --no-suggestions", "verify --base HEAD":
         output = CliRunner().invoke(cli, command.split(), env={"GITHUB_ACTIONS": None}).output
         assert output.count("not explored: Cache a") == output.count("Cache a") == 1
-    assert "accepted violations: drain_ends" in output
+    accepted = "accepted: the drain waits for ever for a pod of Deployment web [drain_ends]: the deployed version has it, too"
+    assert accepted in output
     assert invoke("verify --base HEAD")[1][1]["properties"]["drain_ends"] == "unknown", "the cache may block a drain, too"
     write({"kubeproof.toml": Path("kubeproof.toml").read_text() + '\naccept = [{ property = "left_out", reason = "known" }]'})
     write({"web.yaml": SINGLE.replace("image: ", "image: other-")})
     output = CliRunner().invoke(cli, ["verify", "--base", "HEAD"], env={"GITHUB_ACTIONS": None}).output
-    assert "drain_ends: the drain waits for ever for a pod of Deployment web (the deployed version has it, too)" in output
-    assert "passed for this folder: install (no pod stays Pending; no controller is stuck in a loop)\n" in output
-    assert "passed for this folder, apart from the accepted violations below: drain (" in output
+    assert accepted in output
+    assert "in this folder: install, drain, apart from the accepted violations (" in output
     assert output.count("Cache a") == 1
 
 
@@ -240,7 +241,11 @@ def test_one_finding_at_the_budget_that_another_application_adds(monkeypatch):
     assert annotated_places() == [("budget/budget.yaml", 2)]
     assert done.output.count("::error file=budget/budget.yaml,line=2,") == done.output.count("::error") == 1
     summary = Path("out.md").read_text()
-    assert (summary.count("drain_ends: "), summary.count("Assumption"), "during: drain, upgrade" in summary) == (1, 1, True)
+    assert (summary.count("[drain_ends]"), summary.count("scope:"), "during a drain and a node upgrade" in summary) == (
+        1,
+        1,
+        True,
+    )
     assert len(summary.splitlines()) <= 40
 
 
@@ -251,7 +256,15 @@ def test_equal_causes_are_one_finding_and_others_stay_apart():
         | {"a.yaml": SINGLE, "b.yaml": SINGLE.replace("web", "shop"), "c.yaml": twice}
     )
     invoke("verify --sarif out.sarif")
-    assert sorted(annotated_places()) == [("a.yaml", 1), ("c.yaml", 1)]
+    assert sorted(annotated_places()) == [("a.yaml", 21), ("c.yaml", 22)]
+    shared = json.loads(Path("out.sarif").read_text())["runs"][0]["results"][0]
+    related = [location["physicalLocation"] for location in shared["relatedLocations"]]
+    assert [(place["artifactLocation"]["uri"], place["region"]["startLine"]) for place in related] == [
+        ("b.yaml", 21),
+        ("a.yaml", 6),
+    ]
+    assert "why:  the eviction of web-1 is rejected" in shared["message"]["text"]
+    assert "fix:  run 2 replicas" in shared["message"]["text"]
 
 
 def test_the_finding_is_at_the_cause_and_not_at_the_new_image():
@@ -270,7 +283,7 @@ def test_each_side_has_its_own_values():
     commit(CHART | {"live.yaml": "tag: a\nreplicas: 2"} | configure(entry % "live.yaml"))
     write({"live.yaml": "tag: b\nreplicas: 1"})
     assert [*verify("--base HEAD --sarif out.sarif").values()] == ["violated"]
-    assert annotated_places() == [("live.yaml", 2), ("charts/web/templates/web.yaml", 2)]  # The second warns of one replica.
+    assert annotated_places() == [("live.yaml", 2), ("live.yaml", 2)]  # The second warns of one replica.
     write(configure(entry % "charts/web/values-small.yaml"))
     assert [*verify().values()] == ["violated"]
 

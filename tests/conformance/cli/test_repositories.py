@@ -87,8 +87,8 @@ def test_each_application_has_its_result_at_a_file_of_the_repository():
         "small": "violated",
         ".": "holds",
     }
-    assert annotated_places() == [("charts/web/templates/web.yaml", 2), ("lost/kustomization.yaml", 1)]
-    assert "the same happens to: Deployment small-web (base/web.yaml:1) in small" in Path("out.sarif").read_text()
+    assert annotated_places() == [("charts/web/templates/web.yaml", 21), ("lost/kustomization.yaml", 1)]
+    assert "base/web.yaml:21: also PodDisruptionBudget small-web in small" in Path("out.sarif").read_text()
 
 
 def test_files_that_are_no_manifests_are_named_and_broken_manifests_are_invalid():
@@ -214,11 +214,13 @@ def test_what_is_added_after_init_is_discovered():
 
 @pytest.mark.parametrize(
     ("source", "place"),
-    [("# Source: shop/templates/web.yaml\n", ("charts/web/templates/web.yaml", 2)), ("", ("base/web.yaml", 1))],
+    [("# Source: shop/templates/web.yaml\n", ("charts/web/templates/web.yaml", 18)), ("", ("base/web.yaml", 17))],
 )
 def test_piped_manifests_are_found_in_the_repository(source, place):
     write(CHART | {"base/web.yaml": BOTH})
-    commands.run(f"manifests - {DRAIN} --sarif out.sarif".split(), Path.cwd(), stdin=source + SINGLE)
+    commands.run(
+        f"manifests - {DRAIN} --sarif out.sarif".split(), Path.cwd(), stdin=source + SINGLE.replace("---\n", f"---\n{source}")
+    )
     assert annotated_places() == [place]
 
 

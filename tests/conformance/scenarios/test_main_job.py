@@ -16,9 +16,10 @@ from kubeproof.conformance.cli.output import INTERNAL_ERROR, Report
 from kubeproof.conformance.commands.verify import checks
 from kubeproof.conformance.commands.verify.advice import FIND_MISTAKE, format_explore_command, present_shipped
 from kubeproof.conformance.commands.verify.cli import print_groups
-from kubeproof.conformance.commands.verify.parts import PARTS, find_part_of_recording, format_parts
-from kubeproof.conformance.commands.verify.shipped import Groups, read_selection, recall_or_run
+from kubeproof.conformance.commands.verify.parts import PARTS, find_part_of_recording, tabulate_parts
+from kubeproof.conformance.commands.verify.shipped import Groups, describe_skipped, read_selection, recall_or_run
 from kubeproof.conformance.commands.verify.simulations import FAILOVERS, SIMULATED, check_pinned, list_pinned_seeds
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run import kept, unfinished
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts
@@ -97,7 +98,7 @@ def test_a_seed_must_give_its_pinned_run(tmp_path, monkeypatch):
     other = check_pinned("simulate/raft/2", first, Limits())
     assert (other.verdict, other.property) == (Verdict.VIOLATED, "as_expected")
     assert [other.details.run] == [str(path) for path in tmp_path.glob("*/*")]
-    assert "python -m tools.seeds" in " ".join(present_shipped(other).format_text())
+    assert "python -m tools.seeds" in format_plain_text([present_shipped(other)])
 
 
 # ---- the table
@@ -118,8 +119,8 @@ def check(*files, **fields):
 
 
 def get_cells(name, results):
-    [row] = [line for line in format_parts(results) if line.startswith(f"{name}  ")]
-    return [cell.strip() for cell in row.split("  ") if cell][2:]
+    [cells] = [cells for part, *cells in tabulate_parts(results).rows if part == name]
+    return cells
 
 
 def test_a_row_counts_only_what_has_passed_and_is_about_its_part():
@@ -138,7 +139,7 @@ def test_a_row_counts_only_what_has_passed_and_is_about_its_part():
     ]
     assert get_cells("Raft and etcd", results) == ["2 of 3", "1", "1,200", "3", "3 members change their leader"]
     assert get_cells("cloud", results)[:4] == ["0 of 0", "0", "0", "1"]
-    assert get_cells("controllers", results) == ["0 of 0", "0", "0", "0", "failover-scaling has not passed"]
+    assert get_cells("controllers", results) == ["0 of 0", "0", "0", "0", "its search has not passed"]
 
 
 def test_a_search_that_has_ended_at_an_expected_violation_has_no_states():
@@ -152,10 +153,28 @@ def test_verbose_output_has_the_table(capsys):
     assert "3 members change their leader" in capsys.readouterr().out
 
 
-def test_a_row_says_when_its_proofs_were_kept():
+def test_the_screen_says_when_results_were_kept(capsys):
     results = [prove("raft", kept="2026-02-03T04:05:06Z"), prove("raft", kept="2026-01-02T03:04:05Z")]
-    assert get_cells("Raft and etcd", results)[-1] == "cached since 2026-01-02 03:04 UTC"
-    assert get_cells("Raft and etcd", [*results, prove("mvcc")])[-1] == "2 cached since 2026-01-02 03:04 UTC"
+    print_groups([("proofs", results)], Report(as_json=False))
+    assert "passed (2 checks, cached result of 2026-01-02 03:04 UTC)" in capsys.readouterr().out
+    print_groups([("proofs", [*results, prove("mvcc")])], Report(as_json=False))
+    assert "the cache has supplied 2 of 3 results, the oldest of 2026-01-02 03:04 UTC" in capsys.readouterr().out
+
+
+def test_a_pass_fits_a_screen_and_counts_what_parts_share_once(capsys):
+    results = [
+        prove("mvcc", hypotheses=[NamedHypothesis("fencing", "", unmet=True)]),
+        explore("scripted-lost-nodes", 3_000_000, raft=1, nodes=1),
+        check("traces/real/etcd/a", "traces/real/raft/b"),
+        check("traces/real/etcd/a", spec="api"),
+    ]
+    print_groups([("all", results)], Report(as_json=False), skipped=[describe_skipped(is_quick=True)])
+    text = capsys.readouterr().out
+    assert text.startswith("HOLDS  Z3 has proven 1 property ")
+    for fact in ("in 3,000,000 states", "with 2 real traces", "of 1 conditional proof", "--quick runs"):
+        assert fact in text
+    assert len(text.splitlines()) <= 24
+    assert max(map(len, text.splitlines())) <= 100
 
 
 # ---- failures
@@ -207,7 +226,8 @@ def test_an_exception_names_its_check_and_hides_no_other(capsys):
 
     group = {"explore/broken": crash, "explore/right": lambda _: explore("right", 1)}
     text = print_failure(capsys, SERIAL.run("exploration", group), INTERNAL_ERROR)
-    assert "UNKNOWN   explore/broken" in text
+    assert text.startswith("UNKNOWN  ")
+    assert "explore/broken" in text
     assert "KeyError" in text
     assert "1 of 2 checks passed" in text
 
