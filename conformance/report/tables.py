@@ -13,28 +13,29 @@ from itertools import accumulate, zip_longest
 from kubeproof.conformance.report.lines import make_printable, set_layout, wrap
 
 GAP = "  "
+MANY_COLUMNS = 5
 Rows = Sequence[Sequence[str]]
 
 
-def tabulate(rows: Iterable[Sequence[str]], *, heads: int = 0, right: Container[int] = (), narrowest: int = 0) -> list[str]:
+def tabulate(rows: Iterable[Sequence[str]], *, heads: int = 0, right: Container[int] = ()) -> list[str]:
     """Return a line for each row. In a matrix, the first `heads` rows name the columns. Those in `right` have numbers.
 
-    Text may be wrapped to the `narrowest` width, by default to a third of the terminal.
+    Text may be wrapped to a third of the terminal, or among many columns to a fifth.
     """
     cells = [[*map(make_printable, row)] for row in rows]
     if not cells:
         return []
     first, *others = format_table(cells, sys.maxsize, heads, right)
-    whole = set_layout(first, lambda width: format_table(cells, width, heads, right, narrowest))
+    whole = set_layout(first, lambda width: format_table(cells, width, heads, right))
     return [whole, *[set_layout(line, lambda _: ()) for line in others]]
 
 
-def format_table(rows: Rows, width: int, heads: int = 0, right: Container[int] = (), narrowest: int = 0) -> Iterator[str]:
+def format_table(rows: Rows, width: int, heads: int = 0, right: Container[int] = ()) -> Iterator[str]:
     """Yield the lines of a table in a terminal that has so many columns."""
     columns = [*zip_longest(*rows, fillvalue="")]
     widths = [max(1, *map(len, column)) for column in columns]
     if _measure(widths) > width:
-        widths = _narrow(columns, width, heads, narrowest or width // 3)
+        widths = _narrow(columns, width, heads, width // (3 if len(columns) < MANY_COLUMNS else MANY_COLUMNS))
     count = len(widths)
     for cells in rows:
         wrapped = [_wrap_cell(cell, size) for cell, size in zip(cells, widths, strict=False)]
@@ -46,7 +47,7 @@ def format_table(rows: Rows, width: int, heads: int = 0, right: Container[int] =
     if heads and count < len(columns):
         yield ""
         moved = {at - count + 1 for at in range(count, len(columns)) if at in right}
-        yield from format_table([[cells[0], *cells[count:]] for cells in rows], width, heads, moved, narrowest)
+        yield from format_table([[cells[0], *cells[count:]] for cells in rows], width, heads, moved)
 
 
 def _wrap_cell(cell: str, width: int) -> list[str]:

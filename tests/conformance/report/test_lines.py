@@ -40,7 +40,7 @@ def test_a_wide_matrix_is_split_and_repeats_its_first_column():
 
 
 def test_an_indented_cell_continues_further_in():
-    table = tabulate([("group", "time"), ("  a slow old server", "1 s")], narrowest=14)
+    table = tabulate([("group", "time"), ("  a slow old server", "1 s")])
     assert [*fit(table, 20)] == ["group           time", "  a slow old    1 s", "    server"]
 
 
