@@ -68,19 +68,21 @@ def describe_cause(group: Sequence[Reached], heading: Heading) -> Problem:
     steps = strip_numbers(hazard.steps or ())
     key_steps = hazard.summary.key_steps if hazard.summary and main.has_words else ()
     sentence = hazard.sentence.removesuffix(".")
-    why: tuple[str, ...] = ()
+    why = []
     fix = state_prevention(hazard.prevention)
     if main.has_words:
         sentence, fix = _word_harms(group)
     elif len(sentence + hazard.id) > SENTENCE_MAX:
-        why = (sentence,)
+        why.append(sentence)
         sentence = "a run reaches a harmful state that the system allows"
+    if hazard.summary and hazard.summary.conflict and hazard.summary.conflict not in key_steps:
+        why.append(hazard.summary.conflict)
     return Problem(
         heading,
         sentence,
         ids=tuple(each.hazard.id for each in reversed(group)),
         places=main.places,
-        why=why,
+        why=tuple(why),
         steps=merge_repeated_steps(key_steps or steps),
         all_steps=steps,
         fixes=make_fixes(fix),

@@ -35,8 +35,9 @@ def locate_hazards(result: Result) -> list[Reached]:
     details = result.get_details(ExplorationDetails)
     reached = []
     for hazard in list_reachable_hazards(result):
-        run = Place(details.workload or "", hazard.run, hazard.line or None) if hazard.run else None
         searches = [search for search in details.searches or () if hazard.id in search.hazards]
+        workloads = details.workload or " and ".join(dict.fromkeys(search.workload for search in searches))
+        run = Place(workloads, hazard.run, hazard.line or None) if hazard.run else None
         reached.append(Reached(hazard, locate_finding(result, hazard.id, searches, run), is_built_in(details)))
     return reached
 

@@ -118,5 +118,5 @@ def test_pairs_add_the_hazards_that_neither_fault_causes_alone(tmp_path):
 def test_a_table_does_not_hold_if_no_search_has_a_required_property(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=none", "--require", "bound_twice")
     assert (done.returncode, done.stdout.split()[0]) == (2, "UNKNOWN")
-    assert "no input has the required property bound_twice, did you mean bound_once" in done.stdout
+    assert "'bound_twice' does not exist in this check, did you mean bound_once" in done.stdout
     assert "HOLDS" not in done.stdout

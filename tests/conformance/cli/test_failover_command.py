@@ -189,7 +189,7 @@ def test_a_slow_disk_gets_one_latency_that_keeps_all_limits(tmp_path):
 
 def test_a_search_that_holds_says_what_holds():
     text = read_text("--search", "--set", "fault=none", "deletions=0", "--forbid", "more_pods", "--always", "any=true")
-    assert "HOLDS no pod is bound twice, no update is lost, the workload can recover, " in text
+    assert "HOLDS  no pod is bound twice, no update is lost, the workload can recover, " in text
     assert "the property any holds, the hazard more_pods cannot happen" in text
     assert "no order of events reaches a hazard: two_leaders, overcommitted_node" in text
 

@@ -98,7 +98,7 @@ def _is_key_move(state: State, move: Move) -> bool:
 
 def _shorten_move(names: Names, state: State, move: Move) -> str:
     """Return the sentence of a move without what the kind of its fault implies, or nothing if all of it is needed."""
-    if move.effect is None or move.observed or move.after.past.idle or (move.begun and move.begun.is_in_flight):
+    if move.change or move.effect is None or move.observed or move.after.past.idle or (move.begun and move.begun.is_in_flight):
         return ""
     names = names.include(state, move)
     writes = list_clauses(move.task.kind, move.effect)
