@@ -5,6 +5,7 @@ import pytest
 from kubeproof.conformance.commands.compare.presenter import describe_event
 from kubeproof.conformance.commands.conform.elector.presenter import SENTENCES
 from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails
 from kubeproof.conformance.run.details.replay import ReplayDetails
@@ -28,7 +29,7 @@ STORE = StoreDetails(version=None, prefix="/kubeproof/", differences=[], needs=[
 )
 def test_a_real_replay_says_what_follows(verdict, attempts, advice):
     details = ReplayDetails(version="v1.34.3", attempts=attempts, steps=1, evidence=[])
-    assert advice in present(Result("run.ndjson", "replay", verdict, details=details)).advise()
+    assert advice in format_plain_text([present(Result("run.ndjson", "replay", verdict, details=details))])
 
 
 @pytest.mark.parametrize(
@@ -47,7 +48,8 @@ def test_an_undecided_server_gets_advice(details, kind, advice):
 def test_a_limit_is_not_blamed_on_the_timing_of_a_real_replay():
     details = ReplayDetails(version="v1.34.3", attempts=1, steps=1, evidence=[])
     result = report_gap("run.ndjson", "replay", Gap(GapKind.LIMIT, "time limit of 1 s reached"), details)
-    assert present(result).advise() == "next: raise that limit"
+    [problem] = present(result).diagnose().problems
+    assert [fix.what for fix in problem.fixes] == ["raise that limit"]
 
 
 def test_an_unmet_requirement_is_not_blamed_on_the_api_server():

@@ -150,7 +150,7 @@ def test_a_forbidden_hazard_is_headed_as_one_only_if_its_cause_has_occurred(has_
     presenter = present(replace(result, details=ComponentDetails(component=MANAGER.name) | result.details))
     assert (result.verdict, format_plain_text([presenter]).split()[0]) == ("violated", heading)
     assert [result.details.properties[name] for name in names] == ["violated"] * 3
-    assert ("omit --forbid" in presenter.advise()) == (heading == "HAZARD")
+    assert ("omit --forbid" in format_plain_text([presenter])) == (heading == "HAZARD")
 
 
 def test_the_hazard_of_a_user_needs_only_its_condition():
