@@ -167,7 +167,7 @@ def test_violations_come_first_and_mutants_are_expected_to_have_them(tmp_path: P
     results = Result("good", "check", Verdict.HOLDS), Result("bad", "check", Verdict.VIOLATED), mutant
     text = write(tmp_path / "page.html", *results).read_text()
     assert text.index("bad</h2>") < text.index("good</h2>")
-    assert '<span class="verdict holds">1 violated as expected</span>' in text
+    assert "FAILED: 1 problem (2 of 3 checks passed)" in text
 
 
 def test_nodes_and_differences_are_shown(tmp_path: Path) -> None:
@@ -182,7 +182,7 @@ def test_nodes_and_differences_are_shown(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "texts"),
     [
-        (["bugs", "controller-stale-leader"], ["ith the bug, a second pod is created", 'data-step="0">1. ', "states <b>"]),
+        (["bugs", "controller-stale-leader"], ["a second pod is created", 'data-step="0">1. ', "states <b>"]),
         (["failover-time"], ["<td>the API server is slow</td><td>0 to 11.8 s</td>", "is down for less than 8 s"]),
     ],
 )
@@ -192,11 +192,10 @@ def test_the_page_has_what_the_terminal_prints(tmp_path: Path, arguments: list[s
     assert [text for text in texts if text not in page] == []
 
 
-def test_a_failed_proof_is_open(tmp_path: Path) -> None:
+def test_a_failed_proof_comes_before_the_others(tmp_path: Path) -> None:
     proofs = [Result(f"raft {each.value}", "proof", each, details={"spec": "raft"}) for each in (Verdict.HOLDS, Verdict.UNKNOWN)]
     page = write(tmp_path / "page.html", *proofs).read_text()
-    assert '<details open><summary><span class="verdict unknown">' in page
-    assert '<details><summary><span class="verdict holds">' in page
+    assert page.index('class="problem is-unknown"') < page.index('class="labelled ok"') < page.index("raft holds")
 
 
 def test_a_missing_extra_is_reported_before_the_work(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -223,7 +222,7 @@ def test_an_incident_is_drawn_step_by_step(open_page: Callable, tmp_path: Path, 
     [result] = shops.explored(tmp_path, shops.UNPROTECTED, "--event", "upgrade", "--out", tmp_path, "--report", path)
     page, errors = open_page(path, scheme, width)
     assert [page.locator(each).count() for each in (".zone", ".node", ".pod.ready")] == [3, 3, 0]
-    assert "kind: PodDisruptionBudget" in page.inner_text(".incident pre")
+    assert "kind: PodDisruptionBudget" in page.inner_text(".patch pre")
     page.click(".steps button >> nth=0")
     assert [page.locator(each).count() for each in (".pod.ready", ".node.draining")] == [2, 0]
     page.keyboard.press("ArrowRight")
@@ -256,7 +255,7 @@ def test_an_incident_on_a_time_axis(open_page: Callable, tmp_path: Path, scheme:
     line = "I0101 00:00:{}.000000 1 leaderelection.go:1] {} lease kube-system/kcm: " + HOSTILE + "\n"
     (logs / "<b>a.log").write_text(line.format("00", "successfully acquired") + line.format(40, "failed to renew"))
     (logs / "b.log").write_text(line.format(30, "successfully acquired"))
-    done = CliRunner().invoke(cli, ["report", str(logs), "--out", str(tmp_path / "page.html")])
+    done = CliRunner().invoke(cli, ["report", "-v", str(logs), "--out", str(tmp_path / "page.html")])
     assert "00:00:40  <b>a does not give up Lease kcm until 10.0 s after b has acquired it" in done.output
     page, errors = open_page(tmp_path / "page.html", scheme, width)
     leader, former = (page.locator(f".band.is-{kind}").first.bounding_box()["width"] for kind in ("leader", "former"))
@@ -270,12 +269,13 @@ def test_an_incident_on_a_time_axis(open_page: Callable, tmp_path: Path, scheme:
 
 
 @pytest.mark.long
-def test_the_header_names_the_hazards(open_page: Callable, tmp_path: Path) -> None:
+def test_a_page_with_a_hazard_is_not_green(open_page: Callable, tmp_path: Path) -> None:
     run = recorded(tmp_path / "run", Event(action="step", actor="a", args={"sentence": "a is paused", "sends": []}))
     reached = {"id": "two_leaders", "sentence": "", "steps": ["a is paused"], "prevention": "", "replay": "", "run": str(run)}
     details = {"observable": [reached, {"id": "more_pods", "sentence": "", "steps": None}]}
     page, errors = open_page(write(tmp_path / "page.html", Result("a", "exploration", Verdict.HOLDS, details=details)))
-    assert " ".join(page.inner_text("header p").split()) == "reachable hazards: two_leaders"
+    assert page.inner_text("header p") == "passed with 1 hazard"
+    assert page.locator(".problem h2 > code").all_inner_texts() == ["two_leaders"]
     assert page.locator("header .holds, h2 .holds").count() == 0
     assert "sends" not in page.inner_text(".what")
     page.click(".what summary")
@@ -302,8 +302,8 @@ def test_facts_have_a_diagram(open_page: Callable, tmp_path: Path, wrapped: Call
 def test_an_incident_reads_in_the_order_of_time(open_page: Callable, tmp_path: Path) -> None:
     CliRunner().invoke(cli, ["report", str(EXAMPLES / "failover"), "--out", str(tmp_path / "page.html")])
     page, errors = open_page(tmp_path / "page.html")
-    evidence = [each.rpartition(": ")[2] for each in page.locator(".evidence li").all_inner_texts()]
-    assert evidence == ["kcm-1 is leader", "kcm-2 acquires the Lease", "kcm-1 steps down"]
+    times = [quote.split()[0] for quote in page.locator(".where pre").all_inner_texts()]
+    assert times == ["03:05:41", "03:04:34", "03:05:27"]  # The wrong line comes before its causes.
     assert page.locator(".band.is-former").last.inner_text() == "stale"
     assert page.locator(".band:not(.is-gap)").evaluate_all("all => all.every((each) => each.scrollWidth <= each.clientWidth)")
     page.click(".mark.is-hint >> nth=0")  # it has the time of another mark, which must not cover it
@@ -324,7 +324,7 @@ def test_the_table_of_tests_makes_no_page_wider(open_page: Callable, tmp_path: P
     row = dict.fromkeys(("tests", "hold", "hazards", "failed", "compared", "agree"), 1) | {"fault": "stale-restart"}
     result = Result("plan", "conform", Verdict.HOLDS, details={**details, "component": "scheduler", "table": [row]})
     page, errors = open_page(write(tmp_path / "page.html", result), width=380)
-    assert "stale-restart" in page.inner_text(".tests")
+    assert "stale-restart" in page.text_content(".diagnosis .table")
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
     assert errors == []
 
@@ -343,11 +343,10 @@ def open_command(open_page: Callable, folder: Path, *arguments: object, width: i
 @pytest.mark.long
 def test_a_failover_opens_with_its_sentences_and_has_a_state_for_each_step(open_page: Callable, tmp_path: Path) -> None:
     page, errors, printed = open_command(open_page, tmp_path, "explore", "failover-deleted-claim", "--jobs", 1, width=380)
-    assert page.inner_text("h2 + .hint") in printed
-    lead, _, statement = page.inner_text(".opening p").partition(": ")
-    assert (lead, statement in printed) == ("This hazard can happen", True)
-    assert page.locator(".opening + .drawn .sequence").count() == 1
-    assert page.inner_text(".finding .advice span") in printed.replace("`", "")
+    assert page.inner_text("header p").removesuffix(")") in printed
+    assert printed.startswith(f"HAZARD  {page.inner_text('.sentence')} [deleted_claim]")
+    assert page.locator("h2 + .drawn .sequence").count() == 1
+    assert page.inner_text(".fix p") in printed.replace("`", "")
     assert not re.search("resumed|final states|transitions", page.inner_text("body"))
     assert "data-web-1 being deleted" in " ".join(page.inner_text(".state [data-change=changed]").split())
     assert "deleted_claim" in page.inner_text(".reached >> nth=0")
@@ -392,7 +391,7 @@ def test_facts_show_the_log_that_lacks_an_entry(open_page: Callable, tmp_path: P
     facts += [("cb", {"fact": "vote", "term": 2, "vote": "c"}), ("c", {"fact": "role", "role": "leader"})]
     (tmp_path / "log").write_text("".join(json.dumps({"node": node, **fact}) + "\n" for nodes, fact in facts for node in nodes))
     page, errors, _ = open_command(open_page, tmp_path, "check", tmp_path / "log")
-    assert f"expected entry 2 of term 1, got {got}" in page.inner_text(".opening")
+    assert f"expected entry 2 of term 1, got {got}" in page.inner_text(".problem")
     assert [log.locator("i").count() for log in page.locator(".raft-log").all()] == [2, 2, len(terms)]
     assert errors == []
 
@@ -405,10 +404,10 @@ def test_the_bars_of_outages_agree_with_the_table(open_page: Callable, tmp_path:
     details |= {"failure": "upgrade!", "release": "1.36", "times": dict.fromkeys(SUBJECTS, times)}
     details["excesses"] = [{"property": "api-writes", "verdict": "unknown", "measures": ["api-writes"], "cause": "slow"}]
     page, errors = open_page(write(tmp_path / "page.html", Result("a", "failover", Verdict.UNKNOWN, details=details)))
-    assert page.locator("td.unknown, td.violated").all_inner_texts() == ["16 s (max 32 s), undecided"]
+    assert page.locator(".diagnosis td").all_inner_texts() == ["upgrade!", "16 s/unknown", *["16/32 s"] * 3]
     typical, bound = (page.locator(f".outages .{name}").first.bounding_box() for name in ("simulated", "possible"))
     assert (typical["x"], 2 * typical["width"]) == pytest.approx((bound["x"], bound["width"]), abs=2)
-    assert "16 s (max\xa032\xa0s)" in page.inner_text(".outages >> nth=0")
+    assert "scheduler\n16/32 s" in page.inner_text(".outages >> nth=0")
     assert "2 pauses, 26 s in all" in page.inner_text(".outages >> nth=1")
     assert errors == []
 
@@ -418,18 +417,20 @@ def test_the_theorem_needs_its_links_and_its_exceptions_are_not_green(tmp_path: 
     theorem = catalogue.load(catalogue.THEOREM)
     results = [Result(f"{link.name} link", "proof", verdict, details={"spec": link.name}) for link in list_links(theorem)]
     for name in EXCEPTIONS:
-        details = {"spec": theorem.name, "sentence": "", "properties": {name: "holds"}}
+        details = {"spec": theorem.name, "sentence": "", "graph": ["raft"], "properties": {name: "holds"}}
         results.append(Result(f"{theorem.name} {name}", "proof", Verdict.HOLDS, details=details))
     page = write(tmp_path / "page.html", *results).read_text()
-    assert (theorem.sentence in page) == (verdict is Verdict.HOLDS)
-    assert re.findall(r'"verdict unknown">exception</span> <b>(\w+)', page) == [*EXCEPTIONS]
+    assert (theorem.sentence.removesuffix(".") in page) == (verdict is Verdict.HOLDS)
+    assert re.findall(
+        r"<tr><td>end_to_end (\w+)", page.partition("exceptions, which can happen")[2].partition("</table>")[0]
+    ) == [*EXCEPTIONS]
 
 
 def test_a_comparison_has_its_differences(tmp_path: Path) -> None:
-    first = {"member": 1, "state": {}, "event": {}, "ours": {"term": 1}, "theirs": {"term": 2}}
+    first = {"member": 1, "state": {}, "event": {"type": "MsgVote"}, "ours": {"term": 1}, "theirs": {"term": 2}}
     details = {"node": "n", "differences": [{"count": 1, "others": [], "fields": ["term"], "first": first}]}
     page = write(tmp_path / "page.html", Result("a", "comparison", Verdict.VIOLATED, details=details)).read_text()
-    assert re.findall(r"<td[^>]*>(\w+)</td>", page) == ["term", "1", "2"]
+    assert re.search(r"term[^<]*\b1\b[^<]*\b2\b", page.partition('class="problem')[2].partition("</main>")[0])
 
 
 def run_elector(traits: str, only: str, out: Path) -> Result:
@@ -459,11 +460,12 @@ def test_an_elector_has_a_timeline(open_page: Callable, tmp_path: Path) -> None:
 def test_an_elector_without_a_finding_has_a_timeline(open_page: Callable, tmp_path: Path) -> None:
     result = run_elector("", "^(crash|renew)$", tmp_path)
     page, errors = open_page(write(tmp_path / "page.html", result), "dark", 380)
-    assert page.inner_text(".opening p").startswith("The elector keeps each checked guarantee")
+    assert page.inner_text(".ok p").startswith("the elector keeps each checked guarantee")
     assert page.locator(".chart .name").all_inner_texts() == ["driver-1", "driver-2", "Lease", "faults"]
     changes = [text.partition(" s: ")[2] for text in page.locator(".sentences li").all_inner_texts()]
     assert changes == ["driver-1 becomes leader", "driver-1 is killed", "driver-2 becomes leader"]
-    meanings = page.locator("td[data-head='what it means']").all_inner_texts()
+    page.click("summary:text-is('guarantees')")
+    meanings = page.locator(".note[open] td:last-child").all_inner_texts()
     assert {meaning[:1].isupper() for meaning in meanings} == {True}
     assert page.eval_on_selector(".table", "table => table.scrollWidth <= table.clientWidth")
     assert errors == []
@@ -476,51 +478,24 @@ def test_an_outage_ends_when_its_own_candidate_heals() -> None:
     assert [(band.what[-1], band.begin, band.end) for band in faults.bands] == [("a", 1, 5), ("b", 2, 3), ("b", 6, 9)]
 
 
-@pytest.mark.parametrize(
-    ("verdicts", "accepted", "sentence"),
-    [
-        (["holds"], None, "The cluster recovers from this failure"),
-        (["holds", "holds"], "known", "The cluster recovers from 1 of 2 failures, and you have accepted the rest"),
-        (["holds"], "known", "You have accepted each failure"),
-        (["violated", "unknown", "holds"], None, "The cluster does not withstand 1 of 3 failures"),
-        (["unknown", "holds"], None, "It is undecided whether the cluster withstands 1 of 2 failures"),
-    ],
-)
-def test_a_cluster_opens_with_the_count_of_its_failures(verdicts: list[str], accepted: str | None, sentence: str) -> None:
-    details = {name: [] for name in ("notes", "hazards", "assumptions_made", "not_modelled", "excesses")}
-    details |= {"failure": "lose cp-1", "release": "1.36", "times": {}}
-    results = [Result("a", "failover", Verdict(each), details=details) for each in verdicts]
-    results[0].details.accepted = accepted
-    assert present(results[0]).summarize_failures(results, results[0].verdict) == sentence
-
-
 @pytest.mark.long
-def test_the_bounds_of_a_search_are_a_table(open_page: Callable, tmp_path: Path) -> None:
+def test_the_bounds_of_a_search_are_in_words_until_their_note_is_opened(open_page: Callable, tmp_path: Path) -> None:
     details = {"settings": "fault=pause masters=3 faults=1 lag=4"}
     page, errors = open_page(write(tmp_path / "page.html", Result("a", "exploration", Verdict.HOLDS, details=details)))
-    assert [row.all_inner_texts() for row in (each.locator("td") for each in page.locator("tr:has(td)").all())] == [
-        ["control-plane nodes", "3", "--set masters=N"],
-        ["faults", "1", "--set faults=N"],
-        ["outdated objects in a stale cache", "4", "--set lag=N"],
-    ]
+    assert "3 control-plane nodes; at most 1 fault" in page.inner_text(".scope")
     assert not re.search(r"\w=\d", page.inner_text("body"))
+    page.click("summary:text-is('bounds')")
+    assert re.findall(r"\w+=\d", page.inner_text("body")) == ["masters=3", "faults=1", "lag=4"]
     assert errors == []
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(
-    ("message", "shown", "rest"),
-    [
-        ("a pod stays pending", "A pod stays pending.", []),
-        ("web-1 stays pending", "The check fails: web-1 stays pending.", []),
-        ("a believes that it leads", "The check fails: a believes that it leads.", []),
-        ('the log has "No. Never". It ends at a/b', 'The log has "No. Never".', ["It ends at a/b"]),
-    ],
-)
-def test_a_page_opens_with_one_sentence(open_page: Callable, tmp_path: Path, message: str, shown: str, rest: list[str]) -> None:
-    page, errors = open_page(write(tmp_path / "page.html", Result("a", "check", Verdict.VIOLATED, "kept", message)))
-    assert (page.inner_text(".opening p"), page.inner_text(".opening > code")) == (shown, "kept")
-    assert page.locator("p.message").all_inner_texts() == rest
+def test_a_page_opens_with_the_verdict_and_tells_a_problem_once(open_page: Callable, tmp_path: Path) -> None:
+    results = [Result("a", "exploration", Verdict.VIOLATED, "kept", "web-1 stays pending")] * 3
+    page, errors = open_page(write(tmp_path / "page.html", *results))
+    assert page.inner_text("header p").startswith("FAILED: 1 problem")
+    assert page.inner_text(".problem h2") == "violated web-1 stays pending kept"
+    assert page.inner_text("body").count("stays pending") == 1
     assert errors == []
 
 
@@ -556,8 +531,9 @@ def test_servers_and_stores_have_a_table_and_a_block_for_each_finding(open_page:
     details = servers, StoreDetails(None, "/", [], needs)
     results = [Result("a", "conform", Verdict.VIOLATED, "kept", f"`{HOSTILE}`", details=each) for each in details]
     page, errors = open_page(write(tmp_path / "page.html", *results), width=380)
-    assert page.inner_text("nav .opening") == "2 of 2 results need your attention."
-    assert page.locator(".opening + .table td .verdict").all_inner_texts() == ["violated"] * 2
-    assert [page.locator(each).count() for each in (".finding", ".request.to-right", ".request.to-left", "pre")] == [2, 1, 1, 0]
+    assert page.inner_text("header p") == "FAILED: 2 problems (0 of 2 checks passed)"
+    assert page.locator("td:first-child").all_text_contents().count("violated") == 2
+    parts = ".problem", ".request.to-right", ".request.to-left", "pre:visible"
+    assert [page.locator(each).count() for each in parts] == [2, 1, 1, 0]
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
     assert (errors, page.evaluate("window.hostile")) == ([], None)
