@@ -20,11 +20,13 @@ from kubeproof.conformance.run.verdict import Verdict
 class StorePresenter(Presenter[StoreDetails]):
     """The tests of a store."""
 
-    def _select_needs(self, verdict: str) -> list[StoreNeed]:
-        return [need for need in self.details.needs if need.required and need.verdict == verdict]
+    @property
+    def _required(self) -> list[StoreNeed]:
+        return [need for need in self.details.needs if need.required]
 
     def list_problems(self) -> Iterator[Problem]:
-        problems = [*map(_describe_unmet, self._select_needs(Verdict.VIOLATED)), *self._describe_undecided()]
+        problems = [_describe_unmet(need) for need in self._required if need.verdict == Verdict.VIOLATED]
+        problems += self._describe_undecided()
         yield from problems or super().list_problems()
         if self.details.leftover:
             sentence = f"keys may be left under {self.details.prefix}"
@@ -32,8 +34,9 @@ class StorePresenter(Presenter[StoreDetails]):
 
     def _describe_undecided(self) -> Iterator[Problem]:
         causes: dict[str, list[str]] = {}
-        for need in self._select_needs(Verdict.UNKNOWN):
-            causes.setdefault(need.message, []).append(need.id)
+        for need in self._required:
+            if need.verdict == Verdict.UNKNOWN:
+                causes.setdefault(need.message, []).append(need.id)
         for cause, ids in causes.items():
             sentence = "a need of Kubernetes is undecided" if len(ids) == 1 else f"{len(ids)} needs of Kubernetes are undecided"
             yield Problem(Heading.UNKNOWN, sentence, tuple(ids), why=(cause,), fixes=self.list_gap_fixes())
@@ -44,17 +47,17 @@ class StorePresenter(Presenter[StoreDetails]):
         return ""
 
     def list_passed(self) -> Iterator[str]:
-        if met := self._select_needs(Verdict.HOLDS):
-            yield f"{self.result.subject} meets these needs of Kubernetes: {', '.join(need.id for need in met)}"
+        if met := [need.id for need in self._required if need.verdict == Verdict.HOLDS]:
+            yield f"{self.result.subject} meets these needs of Kubernetes: {', '.join(met)}"
 
     def list_scope(self) -> Iterator[str]:
-        yield from (f"{need.id} is ignored: {need.message}" for need in self._select_needs("ignored"))
+        yield from (f"{need.id} is ignored: {need.message}" for need in self._required if need.verdict == "ignored")
         if self.details.needs:
             yield "one endpoint was tested, without faults"
 
     def list_notes(self) -> Iterator[Note]:
         needs = self.details.needs
-        if rows := [(need.verdict, need.id, _state_reason(need)) for need in needs if need.required]:
+        if rows := [(need.verdict, need.id, _state_reason(need)) for need in self._required]:
             yield Note("all needs", table=make_table([("verdict", "need", "what breaks without it"), *rows]))
         if others := [need for need in needs if not need.required and need.verdict != Verdict.HOLDS]:
             heads = "verdict", "differs from etcd", "what the store did", "why it does not matter"
