@@ -146,7 +146,8 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         if self.result.verdict is Verdict.VIOLATED and details.as_expected is False and is_built_in(details):
             yield f"the scenario expects {self._name_expectation()}, so this result is unexpected"
         if not details.counterexample:
-            yield summarize_bounds(list_settings(details), has_sizes=not details.searches)
+            if bounds := summarize_bounds(list_settings(details), has_sizes=not details.searches):
+                yield bounds
             yield from format_sizes(details)
             return
         if details.needs_all_steps and details.bounds:
