@@ -202,7 +202,9 @@ def read_inputs(
     has_workloads = any(find_pod_template(found.value) for found in new)
     if needs_workload and not has_workloads:
         raise _explain_no_workload(str(paths[0]), new, decoder, expansion.left_out, accepted)
-    assumptions = [*decoder.remarks.values(), *[f"{found.owner} is explored as {found.ref}" for found in expansion.stand_ins]]
+    warned = {key for key, slip in decoder.slips.items() for found in new if found.origin == slip.origin and not found.is_saved}
+    assumptions = [text for key, text in decoder.remarks.items() if key not in warned]
+    assumptions += [f"{found.owner} is explored as {found.ref}" for found in expansion.stand_ins]
     has_nodes = any(found.kind.name == "Node" for found in (*new, *old))
     if has_nodes and any(nodes):
         if nodes.number:
@@ -264,7 +266,7 @@ def read_inputs(
     current = review(versions[0] if deployed else None, versions[1], deployer, decoder, is_external, unscaled)
     former = review(versions[0], versions[0], deployer, decoder, is_external, formerly_unscaled)
     assumptions += current.assumptions
-    slips = [*_select_slips(find_slips(versions[1], objects), current, is_external)]
+    slips = [*_select_slips(find_slips(versions[1], objects, decoder), current, is_external)]
     if left_out or not has_workloads:  # A selector may be meant for the pods that are not explored.
         slips = [slip._replace(effect=Effect.REMARK) for slip in slips]
     written = {ref: manifest.value for ref, manifest in decoder.given}
@@ -284,7 +286,10 @@ def read_inputs(
         notes=tuple(f"{found.ref} {text}" for found, text in find_strategy_conflicts(*versions)),
         deployer=deployer,
         risks=(*current.risks, *replaced, *slips),
-        inherited={*[risk.key for risk in (*former.risks, *find_slips(versions[0], old))], *(written.keys() - changed)},
+        inherited={
+            *[risk.key for risk in (*former.risks, *find_slips(versions[0], old, old_decoder))],
+            *(written.keys() - changed),
+        },
         has_invented_nodes=not has_nodes,
         cluster_assumption=sentences[0] if sentences else "",
         node_size=nodes.size,

@@ -13,7 +13,7 @@ from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.citing import Keys
 from kubeproof.conformance.manifests.resolving import AUTOSCALER, find_naming_paths
 from kubeproof.conformance.manifests.risks import NAMES_RESOLVE, Effect, Risk, locate
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
@@ -25,7 +25,7 @@ SIMILARITY_MIN = 0.85
 TOPOLOGY_KEYS = (HOSTNAME, ZONE, "topology.kubernetes.io/region")
 
 
-def find_slips(version: AppVersion, objects: Sequence[Found]) -> Iterator[Risk]:
+def find_slips(version: AppVersion, objects: Sequence[Found], decoder: Decoder) -> Iterator[Risk]:
     """Yield the slips of a version. `objects` also has those that stay in the cluster."""
     labels: dict[str, list[Mapping[str, str]]] = {}
     for found in objects:
@@ -35,6 +35,9 @@ def find_slips(version: AppVersion, objects: Sequence[Found]) -> Iterator[Risk]:
     for found in version.objects:
         if found.is_saved:
             continue
+        yield from (
+            _warn(found, slip.keys, slip.problem, slip.fix) for slip in decoder.slips.values() if slip.origin == found.origin
+        )
         if found.kind.name in ("Service", "PodDisruptionBudget"):
             yield from _check_selector(found, labels.get(found.ref.namespace, []))
         if found.kind.name == "Service":
@@ -124,4 +127,6 @@ def _find_similar(name: str, known: Iterable[str]) -> str:
 
 def _warn(found: Found, keys: Keys, text: str, fix: str, target: Ref | None = None) -> Risk:
     location = locate(found.origin, *keys)
-    return Risk(found.ref, location, text, ("slip", keys[-1]), Effect.WARNING, target=target, accepted_as=NAMES_RESOLVE, fix=fix)
+    return Risk(
+        found.ref, location, text, ("slip", *keys[-1:]), Effect.WARNING, target=target, accepted_as=NAMES_RESOLVE, fix=fix
+    )

@@ -63,8 +63,8 @@ class ManifestsPresenter(Presenter[Details]):
             *[problems.describe_cause(cause, is_named=is_named) for cause in causes],
             *presenters[0].describe_obstacles(results, is_named=is_named),
             *problems.describe_hazards(results),
-            *problems.describe_warnings(find_warnings(results)),
         ]
+        found = problems.add_warnings(found, find_warnings(results))
         comparison = tuple(text.state_comparison(results))
         is_only_compared = not found and all(isinstance(result.details, BaseDetails) for result in results)
         return Diagnosis(

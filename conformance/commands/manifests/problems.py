@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shlex
 from collections.abc import Collection, Iterator, Sequence
+from pathlib import PurePath
 
 from msgspec import structs
 
@@ -33,7 +34,7 @@ def are_hazards(violated: Collection[str]) -> bool:
 
 
 def describe_cause(cause: Cause, *, is_named: bool) -> Problem:
-    """Return the problem of one cause. If `is_named`, it names its application, unless that is the file that it cites."""
+    """Return the problem of one cause. If `is_named`, it names its application, unless the cited files tell that."""
     first = cause.first
     violation = first.violation
     ids = tuple(dict.fromkeys(each.property for each in cause.violations))
@@ -41,13 +42,15 @@ def describe_cause(cause: Cause, *, is_named: bool) -> Problem:
     sentence = first.brief.sentence
     why = [*first.brief.why]
     circumstances = []
-    if violation.steps and first.event != "install":  # What goes wrong from the start depends on no event.
+    is_named_by_sentence = (violation.property, *cause.events) in (("rollout_ends", "rollout"), ("drain_ends", "drain"))
+    # What goes wrong from the start depends on no event.
+    if violation.steps and first.event != "install" and not is_named_by_sentence:
         during = f"during {name_occasions(cause.events)}"
         if len(f"{sentence} {during}{', '.join(ids)}") <= HEADLINE_LENGTH_MAX and len(cause.events) == 1:
             sentence += f" {during}"
         else:
             circumstances.append(during)
-    if is_named and first.result.subject not in (".", *[place.file for place in places]):
+    if is_named and not _is_evident(first.result.subject, places):
         circumstances.append(f"in {name_application(first.result.subject)}")
     if circumstances:
         why.append(", ".join(circumstances))
@@ -67,6 +70,10 @@ def describe_cause(cause: Cause, *, is_named: bool) -> Problem:
         replay=f"kubeproof replay {shlex.quote(violation.counterexample)}" if violation.counterexample else "",
         notes=(Note("details", tuple(dict.fromkeys(_list_details(cause)))),),
     )
+
+
+def _is_evident(subject: str, places: Sequence[Place]) -> bool:
+    return subject == "." or any(PurePath(place.file).is_relative_to(subject) for place in places)
 
 
 def _find_line(symptoms: Sequence[Symptom]) -> Place | None:
@@ -143,10 +150,13 @@ def add_extent(problem: Problem, obstacle: Obstacle, *, is_named: bool) -> Probl
     """Return the problem of an obstacle with the events and applications that it concerns."""
     subjects = [result.subject for result in obstacle.results]
     extent = [join_with_and(obstacle.events)] if obstacle.events else []
-    if is_named and {*subjects} - {".", *[place.file for place in problem.places]}:
+    if is_named and not all(_is_evident(subject, problem.places) for subject in subjects):
         extent.append(name_applications(subjects))
-    why = [f"this leaves {' of '.join(extent)} undecided"] if extent else []
-    return structs.replace(problem, why=(*problem.why, *why))
+    if not extent:
+        return problem
+    if problem.heading is Heading.UNKNOWN and len(obstacle.results) == 1:
+        return structs.replace(problem, sentence=f"{' of '.join(extent)}: {problem.sentence}")
+    return structs.replace(problem, why=(*problem.why, f"this leaves {' of '.join(extent)} undecided"))
 
 
 def describe_hazards(results: Sequence[Result]) -> Iterator[Problem]:
@@ -167,13 +177,18 @@ def describe_hazards(results: Sequence[Result]) -> Iterator[Problem]:
         )
 
 
-def describe_warnings(warnings: Sequence[ManifestWarning]) -> Iterator[Problem]:
-    """Yield a problem for each warning."""
-    for number, warning in enumerate(warnings):
-        yield Problem(
-            Heading.WARNING,
-            warning.what,
-            places=(Place("", warning.file, warning.line, warning.source, warning.quote),) if warning.file else (),
-            fixes=make_fixes(warning.advice or ""),
-            is_similar=number >= WARNINGS_MAX,
-        )
+def add_warnings(problems: Sequence[Problem], warnings: Sequence[ManifestWarning]) -> list[Problem]:
+    """Return the problems with one for each warning. One about the very field of a problem only helps to explain that."""
+    found = [*problems]
+    positions = {structs.replace(each.places[0], what=""): number for number, each in enumerate(problems) if each.places}
+    for warning in warnings:
+        place = Place("", warning.file, warning.line, warning.source, warning.quote)
+        fixes = make_fixes(warning.advice or "")
+        if place.quote and place in positions:
+            problem = found[positions[place]]
+            found[positions[place]] = structs.replace(problem, why=(*problem.why, warning.what), fixes=(*fixes, *problem.fixes))
+        else:
+            places = (place,) if place.file else ()
+            is_similar = len(found) - len(problems) >= WARNINGS_MAX
+            found.append(Problem(Heading.WARNING, warning.what, places=places, fixes=fixes, is_similar=is_similar))
+    return found

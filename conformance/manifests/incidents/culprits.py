@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.manifests.causes import Cause, Reason
 from kubeproof.conformance.manifests.citing import Keys, WrittenField
+from kubeproof.conformance.manifests.events import applies_change
 from kubeproof.conformance.manifests.incidents.narratives import INSTALL
 from kubeproof.conformance.manifests.incidents.remedies import BUDGET
 from kubeproof.conformance.manifests.incidents.selectors import find_selected
@@ -129,7 +130,7 @@ class _Suspects:
     def _list_for_outage(self) -> Iterator[Culprit]:
         workloads = self._workloads
         verbs = {write.verb for step in self._example.steps if step.stage != INSTALL for write in step.writes}
-        if "apply" in verbs:
+        if applies_change(self._example.event):
             yield from self._find_changed(self._subject, "selector")
         if "preempt" in verbs:
             yield from self._find(workloads, "priorityClassName")

@@ -2,7 +2,6 @@
 
 import re
 import sys
-from collections import Counter
 from dataclasses import replace
 from pathlib import Path
 
@@ -11,16 +10,15 @@ import yaml
 from msgspec import structs
 
 from kubeproof.conformance.cli.init import EXAMPLES
-from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_hazards, format_manifests_result
+from kubeproof.conformance.commands.manifests.presenter import ManifestsPresenter
 from kubeproof.conformance.commands.manifests.wording import CLAIMS
-from kubeproof.conformance.commands.verify.summary import format_total
 from kubeproof.conformance.manifests.checking import check_applications
 from kubeproof.conformance.manifests.incidents.narratives import narrate_step
 from kubeproof.conformance.manifests.outcomes import Placement, Step, Write
 from kubeproof.conformance.manifests.properties import PROPERTIES
 from kubeproof.conformance.manifests.settings import Settings, spell_option
 from kubeproof.conformance.manifests.wiring import WIRING
-from kubeproof.conformance.report.lines import drop_repetitions, select_brief
+from kubeproof.conformance.report.together import diagnose_all, format_plain_text
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.manifests import AcceptedViolation, BaseDetails
 from kubeproof.conformance.run.limits import Limits
@@ -34,6 +32,7 @@ from tests.conformance.manifests.incidents import shops
 
 DOCS = Path(__file__).parents[3] / "docs"
 API = str(DOCS / "tutorial/api.yaml")
+INSTALLED = "no pod stays Pending and no controller is stuck in a loop"
 JOB = """
 apiVersion: batch/v1
 kind: Job
@@ -42,20 +41,24 @@ spec: {template: {spec: {restartPolicy: Never, containers: [{name: main, image: 
 """
 
 
+def diagnose(*results):
+    return diagnose_all([*map(ManifestsPresenter, results)])
+
+
 def test_each_property_of_the_search_has_words():
     assert CLAIMS.keys() >= {*PROPERTIES, *WIRING}
 
 
 def test_an_event_that_holds_says_what_that_means():
     text = run(["manifests", API, "--event", "install", "--jobs", "1"]).stdout
-    assert text.splitlines()[1].strip() == "during the installation: no pod stays Pending; no controller is stuck in a loop"
-    assert "next:" not in text
+    assert text.splitlines()[0] == f"HOLDS  Deployment api: install ({INSTALLED})"
+    assert "fix:" not in text
 
 
 def test_a_pending_pod_has_only_the_reason_why_no_node_fits():
     text = run(["manifests", API, "--event", "rollout", "--nodes", "3", "--no-suggestions", "--jobs", "1"]).stdout
     assert "is Pending: 0/3 nodes are available: 3 node(s) didn't match pod anti-affinity rules\n" in text
-    assert "next: to get a tested fix, run it again without --no-suggestions\n" in text
+    assert "fix:  run it without --no-suggestions for a tested fix\n" in text
 
 
 def test_an_immutable_template_is_not_quoted(tmp_path):
@@ -69,8 +72,7 @@ def test_verify_names_what_has_passed(tmp_path):
     (tmp_path / "api.yaml").write_text(Path(API).read_text())
     (tmp_path / "kubeproof.toml").write_text('manifests = { files = ".", events = ["install", "drain"] }')
     text = run(["verify", "--jobs", "1"], tmp_path).stdout
-    claims = "no pod stays Pending; no controller is stuck in a loop; drains finish"
-    assert text.splitlines()[1].strip() == f"passed for this folder: install and drain ({claims})"
+    assert text.splitlines()[0] == f"HOLDS  Deployment api: install, drain (drains finish, {INSTALLED})"
 
 
 @pytest.mark.parametrize(
@@ -109,14 +111,15 @@ def test_a_release_needs_a_configuration(tmp_path, flags, advice):
 
 def test_the_comparison_with_the_base_is_no_passed_check():
     compared = decide(Account(["compared_with_base"])).make_summary("--base", "manifests", BaseDetails(1, 1, []))
-    assert format_total([Result(".", "manifests", Verdict.INVALID), compared]) == "0 of 1 check passed, 1 invalid"
+    diagnosis = diagnose(Result(".", "manifests", Verdict.INVALID), compared)
+    assert (diagnosis.passed, diagnosis.scope[0]) == ((), "1 of 1 changed application checked")
 
 
 def test_schedule_names_the_pending_pod_and_no_devices():
     cluster = DOCS / "findings/kube-scheduler-nomination-kept.yaml"
     text = run(["schedule", "--cluster", str(cluster), "--pod", "web", "-v"]).stdout
-    assert "pod default/web stays Pending: " in text
-    assert "the scheduler says: 0/1 nodes are available: 1 Insufficient cpu. preemption: 0/1 " in text
+    assert "pod default/web fits on no node, and stays Pending" in text
+    assert "the pod's Event:\n  0/1 nodes are available: 1 Insufficient cpu. preemption: 0/1 " in text
 
 
 def test_an_event_has_not_passed_if_only_its_rendering_has(tmp_path, monkeypatch):
@@ -128,11 +131,9 @@ def test_an_event_has_not_passed_if_only_its_rendering_has(tmp_path, monkeypatch
     Path("api.yaml").write_text(Path(API).read_text().replace("api:1.0", "api:1.1"))
     Path("cache.yaml").write_text("{apiVersion: example.com/v1, kind: Cache, metadata: {name: a}, spec: {replicas: 2}}")
     text = run(["verify", "--base", "HEAD", "--jobs", "1"]).stdout
-    assert "passed for this folder: only that the manifests can be rendered\n" in text
+    assert text.splitlines()[0].endswith("this folder: only that the manifests can be rendered, not what happens to pods")
     assert text.count("Cache a is not modelled") == 1
-    assert "not checked: what happens to pods" in text.splitlines()[0]
-    assert "\n2 of 2 checks passed (2 only for the manifests themselves, not for what happens to pods)\n" in text
-    assert "\nCOMPARED  with the base  (1 of 1 " in run(["verify", "--base", "HEAD", "--jobs", "1", "-v"]).stdout
+    assert "1 of 1 changed application checked" in text
 
 
 @pytest.fixture(scope="module")
@@ -141,71 +142,63 @@ def installed():
     return check_applications(Settings(files=[API], events=["install"]), Limits(), (), ())[0]
 
 
-def accept_available(result, reason, why_unchecked):
-    accepted = [AcceptedViolation("available", "Service api", "Service api has no ready pod", reason)]
-    details = structs.replace(result.details, accepted_violations=accepted, not_judged={"available": why_unchecked})
-    return replace(result, details=details)
-
-
 def test_an_accepted_violation_hides_no_other_reason_for_a_missing_verdict(installed):
     other = "it fails for Deployment db, which is only roughly modelled"
-    assert f"  - that Services keep a ready pod (available): {other}" in format_closing_notes(
-        [accept_available(installed, "known", other)]
+    accepted = [AcceptedViolation("available", "Service api", "Service api has no ready pod", "known")]
+    details = structs.replace(installed.details, accepted_violations=accepted, not_judged={"available": other})
+    assert (
+        f"not checked: that Services keep a ready pod (available): {other}" in diagnose(replace(installed, details=details)).scope
     )
-    assert "Not checked:" not in format_closing_notes([accept_available(installed, "known", "its violation is accepted: known")])
 
 
-def test_an_accepted_violation_precedes_what_holds_and_has_its_reason_once(installed):
-    result = accept_available(installed, "known", "its violation is accepted: known")
-    assert [line.strip() for line in format_manifests_result(result, causes=[])[1:]] == [
-        "this can happen, but is accepted: Service api has no ready pod",
-        "apart from that, during the installation: no pod stays Pending; no controller is stuck in a loop",
-    ]
-    assert "  - available: Service api has no ready pod (known)" in format_closing_notes([result])
-    assert format_manifests_result(result)[-1].strip() == "accepted: available: Service api has no ready pod (known)"
+def test_an_accepted_violation_limits_what_holds_and_has_its_reason_once(tmp_path):
+    workload = shops.workload()
+    workload["metadata"]["annotations"] = {"kubeproof.io/accept": "available: a preview"}
+    [result] = shops.explored(tmp_path, [workload, shops.service()], "--event", "upgrade")
+    diagnosis = result["diagnosis"]
+    assert diagnosis["passed"][0].startswith("Deployment web: upgrade, apart from the accepted violations")
+    assert diagnosis["scope"][0] == "accepted: Service web has no ready pod [available]: a preview"
+    assert str(diagnosis).count("a preview") == 1
 
 
 def test_a_passed_failover_names_its_fault_once(tmp_path):
     for name in ("cluster.yaml", "chart.yaml"):
         (tmp_path / name).write_text((EXAMPLES / name).read_text())
     (tmp_path / "kubeproof.toml").write_text('failover = ["cluster.yaml"]')
-    assert "passed: cluster.yaml: lose worker-1: the cluster recovers within your limits\n" in run(["verify"], tmp_path).stdout
+    assert 'ok:     the cluster recovers from "lose worker-1" in time\n' in run(["verify"], tmp_path).stdout
 
 
 def test_passed_timers_are_named_in_words(tmp_path):
     (tmp_path / "kubeproof.toml").write_text('failover_time = [{lease = "30s"}]')
-    assert "passed: lease duration 30 s, renew deadline 10 s, retry period 2 s: " in run(["verify"], tmp_path).stdout
+    assert "passed (lease duration 30 s, renew deadline 10 s, retry period 2 s, " in run(["verify"], tmp_path).stdout
 
 
 def test_an_error_without_steps_has_a_fix(tmp_path):
     (tmp_path / "job.yaml").write_text(JOB)
-    lines = run(["manifests", "job.yaml", "--event", "install", "--jobs", "1"], tmp_path).stdout.splitlines()
-    assert "containers_created: Job migrate: " in lines[1]
-    assert lines[3].strip().startswith("fix: write the image as [REGISTRY/]NAME[:TAG][@DIGEST]")
-    assert "  - that no pod stays Pending (pods_placed): Job migrate must be fixed first" in lines
+    lines = run(["manifests", "job.yaml", "-v", "--event", "install", "--jobs", "1"], tmp_path).stdout.splitlines()
+    assert lines[0] == "VIOLATED  a container of Job migrate cannot start [containers_created]"
+    assert lines[3].startswith("  fix:  write the image as [REGISTRY/]NAME[:TAG][@DIGEST]")
+    assert "  not checked: that no pod stays Pending (pods_placed): Job migrate must be fixed first" in lines
 
 
 def test_the_example_of_the_readme_fits_a_screen():
     done = run(["manifests", str(EXAMPLES / "chart.yaml"), "--nodes", "3", "--event", "rollout", "--jobs", "1"])
     assert len(done.stdout.splitlines()) <= 24
-    assert "-v also prints: 1 note, " in done.stdout
-    assert done.stdout.endswith("\n      maxUnavailable: 1\n"), "users paste this into a manifest in block style"
+    assert "\n      maxUnavailable: 1\n\n# FAILED: 1 problem " in done.stdout, "users paste this into a manifest in block style"
     patch = yaml.safe_load(done.stdout.partition("\n---\n")[2])
     assert patch["spec"] == {"strategy": {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}}
 
 
 def test_only_assumptions_about_the_input_are_printed_by_default(installed):
-    lines = format_closing_notes([installed])
-    omitted = Counter()
-    [assumption] = select_brief(lines, omitted)
-    assert assumption.startswith("Assumption: the cluster has 6 nodes in 3 zones (each zone has a spare one)")
-    assert omitted["more assumption"] == sum(line.startswith("  - ") for line in lines) - 1
+    diagnosis = diagnose(installed)
+    assert diagnosis.scope == ("assumed: 6 nodes in 3 zones, each with ample capacity",)
+    assert [*diagnosis.notes[-1].lines] == installed.details.assumptions_made
 
 
 def test_what_holds_has_more_than_two_assumptions_about_the_input(installed):
     own = [f"the cluster has Secret s{number}" for number in range(5)]
-    result = replace(installed, details=structs.replace(installed.details, assumptions_made=own, assumptions_of_search=[]))
-    assert [*select_brief(format_closing_notes([result]), Counter())] == ["Assumptions:", *[f"  - {text}" for text in own]]
+    result = replace(installed, details=structs.replace(installed.details, main_assumptions=own))
+    assert [*diagnose(result).scope] == [f"assumed: {text}" for text in own]
 
 
 @pytest.mark.parametrize(
@@ -226,22 +219,22 @@ def test_a_rejected_secret_has_its_own_problem_and_no_value(tmp_path, fields, pr
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "db"}} | fields
     file = shops.saved(tmp_path, [shops.workload(), secret])
     [result] = check_applications(Settings(files=[str(file)], events=["install"]), Limits(), (), ())
-    text = "\n".join(format_manifests_result(result))
+    text = format_plain_text([ManifestsPresenter(result)], is_verbose=True)
     assert f"Secret db: it cannot be applied: {problem}" in text
     assert "918273" not in text
 
 
 def test_what_decides_a_verdict_is_printed_by_default():
     results = check_applications(Settings(files=[str(EXAMPLES / "chart.yaml")], events=["zone_loss"]), Limits(), (), ())
-    assert "all nodes count as equally loaded" in "\n".join(select_brief(format_closing_notes(results), Counter()))
+    assert "equally loaded nodes" in diagnose(*results).scope[0]
     [result] = check_applications(Settings(files=[str(DOCS / "tutorial/wiki.yaml")], events=["install"]), Limits(), (), ())
     assert [text for text in result.details.assumptions_made if text.startswith("A claim ")]
     assert not [text for text in result.details.assumptions_of_search if text.startswith("A claim ")]
 
 
 def test_what_holds_for_several_applications_is_said_once(installed):
-    lines = [line for name in "ab" for line in format_manifests_result(replace(installed, subject=name), is_named=True)]
-    assert [line.split()[0] for line in drop_repetitions(lines, set())] == ["HOLDS", "during", "HOLDS"]
+    diagnosis = diagnose(*[replace(installed, subject=name) for name in "ab"])
+    assert diagnosis.passed == (f"Deployment api in a and b: install ({INSTALLED})",)
 
 
 def test_a_note_counts_most_of_the_workloads_that_share_it(tmp_path):
@@ -253,7 +246,7 @@ def test_a_note_counts_most_of_the_workloads_that_share_it(tmp_path):
 
 def test_a_summary_says_what_each_hazard_of_a_failover_is(installed):
     result = replace(installed, details=structs.replace(installed.details, hazards={"more_pods": ["Deployment api"]}))
-    assert re.fullmatch(r"  - more_pods: There .+ \(Deployment api\)", format_hazards([result])[-1])
+    assert re.fullmatch(r"more_pods: There .+ \(Deployment api\)", diagnose(result).problems[0].why[0])
 
 
 def test_a_rejected_eviction_says_why_the_budget_is_in_the_way():
@@ -293,7 +286,7 @@ def test_an_uncounted_outage_names_the_webhook_that_fails_closed(tmp_path, polic
 def test_an_invariant_of_the_command_line_is_quoted(tmp_path):
     words = ["manifests", API, "--nodes", "3", "--event", "install", "--no-suggestions", "--jobs", "1"]
     text = run([*words, "--always", 'none=objects("pods").size() == 0'], tmp_path).stdout
-    assert 'invariant none: objects("pods").size() == 0 (given with --always)\n' in text
+    assert '--always: invariant none: objects("pods").size() == 0\n' in text
 
 
 def test_a_concealed_complaint_says_why_it_is_cut():

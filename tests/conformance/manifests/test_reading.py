@@ -127,7 +127,7 @@ def test_fields_keep_their_lines(read, text):
             WEB.replace("labels: {app: web", "labels: {app: db"),
             "a.yaml:11: Deployment web: spec.template.metadata.labels: Invalid",
         ),
-        (WEB.replace("image: web", "image: web\n\tx"), "a.yaml:16: expected JSON or YAML"),
+        (WEB.replace("image: web", "image: web\n\tx"), "a.yaml:16: expected spaces in the indentation, got a tab"),
         (WEB + BUDGET, "a.yaml:17: kind: expected this field once: is --- missing"),
         (f"{WEB}---\n{WEB.replace('2', '3')}", "a.yaml:17: Deployment web: expected this object once, but a.yaml:1 has"),
         (
@@ -155,9 +155,7 @@ def test_bad_input_is_one_line_with_its_place(read, text, message):
 @pytest.mark.parametrize(
     ("text", "said"),
     [
-        (BOTH.replace("{matchLabels: {app: web}}", "{matchLabels: {app: wbe}}"), "PodDisruptionBudget web selects no pod"),
         (FORMS["a removed version"], "since Kubernetes 1.25 a cluster rejects policy/v1beta1"),
-        (WEB + "  replicas: 3\n", 'a.yaml:16: Deployment web has the field "replicas" twice'),
         (WEB + APART % "kubernetes.io/hostnme", "no node has the topologyKey kubernetes.io/hostnme"),
         (WEB + "      priorityClassName: high\n", "PriorityClass high exists"),
         (WEB + "      volumes: [{name: a, persistentVolumeClaim: {claimName: a}}]\n", "Claim a exists, and is ReadWriteMany"),
@@ -166,6 +164,14 @@ def test_bad_input_is_one_line_with_its_place(read, text, message):
 )
 def test_what_is_assumed_is_said(read, text, said):
     assert said in "\n".join(read(text).assumptions)
+
+
+def test_a_repeated_field_is_a_warning_and_no_assumption(read):
+    inputs = read(WEB + "  replicas: 3\n")
+    [risk] = inputs.risks
+    assert risk.effect.name == "WARNING"
+    assert str(risk).startswith('a.yaml:16: Deployment web: it has the field "replicas" twice')
+    assert inputs.assumptions == (inputs.cluster_assumption,)
 
 
 def test_unknown_fields_may_be_ignored(read):

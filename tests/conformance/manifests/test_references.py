@@ -35,9 +35,12 @@ def test_the_evidence_decides_what_a_name_outside_the_input_means(kind):
     assert decide([provided, bad], [provided, good], only_new=True).verdict == "violated"
     assert decide([provided, declared], [provided, good]).verdict == "holds"
     assert f"{kind} data2 may not exist" in decide([bad], [web()], only_new=True).details.warnings[0].what
-    for inputs in (read_versions([provided, bad]), read_versions([bad], [bad])):
+    for inputs in (read_versions([bad]), read_versions([bad], [bad])):
         assert (inputs.risks, inputs.change.missing) == ((), ())
         assert f"{kind} data2" in " ".join(inputs.assumptions)
+    misspelt = read_versions([provided, bad])
+    assert misspelt.change.missing == ()
+    assert [risk.effect.name for risk in misspelt.risks] == ([] if kind.endswith(("Class", "Claim")) else ["WARNING"])
 
 
 @pytest.mark.parametrize(("key", "verdict"), [("mode", "holds"), ("other", "violated")])

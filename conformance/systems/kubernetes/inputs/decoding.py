@@ -14,8 +14,8 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.inputs import versions
-from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED, Origin
-from kubeproof.conformance.systems.kubernetes.inputs.fields import find_unknown_fields, parse_field_path
+from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED, Key, Origin
+from kubeproof.conformance.systems.kubernetes.inputs.fields import find_unknown_fields, parse_field_path, walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.objects.confidential import DATA, find_confidential
@@ -44,6 +44,15 @@ DECISIVE = (
     *("csidrivers", "csinodes", "csistoragecapacities"),
 )
 """The resources that decide where and when pods run. Others are not even decoded: Secrets in repositories are often encrypted."""
+
+
+class Slip(NamedTuple):
+    """A field that was read, although it looks like a mistake."""
+
+    origin: Origin
+    keys: tuple[Key, ...]
+    problem: str
+    fix: str
 
 
 class Found(NamedTuple):
@@ -81,6 +90,8 @@ class Decoder:
     chart_namespace: str | None = None
     remarks: dict[str, str] = field(default_factory=dict)
     """Notes on what was not read as it is written. Only the first note for each key is kept."""
+    slips: dict[str, Slip] = field(default_factory=dict)
+    """Those of the remarks that look like mistakes, by the same keys."""
 
     def decode_all(self, manifests: Iterable[Manifest], namespace: str | None = None) -> list[Found]:
         """Decode the relevant objects. Those without a namespace get `namespace`, or their chart's. Raises InvalidInput."""
@@ -184,6 +195,10 @@ class Decoder:
             offset = 0 if manifest.origin.is_rendered else int(line) - 1
             location = f"{manifest.origin.file}:{manifest.origin.first_line + offset}"
             self.remarks.setdefault(key, f"{location}: {manifest} has the field {key} twice, and the last one counts")
+            origin = manifest.origin
+            paths = [keys for keys, _ in walk(manifest.value) if f'"{keys[-1]}"' == key]
+            last = next((keys for keys in paths if origin.find_line(*keys) >= origin.first_line + offset), ())
+            self.slips.setdefault(key, Slip(origin, last, f"it has the field {key} twice, and the last one counts", "remove one"))
 
 
 def find_pod_template(value: Object) -> Object | None:

@@ -13,7 +13,6 @@ from tests.conformance.manifests.incidents.shops import (
     ZONE,
     alone_on_node,
     budget,
-    kubeproof,
     results,
     saved,
     selector,
@@ -49,8 +48,8 @@ def make_autoscaler(name):
     return {"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "web"}, "spec": spec}
 
 
-def find_problem(path, event):
-    [result] = results("manifests", path, "--event", event, *QUICK)
+def find_problem(path, event, *options):
+    [result] = results("manifests", path, "--event", event, *options, *QUICK)
     [problem] = result["diagnosis"]["problems"]
     place = problem["places"][0]
     assert place["quote"] in Path(place["file"]).read_text().splitlines()[place["line"] - 1]
@@ -66,10 +65,11 @@ VIOLATIONS = {
     "port: health": ("install", [make_container(readinessProbe={"tcpSocket": {"port": "health"}})]),
     "type: Recreate": ("rollout", [workload(spec={"strategy": {"type": "Recreate"}}), service()]),
     "podAntiAffinity:": ("rollout", [workload(affinity=alone_on_node())]),
-    "cpu: 500": ("install", [make_container(resources={"requests": {"cpu": 500}})]),
+    "cpu: 5": ("install", [make_container(resources={"requests": {"cpu": 5}})]),
     "key: uri": ("install", [make_container(env=[LACKING_KEY]), SETTINGS]),
     "pods: 1": ("install", [workload(), QUOTA]),
     "topologyKey: rack": ("install", [make_spread("rack", "DoNotSchedule")]),
+    f"topologyKey: {ZONE}s": ("install", [make_spread(f"{ZONE}s", "DoNotSchedule")]),
     "runAsUser: 0": ("install", [make_container(securityContext={"runAsNonRoot": True, "runAsUser": 0})]),
     "image: Shop": ("install", [make_container(image="Shop")]),
     "name: main": ("install", [workload(), make_autoscaler("web")]),
@@ -96,6 +96,12 @@ def test_a_likely_typo_is_a_warning(tmp_path, quote):
     assert find_problem(saved(tmp_path, SLIPS[quote]), "install") == ("warning", "shop.yaml", quote)
 
 
+def test_a_change_that_breaks_a_selector_is_one_problem(tmp_path):
+    old = saved(tmp_path, [workload(), service()], "old.yaml")
+    new = saved(tmp_path, [workload(), make_service(selector={"app": "wbe"})])
+    assert find_problem(new, "rollout", "--from", old) == ("violated", "shop.yaml", "app: wbe")
+
+
 def test_a_typo_that_is_deployed_is_no_new_warning(tmp_path):
     file = saved(tmp_path, SLIPS["app: wbe"])
     [result] = results("manifests", file, "--from", file, "--only-new", "--event", "install", *QUICK)
@@ -120,8 +126,3 @@ def test_a_field_of_an_overlay_is_traced_to_its_patch(tmp_path, least, file):
     saved(tmp_path, [budget(minAvailable=1)], "patch.yaml")
     (tmp_path / "kustomization.yaml").write_text("{resources: [shop.yaml], patches: [{path: patch.yaml}]}")
     assert find_problem(tmp_path, "drain") == ("violated", file, "minAvailable: 1")
-
-
-def test_a_tab_in_the_indentation_is_named(tmp_path):
-    (tmp_path / "a.yaml").write_text("kind: Service\nmetadata:\n\tname: web\n")
-    assert "a.yaml:3: expected spaces in the indentation, got a tab" in kubeproof("manifests", tmp_path / "a.yaml")[1]

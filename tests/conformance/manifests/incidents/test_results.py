@@ -31,21 +31,17 @@ from tests.conformance.manifests.incidents.shops import (
 QUICK = "--jobs", "1", "--nodes", "3", "--no-suggestions"
 
 
-def line_of(path: Path, kind: str) -> int:
-    """The first line of the document of a kind, which is that of its apiVersion."""
-    return path.read_text().splitlines().index(f"kind: {kind}")
-
-
 def test_a_stuck_rollout_names_the_workload_the_steps_and_the_schedulers_message(tmp_path: Path) -> None:
     path = saved(tmp_path, STUCK_ROLLOUT)
-    code, text = kubeproof("manifests", path, "--event", "rollout", *QUICK)
+    code, text = kubeproof("manifests", path, "--event", "rollout", "-v", *QUICK)
     assert code == 1
     parts = [
-        f"Deployment web ({path}:{line_of(path, 'Deployment')})",
+        "the rollout of Deployment web never finishes",
+        f"{path}:{path.read_text().splitlines().index('        podAntiAffinity:') + 1} | podAntiAffinity:",
+        "pod web-4 is Pending: 0/3 nodes are available: 3 node(s) didn't match pod anti-affinity rules",
         "1. the user ",
         "the ReplicaSet controller creates pod web-4",
-        "pod web-4 is Pending: 0/3 nodes are available: 3 node(s) didn't match pod anti-affinity rules",
-        "Assumption: the cluster has 3 nodes",
+        "assumed: 3 nodes",
     ]
     assert re.search(".*".join(map(re.escape, parts)), text, re.DOTALL), text
     assert text.count("1. the user ") == 1, "two properties that fail by the same steps are one incident"
@@ -93,8 +89,8 @@ def test_many_workloads_are_summarized(tmp_path: Path) -> None:
     text = kubeproof("manifests", path, "--event", "upgrade", *QUICK)[1]
     assert text.count(" 1. ") == 1
     assert text.count("has no ready pod") == 1
-    assert "    Deployment app8 (" in text
-    assert "5 more with --verbose" in text
+    assert ": also Deployment app4\n" in text
+    assert "the same happens to 13 other workloads" in text
 
 
 def test_other_tools_get_each_cause_once_at_its_line(tmp_path: Path) -> None:
@@ -107,7 +103,7 @@ def test_other_tools_get_each_cause_once_at_its_line(tmp_path: Path) -> None:
     assert sorted((each["artifactLocation"]["uri"], each["region"]["startLine"]) for each in places) == [("shop.yaml", lines[0])]
     assert "Deployment web" in run["results"][0]["message"]["text"]
     assert done.stderr.count("::error ") == 1
-    assert f"::error file=shop.yaml,line={lines[0]},title=violated%3A available on upgrade::" in done.stderr
+    assert f"::error file=shop.yaml,line={lines[0]},title=violated%3A available::" in done.stderr
     [case] = ElementTree.parse(tmp_path / "out.xml").getroot()
     assert (case.get("name"), case.get("file")) == ("shop.yaml: upgrade", "shop.yaml")
     assert int(case.attrib["line"]) in lines
@@ -117,9 +113,11 @@ def test_other_tools_get_each_cause_once_at_its_line(tmp_path: Path) -> None:
 def test_output_of_helm_is_annotated_at_its_template(tmp_path: Path) -> None:
     (tmp_path / "templates").mkdir()
     text = saved(tmp_path, STUCK_DRAIN, "templates/web.yaml").read_text()
-    stdin = f"---\n# Source: shop/templates/web.yaml\n{text}"
+    stdin = f"---\n{text}".replace("---\n", "---\n# Source: shop/templates/web.yaml\n")
     done = commands.run(["manifests", "-", "--event", "drain", *QUICK], tmp_path, {"GITHUB_ACTIONS": "true"}, stdin)
     assert "::error file=templates/web.yaml,line=1," in done.stderr
+    line = len(stdin.splitlines())
+    assert f"standard input:{line} (shop/templates/web.yaml): PodDisruptionBudget web\n      | minAvailable: 1\n" in done.stdout
 
 
 @pytest.mark.parametrize(

@@ -139,8 +139,8 @@ def test_equal_violations_are_printed_once(tmp_path):
     file = saved(tmp_path, [*objects, workload("only", 1), budget("only", minAvailable=1)])
     text = kubeproof("manifests", file, "--event", "upgrade", "--jobs", 1, "--nodes", 3)[1]
     assert text.count("has no ready pod") == 1
-    assert "drain_ends: " in text
-    assert [line.split()[1] for line in text.partition("the same happens to:\n")[2].splitlines()[:2]] == ["web-2", "api"]
+    assert "[drain_ends]" in text
+    assert [line.split()[-1] for line in text.splitlines() if ": also Deployment " in line] == ["web-2", "api"]
 
 
 def test_a_limit_ends_the_search_and_changes_no_verdict(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
