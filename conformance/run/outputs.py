@@ -25,11 +25,13 @@ CACHES = ("kubeproof", "pip")
 """A job that moves XDG_CACHE_HOME also moves the cache of pip, which installs kubeproof."""
 _START_BYTES = 512
 _RUN_START = b'{"kubeproof":"run"'
+_TITLE = rb"kubeproof( FAILED| passed|: )"
+"""The last form is that of files which an earlier version has left."""
 _REPORT_STARTS = (
     rb'<\?xml [^>]*>\s*<testsuite name="kubeproof"',
     rb'\{\s*"\$schema": "[^"]*sarif[^{]*\{\s*"tool": \{\s*"driver": \{\s*"name": "kubeproof"',
-    rb"<!doctype html>(\s*<[^>]*>)*?\s*<title>kubeproof: ",
-    rb"### kubeproof: ",
+    rb"<!doctype html>(\s*<[^>]*>)*?\s*<title>" + _TITLE,
+    rb"### " + _TITLE,
     rb"# (.* violates `.*`|Leader election: .*)\n\n## What happen",
     re.escape(MARK.encode()),
 )
