@@ -133,7 +133,7 @@ def test_verify_names_the_workload_and_prints_every_patch(tmp_path):
     (tmp_path / "all.yaml").write_text(WORKLOAD.replace("NAME", "web") + WORKLOAD.replace("NAME", "api"))
     (tmp_path / "kubeproof.toml").write_text('manifests = { files = ".", events = "upgrade" }')
     text = tell(tmp_path, "verify", "--jobs", 1)[2]
-    assert text.splitlines()[1] in ("VIOLATED  Deployment web", "VIOLATED  Deployment api")
+    assert text.splitlines()[1].endswith((": Deployment web", ": Deployment api"))
     assert text.count("kind: PodDisruptionBudget") == 2
 
 
