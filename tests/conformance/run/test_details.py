@@ -79,6 +79,7 @@ def validate(printed):
     """Check a result against the schema, and return its details, which must survive JSON and pickling."""
     VALIDATOR.validate(printed)
     fields = {name: value for name, value in printed.items() if name not in Result.__dataclass_fields__.keys() - {"gaps"}}
+    fields.pop("diagnosis", None)  # The presenter adds it.
     details = pickle.loads(pickle.dumps(read_details(printed["kind"], fields)))
     assert dict(details) == fields
     return details
