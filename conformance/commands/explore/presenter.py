@@ -124,7 +124,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
     def list_passed(self) -> Iterator[str]:
         details = self.details
         yield from coverage.state_refinements(details)
-        if self.result.verdict is not Verdict.HOLDS:
+        if self.result.verdict is not Verdict.HOLDS or self.heading is Heading.MISSED:
             return
         if is_failover(details):
             held = [id_ for id_ in list_checked(self.result) if id_ not in (details.refines or ())]
@@ -166,7 +166,9 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         yield from note_searches(details)
         if details.scenario and details.scenario.description and not details.counterexample:
             yield Note("scenario", (details.scenario.description.removesuffix("."),))
-        if self.result.verdict is Verdict.HOLDS:
+        if self.heading is Heading.MISSED:  # That they hold is the bad news, so they do not count as passed.
+            yield Note("checked properties", tuple(coverage.state_claims(details)))
+        elif self.result.verdict is Verdict.HOLDS:
             yield Note("more properties", tuple(coverage.state_claims(details))[CLAIMS_SHOWN:])
         yield Note("bounds", (*format_bounds(details), *coverage.state_pruned(details), *coverage.state_unreached(details)))
         yield Note("assumptions", tuple(details.assumed or ()))
