@@ -173,7 +173,7 @@ def describe_hazards(results: Sequence[Result]) -> Iterator[Problem]:
             f"other faults, such as a paused leader, can harm {workloads}",
             tuple(hazards),
             why=tuple(f"{name}: {HAZARDS[name].sentence} ({name_few(names)})" for name, names in hazards.items()),
-            fixes=make_fixes(f"run `kubeproof failover {file} --search` for the steps to each hazard, and what prevents it"),
+            fixes=make_fixes(f"`kubeproof failover {file} --search` prints the steps to each hazard, and what prevents it"),
         )
 
 
