@@ -2,25 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import BinaryIO
 
 import click
 from msgspec import structs
 
-from kubeproof.conformance.cli.output import Diagnose
 from kubeproof.conformance.report.diagnosis import Diagnosis
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.report.screen import format_last_line, format_problem, format_screen
-from kubeproof.conformance.report.together import diagnose_all, has_failed
+from kubeproof.conformance.report.together import has_failed
 
 SUMMARY_BYTES_MAX = 1_000_000
 """GitHub drops a summary of more than 1 MiB."""
 
 
-def write_summary(file: BinaryIO, presenters: Sequence[AnyPresenter], diagnose: Diagnose = diagnose_all) -> None:
+def write_summary(
+    file: BinaryIO, presenters: Sequence[AnyPresenter], diagnose: Callable[[Sequence[AnyPresenter]], Diagnosis]
+) -> None:
     """Write whether the job fails, the text of the terminal, and all warnings in a folded part."""
     diagnosis = diagnose(presenters)
     failed = has_failed(presenters)
