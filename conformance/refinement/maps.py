@@ -68,6 +68,17 @@ class Reading:
     progress: Progress = field(default_factory=Progress)
 
 
+class OtherSystems(str):
+    """What a mapping leaves out of a model that is not of its own system."""
+
+    __slots__ = ()
+
+    @classmethod
+    def than(cls, system: str) -> OtherSystems:
+        """Return it for the mapping of this system."""
+        return cls(f"other systems than {system}")
+
+
 class RefinementMap(NamedTuple):
     """A specification, and the translation of a model's steps to it."""
 

@@ -16,7 +16,7 @@ from msgspec import UNSET
 from kubeproof.conformance.catalogue import MAPS, load_mappings
 from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
-from kubeproof.conformance.refinement.maps import Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.details.exploration import RefinementCounts
 from kubeproof.conformance.run.limits import Limits
@@ -74,9 +74,9 @@ def find_refinement_map(name: str, model: Model) -> RefinementMap:
     for mapping in load_mappings(name):
         if not (unsupported := mapping.leaves_out(model)):
             return mapping.adapt_to(model)
-        uncovered.append(", ".join(unsupported))
+        uncovered.append(unsupported)
     # A mapping of the model's own system says best what is missing.
-    reason = min(uncovered, key=lambda text: text.startswith("other systems"))
+    reason = ", ".join(min(uncovered, key=lambda features: isinstance(features[0], OtherSystems)))
     raise InvalidInput("--refines", None, f"the specification {name} does not cover {reason}")
 
 

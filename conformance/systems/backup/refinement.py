@@ -16,7 +16,7 @@ from typing import Any
 
 from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Known, World
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.refinement.once import IdentityCache
 from kubeproof.conformance.systems.backup.model.state import Client, Cluster, Saved
 from kubeproof.conformance.systems.backup.model.system import (
@@ -51,7 +51,7 @@ Written = Mapping[tuple[int, bytes], bytes]
 
 def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
-    return [] if isinstance(model.system, BackupSystem) else ["other systems than backup"]
+    return [] if isinstance(model.system, BackupSystem) else [OtherSystems.than("backup")]
 
 
 def build_world(model: Model) -> World:

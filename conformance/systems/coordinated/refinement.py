@@ -9,7 +9,7 @@ from typing import Any, cast
 
 from kubeproof.conformance.explore.system import Event, Model, Step, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Known, World
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.refinement.once import ContentInterner
 from kubeproof.conformance.systems.coordinated.state import IDLE, Candidate, State
 from kubeproof.conformance.systems.coordinated.steps import BUDGET, CURRENT, Election
@@ -119,7 +119,7 @@ def _call(action: str, **arguments: Any) -> Call:
 
 def _list_uncovered(model: Model) -> list[str]:
     if not isinstance(model.system, Election):
-        return ["other systems than coordinated-election"]
+        return [OtherSystems.than("coordinated-election")]
     # A skew violates a hypothesis. A search of it alone names the guard; any other search would fail for that known reason.
     return ["a clock that is behind (the fault skew) among other faults"] if {"skew"} < {*model.system.faults} else []
 

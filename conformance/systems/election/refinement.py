@@ -24,7 +24,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore.system import Event, JointEvent, Local, Message, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Fact, Facts, Known, Values, World
-from kubeproof.conformance.refinement.maps import First, Part, Progress, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, OtherSystems, Part, Progress, Reading, RefinementMap
 from kubeproof.conformance.refinement.once import ContentInterner, IdentityCache
 from kubeproof.conformance.systems.election.model import Election, versions
 from kubeproof.conformance.systems.election.model.candidate import (
@@ -224,7 +224,7 @@ def list_unsupported(model: Model) -> list[str]:
     if isinstance(model.system, Zones):
         return [f"a duration over {BY_TICKS_MAX} ticks"]
     if not isinstance(model.system, Election):
-        return ["other systems than election"]
+        return [OtherSystems.than("election")]
     first = model.system.candidates[0]
     options = model.system.candidates[0].elector.options
     unsupported = {

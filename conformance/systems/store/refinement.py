@@ -16,7 +16,7 @@ from typing import Any
 
 from kubeproof.conformance.explore.system import Event, Message, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Facts, Known, World
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.refinement.once import ContentInterner
 from kubeproof.conformance.systems.store.model.history import compute_contents, compute_history, holds
 from kubeproof.conformance.systems.store.model.log import PROPOSALS
@@ -62,7 +62,7 @@ Records = Mapping[tuple[int, bytes], KeyValue]
 
 def list_unsupported(model: Model) -> list[str]:
     """Return why a model cannot be checked, or an empty list if it can."""
-    return [] if isinstance(model.system, StoreSystem) else ["other systems than store"]
+    return [] if isinstance(model.system, StoreSystem) else [OtherSystems.than("store")]
 
 
 def build_world(model: Model) -> World:

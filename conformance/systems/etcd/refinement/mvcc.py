@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore.system import Model, Step, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Fact, Known, World
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.systems.etcd.model.client import PUT, Answered, Applied
 from kubeproof.conformance.systems.etcd.model.member import Running
 from kubeproof.conformance.systems.etcd.model.model import NEVER, EtcdSystem
@@ -47,7 +47,7 @@ class WithHistory(NamedTuple):
 def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
     if not isinstance(model.system, EtcdSystem):
-        return ["other systems than etcd"]
+        return [OtherSystems.than("etcd")]
     first, *others = model.system.members
     return ["snapshots that are sent to other members"] if others and first.options.snapshot_count != NEVER else []
 

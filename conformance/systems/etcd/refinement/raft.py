@@ -15,7 +15,7 @@ from functools import cache, partial
 
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Event, Model, Transition
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.systems.etcd.model.member import CAMPAIGN, CRASH, NOW_MS, Running
 from kubeproof.conformance.systems.etcd.model.model import NEVER, EtcdSystem
 from kubeproof.conformance.systems.etcd.model.prepare import start_cluster
@@ -33,7 +33,7 @@ EVENTS = {CRASH.name: Event(raft_member.RESTART), CAMPAIGN.name: Event(raft_memb
 def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
     if not isinstance(model.system, EtcdSystem):
-        return ["other systems than etcd"]
+        return [OtherSystems.than("etcd")]
     leader = model.system.first[0]
     assert isinstance(leader, Running)
     features = {

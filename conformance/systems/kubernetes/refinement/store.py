@@ -16,7 +16,7 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.model.api import FIRST_VERSION, Api, Changes, Got, Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.manager import Managing
 from kubeproof.conformance.systems.kubernetes.model.programs import Asked, Program, Programs, Suspended
@@ -79,7 +79,7 @@ def build_store_mapping(mapping_class: type[StoreAbstraction]) -> RefinementMap:
 
     def leaves_out(model: Model) -> list[str]:
         if not isinstance(model.system, Programs):
-            return ["other systems than control-plane"]
+            return [OtherSystems.than("control-plane")]
         abstraction = mapping_class(_decode((_list_initial_objects(_find_api(model.system)),)))
         return abstraction.list_uncovered_components(model.system.programs) or abstraction.list_uncovered()
 

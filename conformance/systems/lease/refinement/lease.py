@@ -19,7 +19,7 @@ from functools import partial
 
 from kubeproof.conformance.explore.system import Message, Model, Step, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Facts, Known, World
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.refinement.once import IdentityCache
 from kubeproof.conformance.systems.lease.model import LeaseSystem
 from kubeproof.conformance.systems.lease.model.client import Client
@@ -83,7 +83,7 @@ These have no guards, and their updates are independent.
 
 def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
-    return [] if isinstance(model.system, LeaseSystem) else ["other systems than lease"]
+    return [] if isinstance(model.system, LeaseSystem) else [OtherSystems.than("lease")]
 
 
 def build_world(model: Model, system: LeaseSystem) -> World:

@@ -16,7 +16,7 @@ from typing import Any
 
 from kubeproof.conformance.explore.system import Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Known, Values, World
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.refinement.once import ContentInterner
 from kubeproof.conformance.systems.raft.clocks import ELECTION_TICKS, IDS, TICKS, Clocks, Position, Turn
 from kubeproof.impl.raft import MessageType
@@ -42,7 +42,7 @@ Proposal = tuple[str, dict[str, Any]]
 
 def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
-    return [] if isinstance(model.system, Clocks) else ["other systems than raft-clocks"]
+    return [] if isinstance(model.system, Clocks) else [OtherSystems.than("raft-clocks")]
 
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:

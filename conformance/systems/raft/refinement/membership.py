@@ -23,7 +23,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore.system import Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Fact, Known, World
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.refinement.once import IdentityCache
 from kubeproof.conformance.systems.raft.model.member import CAMPAIGN, RESTART, WRITE, WRITTEN
 from kubeproof.conformance.systems.raft.model.setup import Setup
@@ -667,7 +667,7 @@ def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
     setup = getattr(model.system, "setup", None)
     if not isinstance(setup, Setup):
-        return ["other systems than raft"]
+        return [OtherSystems.than("raft")]
     unsupported = [name for name in UNSUPPORTED_OPTIONS if getattr(setup, name)]
     if setup.apply_while_writing and setup.members != 1:
         unsupported.append("apply_while_writing and several members")

@@ -20,7 +20,7 @@ from typing import Any
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Fact, Facts, Known, NotAllowed, World
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.refinement.once import ContentInterner, IdentityCache
 from kubeproof.conformance.systems.raft.model.client import Ask, Client, Served
 from kubeproof.conformance.systems.raft.model.member import RESTART
@@ -69,7 +69,7 @@ def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
     setup = getattr(model.system, "setup", None)
     if not isinstance(setup, Setup):
-        return ["other systems than raft"]
+        return [OtherSystems.than("raft")]
     return [name for name in UNSUPPORTED_OPTIONS if getattr(setup, name)]
 
 

@@ -21,7 +21,7 @@ from typing import Any
 
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Known, Values, World
-from kubeproof.conformance.refinement.maps import First, Progress, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, OtherSystems, Progress, Reading, RefinementMap
 from kubeproof.conformance.systems.store.model.history import compute_history
 from kubeproof.conformance.systems.store.model.log import PROPOSALS
 from kubeproof.conformance.systems.store.model.member import CRASHES, REPLAY, Entry, Member
@@ -73,7 +73,7 @@ class ClientHalf(Abstract):
 
 def list_unsupported(model: Model) -> list[str]:
     """Return the features of a model that this mapping does not cover."""
-    return [] if isinstance(model.system, WatchSystem) else ["other systems than watch"]
+    return [] if isinstance(model.system, WatchSystem) else [OtherSystems.than("watch")]
 
 
 def build_world(model: Model) -> World:

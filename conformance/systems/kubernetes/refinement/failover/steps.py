@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, NotAllowed, StepChecker
-from kubeproof.conformance.refinement.maps import Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, State, rename_state
@@ -96,7 +96,7 @@ def build_failover_mapping(
     def list_uncovered(model: Model) -> list[str]:
         if LEASES in model.component_names:
             return ["the failover model with informers, which has no workload, or every_order, or a bug of the scheduler"]
-        return leaves_out(model.system) if isinstance(model.system, Cluster) else ["other systems than failover"]
+        return leaves_out(model.system) if isinstance(model.system, Cluster) else [OtherSystems.than("failover")]
 
     def list_broken(model: Model) -> list[Hypothesis]:
         assert isinstance(model.system, Cluster)

@@ -14,7 +14,7 @@ from itertools import zip_longest
 from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.explore.system import Step as Taken
 from kubeproof.conformance.refinement.judge import Abstract
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
     STUTTER,
@@ -42,7 +42,7 @@ def build_script_mapping(
 
     def leaves_out(model: Model) -> list[str]:
         if not isinstance(model.system, Executions):
-            return ["other systems than scripted"]
+            return [OtherSystems.than("scripted")]
         if PAUSE in model.system.kinds and not follows_pauses:
             return ["paused leaders"]
         return list_unsupported(model.system.script) or mapping_class(_list_faultless_writes(model.system)).list_uncovered()
