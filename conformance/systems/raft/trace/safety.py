@@ -64,7 +64,7 @@ def count_vote(ledger: Ledger, term: int, voter: str, candidate: str, where: Evi
     """Record a vote permanently, so that a second one in the same term is found even after the voter has restarted."""
     first, other = ledger.votes.setdefault((term, voter), (candidate, where))
     if first != candidate:
-        reason = f"node {voter} has voted for two candidates in term {term}: node {first} and node {candidate}"
+        reason = f"it has voted for two candidates in term {term}: node {first} and node {candidate}"
         raise WrongEvent(ONE_VOTE_PER_TERM, voter, reason, "message.to", first, candidate, (other,), guards.VOTED_FOR_NO_OTHER)
 
 

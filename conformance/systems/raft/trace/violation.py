@@ -105,8 +105,6 @@ class WrongEvent(Rejected):
 
     def _state_news(self) -> str:
         who = f"node {self.node}"
-        if self.guard == VOTED_FOR_NO_OTHER and self.reason.startswith(who):
-            return self.reason
         return who + self.reason[2:] if self.reason.startswith("it ") else f"{who}: {self.reason}"
 
     def _contrast(self) -> str:
