@@ -89,6 +89,7 @@ class Repository:
 
     def find_installation(self, notes: list[str]) -> Installation | None:
         """Return the first chart, kustomization or set of files with a controller. `notes` gets what cannot be rendered."""
+        has_told_removal = False
         for paths, namespace in self._list_candidates():
             try:
                 manifests = [manifest for path in paths for manifest in render_installation(str(self.root / path), namespace)]
@@ -99,7 +100,8 @@ class Repository:
                 continue
             if not any(manifest.value["apiVersion"] == REMOVED_DEFINITIONS for manifest in manifests):
                 return Installation(paths, manifests, namespace)
-            if not any(REMOVED_DEFINITIONS in note for note in notes):
+            if not has_told_removal:
+                has_told_removal = True
                 notes.append(f"{paths[0]} is not used (Kubernetes no longer serves {REMOVED_DEFINITIONS})")
         return None
 
