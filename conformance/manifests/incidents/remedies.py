@@ -42,6 +42,8 @@ class Remedy(NamedTuple):
     what: str
     objects: Mapping[Ref, Json | None]
     drawback: str = ""
+    setting: tuple[Ref, str] | None = None
+    """The number that it sets, if a later remedy may replace that by another."""
 
 
 def propose_remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:
@@ -157,7 +159,9 @@ class _Case:
             if (spec["scaleTargetRef"]["kind"], spec["scaleTargetRef"]["name"]) == (ref.kind, ref.name):
                 raised = {name: max(replicas, spec.get(name, 1)) for name in ("minReplicas", "maxReplicas")}
                 changed[scaler] = self._patch_spec(scaler, raised)
-        yield Remedy(f"run {'at least ' if limits else ''}{replicas} replicas of {format_ref(ref)}", changed)
+        yield Remedy(
+            f"run {'at least ' if limits else ''}{replicas} replicas of {format_ref(ref)}", changed, setting=(ref, "replicas")
+        )
 
     def _protect_by_budget(self, ref: Ref) -> Iterator[Remedy]:
         labels = self._get_spec(ref)["template"].get("metadata", {}).get("labels", {})
@@ -210,9 +214,8 @@ class _Case:
             if least > 0:
                 value = self._patch_spec(budget, {"minAvailable": least, "maxUnavailable": None})
                 what = f"set minAvailable: {least} in {format_ref(budget)}"
-                yield Remedy(
-                    what, {budget: value}, f"it also counts the pods of {abbreviate_names([*map(format_ref, unscaled)])}"
-                )
+                drawback = f"it also counts the pods of {abbreviate_names([*map(format_ref, unscaled)])}"
+                yield Remedy(what, {budget: value}, drawback, setting=(budget, "minAvailable"))
 
     def _allow_one_disruption(self, budget: Ref) -> Iterator[Remedy]:
         if self._get_spec(budget).get("maxUnavailable") != 1:
@@ -227,7 +230,7 @@ class _Case:
         hard = {name: str(quantities.parse(have[name]).plus(quantities.parse(more[name]))) for name in more}
         if quota in self.objects:
             what = f"raise {format_ref(quota)} to {', '.join(f'{name}: {value}' for name, value in hard.items())}"
-            yield Remedy(what, {quota: self._patch_spec(quota, {"hard": hard})})
+            yield Remedy(what, {quota: self._patch_spec(quota, {"hard": hard})}, setting=(quota, ",".join(hard)))
 
     # ---- rollouts
 
@@ -253,7 +256,8 @@ class _Case:
     def _set_rolling_update(self, ref: Ref, surge: int, unavailable: int) -> Remedy:
         strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}}
         value = self._patch_spec(ref, {"strategy" if ref.kind == "Deployment" else "updateStrategy": strategy})
-        return Remedy(f"roll out {format_ref(ref)} with maxSurge: {surge} and maxUnavailable: {unavailable}", {ref: value})
+        what = f"roll out {format_ref(ref)} with maxSurge: {surge} and maxUnavailable: {unavailable}"
+        return Remedy(what, {ref: value}, setting=(ref, "rollingUpdate"))
 
     def _prevent_preemption(self, victim: Ref) -> Iterator[Remedy]:
         workloads = {pod.name: pod.workload for step in self.counterexample.steps for pod in step.placement.pods}
@@ -281,7 +285,7 @@ class _Case:
         new = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": name}, "value": priority}
         changed = self._patch_spec(ref, {"template": {"spec": {"priorityClassName": name}}})
         what = f"give {format_ref(ref)} a priority class with the value {priority}, so that its pods preempt others"
-        yield Remedy(what, {Ref("PriorityClass", "", name): new, ref: changed})
+        yield Remedy(what, {Ref("PriorityClass", "", name): new, ref: changed}, setting=(ref, "priority"))
 
     # ---- placement
 

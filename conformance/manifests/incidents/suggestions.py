@@ -11,7 +11,6 @@ machine gives the same advice.
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -235,7 +234,7 @@ class Adviser:
             event for event in events if not self._explore_changed(changes, _find_affected(counterexample, changes), event).gaps
         ]
         # Of remedies that differ only in a number, such as the replicas, the last one has replaced the others.
-        whats = {re.sub(r" \d+", "", remedy.what): remedy.what for remedy in chosen if remedy.objects}
+        whats = {remedy.setting or remedy.what: remedy.what for remedy in chosen if remedy.objects}
         return Suggestion(
             what="; and ".join(whats.values()),
             keeps_guarantee=not drawbacks,
