@@ -102,7 +102,7 @@ def _cite_violations(violations: Sequence[PropertyViolation], severity: Severity
             place = (evidence.file or "", evidence.line or 0)
             if index == 0:
                 message = violation.sentence or violation.message
-                yield Citation(place, f"{violation.property}: {message}{caveat}", severity, violation.property)
+                yield Citation(place, f"{message}{caveat}", severity, violation.property)
             else:
                 yield Citation(place, evidence.what, Severity.NONE)
 

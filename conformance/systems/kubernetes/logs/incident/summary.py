@@ -6,7 +6,6 @@ it. An event that is merely close in time may be a coincidence, so it is offered
 
 from __future__ import annotations
 
-import re
 from datetime import UTC, datetime
 from pathlib import PurePath
 
@@ -21,7 +20,6 @@ BEFORE_S = 30.0
 """A sign of the cause is at most this long before an event. That is twice the default duration of a Lease."""
 AFTER_S = 5.0
 """Or it is this long after it, since clocks differ, and a slow operation is logged when it has ended."""
-_PROPERTY = re.compile(r"^\w+: ")
 
 
 def summarize_incident(incident: Incident, violation: str) -> list[str]:
@@ -48,7 +46,7 @@ def summarize_incident(incident: Incident, violation: str) -> list[str]:
         episode = [main, *(mark for mark in episode if mark.error and mark.error == main.error)]
     stale_writes = [mark for lane in incident.lanes for mark in lane.marks if mark.kind == "unfenced" and mark.subject]
     return [
-        f"At {_format_time(main)} UTC, {_PROPERTY.sub('', main.what).rstrip('.')}.",
+        f"At {_format_time(main)} UTC, {main.what.rstrip('.')}.",
         f"This affects {join_names([mark.subject for mark in episode + stale_writes])}.",
         _describe_cause(main, _find_sign(main, incident)) + _describe_longest(main, incident),
     ]
@@ -126,7 +124,7 @@ def _describe_longest(main: TimelineMark, incident: Incident) -> str:
     longest = max(marks, key=lambda mark: mark.duration_s)
     if round(longest.duration_s, 1) <= round(main.duration_s, 1):
         return ""
-    return f" Also, at {_format_time(longest)} {_PROPERTY.sub('', longest.what)}."
+    return f" Also, at {_format_time(longest)} {longest.what}."
 
 
 def _format_time(mark: TimelineMark) -> str:
