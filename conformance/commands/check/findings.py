@@ -17,6 +17,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Place, PropertyViolation
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.properties import list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -66,16 +67,26 @@ def add_diff(problem: Problem, title: str, diff: Sequence[str]) -> Problem:
 
 
 def describe_doubts(result: Result) -> Iterator[Problem]:
-    """Yield the writes that break a rule unless the logs lack something."""
-    for suspect in result.get_details(CheckDetails).unconfirmed or ():
-        yield Problem(
-            _choose_doubt_heading(result),
-            f"possible violation: {suspect.message}",
-            ids=(suspect.property,),
-            places=tuple(Place("", item.file or result.subject, item.line) for item in suspect.evidence),
-            why=tuple(item.what for item in suspect.evidence),
-            fixes=make_fixes(TO_SETTLE),
-        )
+    """Yield one problem for all writes that break a rule unless the logs lack something, since that lack is their cause."""
+    suspects = result.get_details(CheckDetails).unconfirmed
+    if not suspects:
+        return
+    first, *others = suspects
+    why = [item.what for item in first.evidence]
+    if others:
+        why.append(f"{len(others):,} more may violate {join_names(other.property for other in others)}")
+    lines = tuple(
+        f"{item.file}:{item.line}: {other.message} [{other.property}]; {item.what}" for other in others for item in other.evidence
+    )
+    yield Problem(
+        _choose_doubt_heading(result),
+        f"possible violation: {first.message}",
+        ids=(first.property,),
+        places=tuple(Place("", item.file or result.subject, item.line) for item in first.evidence),
+        why=tuple(why),
+        fixes=make_fixes(TO_SETTLE),
+        notes=(Note("other possible violations", lines),) if lines else (),
+    )
 
 
 def describe_unexplained(result: Result) -> Iterator[Problem]:

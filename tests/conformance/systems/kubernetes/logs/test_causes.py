@@ -250,6 +250,16 @@ def test_an_unexplained_write_is_compared_with_the_reference(tmp_path, status, l
     assert (b"+ image: &lt;img&gt;" in page.getvalue()) == bool(lanes)
 
 
+def test_all_unconfirmed_writes_are_one_problem(tmp_path):
+    result = check_audit_log(tmp_path, MOVED[:2])
+    result.details.unconfirmed = [
+        PropertyViolation(f"rule_{line}", "a pod too many", [Evidence(result.subject, line, "a gap")]) for line in (1, 2)
+    ]
+    [problem] = [problem for problem in diagnose(result).problems if problem.ids]
+    assert problem.why[:2] == ("a gap", "1 more may violate rule_2")
+    assert problem.notes[0].lines == (f"{result.subject}:2: a pod too many [rule_2]; a gap",)
+
+
 def test_an_unconfirmed_write_opens_the_report(tmp_path):
     result = check_audit_log(tmp_path, MOVED[:2])
     result.details.unconfirmed = [PropertyViolation("rule", "a pod too many", [Evidence(result.subject, 2, "a gap")])]

@@ -30,7 +30,7 @@ def watch_pod(*nodes):
     lines = []
     for version, node in enumerate(nodes, 7):
         metadata = {"name": "web", "namespace": "shop", "uid": "u1", "resourceVersion": str(version)}
-        pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"nodeName": node}}
+        pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"nodeName": node}, "status": {}}
         lines.append(json.dumps({"type": "MODIFIED" if lines else "ADDED", "object": pod}) + "\n")
     return "".join(lines)
 
