@@ -13,6 +13,8 @@ from pathlib import Path
 from typing import BinaryIO
 from urllib.parse import quote
 
+from msgspec import structs
+
 from kubeproof.conformance.cli.alerts import Alert, list_alerts
 from kubeproof.conformance.cli.repository import locate_finding, relate_to_root
 from kubeproof.conformance.report.headings import Heading
@@ -39,7 +41,7 @@ def write_sarif(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
     """Write an alert for each cause. The run's property bag says for every subject which properties were checked."""
     from importlib.metadata import version  # slow to import, and all commands import this module
 
-    alerts = list_alerts(presenters)
+    alerts = [part for alert in list_alerts(presenters) for part in _split_hazards(alert)]
     rules = [*{_make_rule_id(alert): _describe_rule(alert) for alert in alerts}.values()]
     driver = {"name": "kubeproof", "version": version("kubeproof"), "rules": rules}
     subjects = [
@@ -59,6 +61,14 @@ def write_sarif(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
     if any(gap.kind in _INTERRUPTIONS for presenter in presenters for gap in presenter.result.gaps):
         run["invocations"] = [{"executionSuccessful": False}]
     file.write(json.dumps({"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}, indent=2).encode())
+
+
+def _split_hazards(alert: Alert) -> list[Alert]:
+    """Return an alert for each hazard of one cause, since people filter and dismiss them by their rules."""
+    problem = alert.problem
+    if problem.heading is not Heading.HAZARD or not problem.ids:
+        return [alert]
+    return [alert._replace(problem=structs.replace(problem, ids=(id_,))) for id_ in problem.ids]
 
 
 def _make_rule_id(alert: Alert) -> str:

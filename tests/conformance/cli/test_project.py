@@ -88,8 +88,8 @@ def test_results_of_several_kinds_share_one_screen(tmp_path: Path) -> None:
     assert {alert["ruleId"]: alert["level"] for alert in alerts} == {
         "check/durable_state": "error",
         "hazard/more_pods": "warning",
+        "hazard/two_leaders": "warning",
     }
-    assert "two_leaders" in alerts[1]["message"]["text"]
     assert "\nunchecked properties:\n" in kubeproof(tmp_path, "verify", "--verbose").stdout
 
 

@@ -276,7 +276,10 @@ def test_hazards_are_reported_with_runs_that_replay() -> None:
     sarif, junit = io.BytesIO(), io.BytesIO()
     write_sarif(sarif, [present(result)])
     write_junit(junit, [present(result)])
-    assert [each["ruleId"] for each in json.loads(sarif.getvalue())["runs"][0]["results"]] == ["hazard/more_pods"]
+    assert [each["ruleId"] for each in json.loads(sarif.getvalue())["runs"][0]["results"]] == [
+        "hazard/more_pods",
+        "hazard/two_leaders",
+    ]
     assert b"prevented by a ResourceQuota" in junit.getvalue()
     surplus = result.as_json()["observable"][0]  # type: ignore[index]
     assert replay(surplus["run"], Limits()).verdict is Verdict.HOLDS
