@@ -347,12 +347,13 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
                 click.echo(f"kubeproof serve: {problem}; --keep-values saves them. The verdict below has used them.", err=True)
         if Path(result.subject).is_relative_to(folder):
             result = replace(result, subject="the cluster during the command")
-    if not (ended.code and result.verdict is Verdict.HOLDS):  # that verdict is about the server, and would read as a pass
-        print_text(format_screen(diagnose_all([present(result)]), has_failed=not result), sys.stderr)
+        diagnosis = diagnose_all([present(result)])  # It quotes the Run, which goes with the folder.
     if ended.code:
         click.echo(f"kubeproof serve: the command has failed with exit code {ended.code}", err=True)
     else:
-        click.echo("kubeproof serve: the command has succeeded; the verdict above is about the cluster's responses", err=True)
+        click.echo("kubeproof serve: the command has succeeded; the verdict below is about the cluster's responses", err=True)
+    if not (ended.code and result.verdict is Verdict.HOLDS):  # that verdict is about the server, and would read as a pass
+        print_text(format_screen(diagnosis, has_failed=not result, offers_verbose=False), sys.stderr)
     return ended.code or exit_code([result.verdict])
 
 

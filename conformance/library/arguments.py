@@ -36,8 +36,10 @@ def format_path(path: Path | None) -> str | None:
     return None if path is None else os.fspath(path)
 
 
-def save_events(events: Iterable[Mapping[str, Any]]) -> str:
+def save_events(events: object) -> str:
     """Write a trace to a private temporary file, whose lines a result can cite. Return its path. Raises InvalidInput."""
+    if isinstance(events, Mapping) or not isinstance(events, Iterable):
+        raise InvalidInput("check()", None, f"expected a path or a list of dictionaries, got a {type(events).__name__}")
     lines = [_encode_event(event, number) for number, event in enumerate(events, 1)]
     with NamedTemporaryFile(prefix="kubeproof-", suffix=".ndjson", delete=False) as file:
         file.writelines(lines)

@@ -64,7 +64,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         names = [translate_id(name, {*self.properties, *self.not_judged}) for name in properties]
         required = require_properties(Result(self.subject, "", self.verdict, seconds=self.seconds, details=details), names)
         if required.verdict is not Verdict.HOLDS:
-            raise AssertionError(format_plain_text([Presenter(required)]))
+            raise AssertionError(format_plain_text([Presenter(required)], offers_verbose=False))
         return self
 
     def __bool__(self) -> bool:
@@ -366,5 +366,5 @@ def _explain_failure(outcomes: Sequence[Outcome]) -> str:
     if not outcomes:
         return "nothing was checked"
     if all(_PRESENTER in vars(outcome) for outcome in outcomes):
-        return format_plain_text([vars(outcome)[_PRESENTER] for outcome in outcomes])
+        return format_plain_text([vars(outcome)[_PRESENTER] for outcome in outcomes], offers_verbose=False)
     return "\n\n".join(outcome.text for outcome in outcomes if not outcome)

@@ -1,6 +1,7 @@
 """The pytest plugin: gives a test a cluster, checks the traces that it has written, or drives its code by a specification.
 
 A test that passes its own assertions still fails if its trace violates a property, with the explanation of `kubeproof check`.
+`pytest -v` adds its notes.
 pytest loads this module in every project that has kubeproof installed, so the engines are imported only when a test uses them.
 
     def test_failover(kubeproof_recording):
@@ -131,9 +132,11 @@ def _check_traces(test: pytest.Function, paths: list[Path], format_: str | None 
 
     try:
         project = read_project(test.config.rootpath)
-        outcome = check(*paths, format_=format_, spec=spec and _locate_specification(test, spec))
+        outcome = check(*paths, format_=format_, spec=spec and _locate_specification(test, spec), merge=len(paths) > 1)
     except InvalidInput as error:
         raise pytest.fail.Exception(escape(str(error)), pytrace=False) from None
+    if not outcome and test.config.getoption("verbose") > 0:
+        pytest.fail(escape(outcome.text), pytrace=False)
     required = project.require if project else []
     applicable = [name for name in required if has_property(outcome, name)]
     try:

@@ -33,8 +33,13 @@ LINES_MAX = 10
 """Without `-v`, this limits what has passed, and the scope."""
 
 
-def format_screen(diagnosis: Diagnosis, *, has_failed: bool, time: str = "", is_verbose: bool = False) -> list[str]:
-    """Return the whole text. Blank lines part its blocks, and the last line says whether the command fails."""
+def format_screen(
+    diagnosis: Diagnosis, *, has_failed: bool, time: str = "", is_verbose: bool = False, offers_verbose: bool = True
+) -> list[str]:
+    """Return the whole text. Blank lines part its blocks, and the last line says whether the command fails.
+
+    That line names what is omitted, after `-v` if the front end `offers_verbose`.
+    """
     problems = [problem for problem in diagnosis.problems if is_verbose or not problem.is_similar]
     passed = _shorten(diagnosis.passed, is_verbose=is_verbose)
     blocks = [format_problem(problem, is_verbose=is_verbose) for problem in problems]
@@ -47,7 +52,8 @@ def format_screen(diagnosis: Diagnosis, *, has_failed: bool, time: str = "", is_
     ending = [*_label("ok:", passed), *_label("scope:", _shorten(diagnosis.scope, is_verbose=is_verbose))]
     last = format_last_line(diagnosis, has_failed=has_failed, time=time)
     if not is_verbose and (omitted := _list_omitted(diagnosis)):
-        last += make_printable(f". -v: {', '.join(omitted)}")
+        label = "-v" if offers_verbose else "Omitted"
+        last += make_printable(f". {label}: {', '.join(omitted)}")
     if diagnosis.patch:  # People save all from its start, so the last line has to be a comment of it.
         blocks += [ending, [*map(keep_whole, diagnosis.patch)], [hang(f"# {last}", "# ")]]
     else:

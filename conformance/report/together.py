@@ -53,10 +53,16 @@ def format_time(presenters: Sequence[AnyPresenter], seconds: float | None = None
     return f"{seconds:.1f} s"
 
 
-def format_plain_text(presenters: Sequence[AnyPresenter], *, is_verbose: bool = False) -> str:
+def format_plain_text(presenters: Sequence[AnyPresenter], *, is_verbose: bool = False, offers_verbose: bool = True) -> str:
     """Return what a command with just these results prints into a pipe."""
     time = format_time(presenters)
-    lines = format_screen(diagnose_all(presenters), has_failed=has_failed(presenters), time=time, is_verbose=is_verbose)
+    lines = format_screen(
+        diagnose_all(presenters),
+        has_failed=has_failed(presenters),
+        time=time,
+        is_verbose=is_verbose,
+        offers_verbose=offers_verbose,
+    )
     return click.unstyle("\n".join(lines))
 
 

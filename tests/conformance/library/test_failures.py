@@ -31,6 +31,12 @@ def test_a_wrong_event_is_named(event, expected):
         kubeproof.check([LOST_VOTE[0], event])
 
 
+@pytest.mark.parametrize("trace", [None, LOST_VOTE[0]])
+def test_a_trace_that_is_no_list_is_rejected(trace):
+    with pytest.raises(kubeproof.InvalidInput, match="expected a path or a list of dictionaries"):
+        kubeproof.check(trace)
+
+
 def test_two_runs_that_are_merged_unasked_say_how_to_part_them():
     runs = [LOST_VOTE[:-1]] * 2
     with pytest.raises(AssertionError, match="pass merge=False"):
@@ -44,6 +50,7 @@ def test_a_failure_has_the_finding_without_the_notes_or_our_source():
         outcome.require()
     assert "unchecked properties:" in outcome.text
     assert "unchecked properties:" not in str(failure.value)
+    assert str(failure.value).endswith("Omitted: unchecked properties")
     assert [entry.path for entry in failure.traceback.filter(failure)] == [Path(__file__)]
     with pytest.raises(AssertionError, match="durable_state"):
         pickle.loads(pickle.dumps(outcome)).require()

@@ -33,7 +33,8 @@ def test_check() -> None:
     checked = kubeproof.check(BAD)
     assert (checked.verdict, checked.property, checked.line, checked.events) == ("violated", "durable_state", 77, 76)
     assert checked.evidence[0].line == 61
-    assert checked.properties["election_safety"] == "holds"
+    assert checked.properties == {"durable_state": "violated"}
+    assert "election_safety" in checked.not_judged  # The check has stopped before the end.
     with pytest.raises(AssertionError, match="durable_state: node 3 has"):
         checked.require()
     assert not kubeproof.check("absent").holds
@@ -56,7 +57,7 @@ def test_several_results_are_true_only_if_all_hold() -> None:
     assert [*map(bool, results)] == [True, False]
     with pytest.raises(AssertionError, match=r"1 of 2 do not hold: .*rollout_ends"):
         assert results
-    with pytest.raises(AssertionError, match="VIOLATED  rollout"):
+    with pytest.raises(AssertionError, match="VIOLATED  the rollout of Deployment api"):
         results.require()
 
 
@@ -118,12 +119,13 @@ def test_its_own_failure_counts(tmp_path):
 """
 
 
-def test_the_plugin(tmp_path: Path) -> None:
+@pytest.mark.parametrize("verbosity", ["-q", "-v"])
+def test_the_plugin(tmp_path: Path, verbosity: str) -> None:
     (tmp_path / "test_mine.py").write_text(TESTS)
     done = subprocess.run(
-        [sys.executable, "-m", "pytest", "-q", "-rf"], cwd=tmp_path, capture_output=True, text=True, check=False
+        [sys.executable, "-m", "pytest", verbosity, "-rf"], cwd=tmp_path, capture_output=True, text=True, check=False
     )
-    failed = {line.split(" - ")[0]: line for line in done.stdout.splitlines() if line.startswith("FAILED")}
+    failed = {line.split(" - ")[0]: line for line in done.stdout.splitlines() if line.startswith("FAILED ")}
     assert [name.partition("::")[2] for name in failed] == [
         "test_bad",
         "test_nothing_recorded",
@@ -131,7 +133,8 @@ def test_the_plugin(tmp_path: Path) -> None:
         "test_its_own_failure_counts",
     ], done.stdout
     failures = done.stdout.partition("short test summary")[0]  # in CI the summary has whole messages too
-    assert failures.count("durable_state: node 3 has restarted") == 2
+    assert failures.count("VIOLATED  node 3 has restarted") == failures.count(" [durable_state]\n") == 2
+    assert ("\nunchecked properties:\n" in failures) == (verbosity == "-v")
     assert "assert 1 == 2" in done.stdout
 
 

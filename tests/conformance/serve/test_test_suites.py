@@ -90,7 +90,9 @@ def test_a_run_that_is_violated_fails_a_command_that_has_succeeded(tmp_path: Pat
     result = CliRunner().invoke(serve, ["--out", str(run), "--", sys.executable, "-c", falsify], standalone_mode=False)
     assert result.return_value == 1
     assert "VIOLATED" in result.output
-    assert "the command has succeeded; the verdict above is about the cluster's responses" in result.output
+    assert "the command has succeeded; the verdict below is about the cluster's responses" in result.output
+    assert result.output.splitlines()[-1].startswith("FAILED: ")
+    assert "-v:" not in result.output
 
 
 def test_a_command_that_sends_no_request_keeps_its_exit_code() -> None:
