@@ -16,8 +16,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO, TypeVar
 
 import click
+from msgspec import structs
 
-from kubeproof.conformance.cli.command import explain_foreign_file, note_rejection
+from kubeproof.conformance.cli.command import print_hints, take_misfit
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
@@ -37,6 +38,7 @@ from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Details, Result, Verdict, exit_code
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.cli.wrong_files import Misfit
     from kubeproof.conformance.workers.cluster import Cluster
 
 INTERNAL_ERROR = 4
@@ -66,25 +68,30 @@ def _may_be_wrong_file(result: Result) -> bool:
 
 
 @dataclass
-class _ForeignFile(Presenter[Details]):
-    """A file that is meant for another command. Where this one has stumbled in it matters little."""
+class _WrongFile(Presenter[Details]):
+    """A file of a kind that the command does not read. If another one does, it matters little where this one has stumbled."""
 
-    explanation: Sequence[str] = ()
-    """What the file is, and then what to do with it."""
+    misfit: Misfit
+    present_usually: Present
 
     def diagnose(self) -> Diagnosis:
-        sentence, *advice = self.explanation
-        error = Note("why reading failed", (self.result.message,))
-        return Diagnosis(
-            (Problem(self.heading, f"{self.result.subject}: {sentence}", fixes=make_fixes(*advice)),), notes=(error,)
-        )
+        sentence = self.misfit.explain()
+        fixes = make_fixes(*self.misfit.list_advice())
+        if self.misfit.is_foreign and self.misfit.path == self.result.subject:
+            error = Note("why reading failed", (self.result.message,))
+            return Diagnosis((Problem(self.heading, f"{self.result.subject}: {sentence}", fixes=fixes),), notes=(error,))
+        usual = diagnose_all([self.present_usually(self.result)])
+        worst, *others = usual.problems
+        worst = structs.replace(worst, why=(*worst.why, sentence), fixes=(*worst.fixes, *fixes))
+        return structs.replace(usual, problems=(worst, *others))
 
 
-def _present_foreign_file(result: Result) -> AnyPresenter | None:
-    is_about_other_file = result.input_error and result.input_error.where not in (result.subject, "--model")
-    if _may_be_wrong_file(result) and not is_about_other_file and (lines := explain_foreign_file(result.subject)):
-        return _ForeignFile(result, lines)
-    return None
+def _choose_presenter(result: Result, present: Present) -> AnyPresenter:
+    error = result.input_error
+    path = error.where if error and error.where != "--model" else result.subject
+    if _may_be_wrong_file(result) and (misfit := take_misfit(path)):
+        return _WrongFile(result, misfit, present)
+    return present(result)
 
 
 ResultFile = tuple[Callable[[BinaryIO, Sequence[AnyPresenter]], None], BinaryIO]
@@ -121,7 +128,7 @@ class Report:
     def take(self, result: Result, present: Present = present) -> AnyPresenter:
         """Return the presenter of a result to which the requirements are applied. JSON is printed immediately."""
         result = self.required.apply(result)
-        presenter = _present_foreign_file(result) or present(result)
+        presenter = _choose_presenter(result, present)
         limits = {Limit.TIME: self.time_limit, Limit.MEMORY: self.memory_limit}
         presenter.given_limits = [limit for limit, value in limits.items() if value is not None]
         if self.as_json:
@@ -133,20 +140,20 @@ class Report:
         presenters: list[AnyPresenter] = []
         try:
             presenters.extend(taken)
-        except KeyboardInterrupt:
-            if presenters and not self.as_json:  # What was found until then is not lost.
+        except BaseException:
+            if presenters and not self.as_json:  # Neither Ctrl-C nor a later error loses what was found.
                 self._print(merge([diagnose(presenters), _INTERRUPTED]), presenters, has_failed=True)
             raise
         presenters += map(self.take, self.required.report_unmatched([presenter.result for presenter in presenters]))
         results = [presenter.result for presenter in presenters]
         has_internal_error = any(gap.kind is GapKind.INTERNAL_ERROR for result in results for gap in result.gaps)
         code = INTERNAL_ERROR if has_internal_error else exit_code(presenter.ci_verdict for presenter in presenters)
+        if any(map(_may_be_wrong_file, results)):
+            print_hints()
         if not self.as_json:
             self._print(diagnose(presenters), presenters, has_failed=code != 0)
         show_position("writing the results")
         self.annotate(*presenters)
-        if any(map(_may_be_wrong_file, results)):
-            note_rejection()
         for write, file in self.files:
             write(file, presenters)
         return code

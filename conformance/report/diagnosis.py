@@ -101,7 +101,7 @@ class Diagnosis(Struct, frozen=True, omit_defaults=True):
     counts: tuple[str, ...] = ()
     """The size and the conditions of the work, such as "219 states"."""
     patch: tuple[str, ...] = ()
-    """The lines of a file that fixes the problems, in a language whose comments start with `#`."""
+    """The lines of a file that fixes the problems, in a language whose comments start with `#`. A command has one language."""
     heading: Heading = Heading.HOLDS
     """The first word if there is no problem."""
 
@@ -131,7 +131,7 @@ def name_input(diagnosis: Diagnosis, name: str) -> Diagnosis:
     """Return a diagnosis whose parts say which input they are about, so that they can stand among those of others."""
 
     def prefix(texts: Iterable[str]) -> tuple[str, ...]:
-        return tuple(f"{name}: {text}" for text in texts)
+        return tuple(name if text == name else f"{name}: {text}" for text in texts)
 
     def name_table(table: Table) -> Table:
         return structs.replace(table, title=": ".join(filter(None, (name, table.title))))

@@ -131,14 +131,20 @@ def test_several_inputs_are_told_apart():
     ]
 
 
-def test_an_interrupted_command_prints_what_it_has_found(capsys):
+def test_an_input_without_a_sentence_is_named_once():
+    text = format_plain_text([Presenter(Result(name, "check", Verdict.HOLDS)) for name in "ab"])
+    assert text.startswith("HOLDS  a\n       b\n")
+
+
+@pytest.mark.parametrize("error", [KeyboardInterrupt, OSError])
+def test_an_interrupted_command_prints_what_it_has_found(capsys, error):
     report = Report(as_json=False)
 
     def take():
         yield report.take(Result("b", "check", Verdict.VIOLATED, "kept", "a loss"))
-        raise KeyboardInterrupt
+        raise error
 
-    with pytest.raises(KeyboardInterrupt):
+    with pytest.raises(error):
         report.end(take())
     first, *_, last = capsys.readouterr().out.splitlines()
     assert first == "VIOLATED  a loss [kept]"
