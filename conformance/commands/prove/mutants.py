@@ -55,7 +55,7 @@ def _explain(result: Result) -> tuple[str, ...]:
     mutant = _get_mutant(result)
     if mutant.weakening:
         return ()
-    lines = [mutant.sentence or "", result.message]
+    lines = [f"the variant: {mutant.sentence}" if mutant.sentence else "", result.message]
     if result.verdict is not Verdict.HOLDS:
         lines += mutant.picture or ()
     return tuple(filter(None, lines))

@@ -55,9 +55,10 @@ class Proofs:
             passed=tuple(passed),
             scope=tuple(self._list_scope()),
             counts=tuple(self._list_counts()),
-            patch=tuple(self._write_patch()),
         )
-        return structs.replace(merge([main, *self._list_answers(), *self._list_explanations()]), heading=heading)
+        return structs.replace(
+            merge([main, self._offer_invariants(), *self._list_answers(), *self._list_explanations()]), heading=heading
+        )
 
     def _state_passed(self) -> tuple[Heading, list[str]]:
         """Return the first word, and the sentences after it. Only guarantees are stated there."""
@@ -154,7 +155,14 @@ class Proofs:
         if len(self._claims) == 1:  # Several share obligations, so that a sum would be too high.
             yield text.count_obligations(_get_proof(self._claims[0]))
 
-    def _write_patch(self) -> Iterator[str]:
+    def _offer_invariants(self) -> Diagnosis:
+        """Only the command `prove` names its inputs, and ends with Python. The patch of `verify` is YAML."""
+        code = tuple(self._write_invariants())
+        if self._named:
+            return Diagnosis(patch=code)
+        return Diagnosis(notes=(Note("helper invariants", code=code),))
+
+    def _write_invariants(self) -> Iterator[str]:
         sources = dict.fromkeys((text.split_subject(each)[0], _get_proof(each).strengthening) for each in self._results)
         for spec, source in sources:
             if source:

@@ -50,3 +50,10 @@ def test_a_failed_obligation_is_one_problem_for_all_proofs_that_use_it():
 def test_a_needless_hypothesis_is_a_warning():
     [problem] = diagnose(make_proof("lock", "a", hypotheses=[FENCING], needs=[Need("fencing", "needless")])).problems
     assert (problem.heading, problem.fixes[0].what) == (Heading.WARNING, "remove it from `assumes`")
+
+
+def test_only_prove_ends_with_python_since_other_patches_are_yaml():
+    presenter = present(make_proof("lock.py", "a", strengthening="@lock.invariant"))
+    assert replace(presenter, named=["lock.py"]).diagnose().patch[-1] == "@lock.invariant"
+    found = presenter.diagnose()
+    assert (found.patch, found.notes[0].code[-1]) == ((), "@lock.invariant")
