@@ -104,24 +104,27 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
     decision = decide(account)
     slow = f"reactions that take more than {campaign.patience_s:g} s (--patience)"
     untested = f"other orders of events are not tested, nor are {slow}"
-    covered = f"{_describe_coverage(campaign)}; {untested}"
+    tested = _describe_coverage(campaign)
+    hazards = [*campaign.list_hazards()]
+    claim = f"{campaign.operator.title} withstands {tested}"
+    if hazards:
+        claim = f"apart from {format_count(len(hazards), 'known hazard')}, {claim}"
     if violated:
         message = describe_failure(violated[0]) + (
             f" (and {format_count(len(violated) - 1, 'other failure')})" if violated[1:] else ""
         )
     else:
-        message = decision.explain() or f"{campaign.operator.title} withstands {covered}"
-    hazards = [*campaign.list_hazards()]
-    if decision.verdict is Verdict.HOLDS and hazards:
-        message = f"apart from {format_count(len(hazards), 'known hazard')}, {message}"
+        message = decision.explain() or f"{claim}; {untested}"
     entries = campaign.ledger.list_with_status(*DECIDED)
     details = CampaignDetails(
         release=campaign.operator.release.label,
         tests=len(entries),
         failed=len(campaign.ledger.list_with_status(Status.FAILED, Status.CONFIRMED)),
         groups=groups,
-        covered=covered,
+        covered=f"{tested}; {untested}",
+        tested=tested,
         untested=untested,
+        claim=claim if decision.verdict is Verdict.HOLDS else "",
         gaps=[*dict.fromkeys(gap.reason for gap in decision.gaps if gap.kind is not GapKind.STOPPED)],
         coverage=dict(Counter(entry.case.kinds for entry in entries if entry.case.faults)),
         not_reached=[str(entry.case) for entry in campaign.ledger.list_with_status(Status.NOT_REACHED)],

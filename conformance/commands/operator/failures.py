@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 
 from kubeproof.conformance.operators.harness.faults import name_kinds
 from kubeproof.conformance.operators.ledger import NO_FAULT
-from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST
+from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST, NO_EXIT
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.screen import STEPS_MAX
@@ -16,6 +16,7 @@ from kubeproof.conformance.run.verdict import LONGEST_TEXT, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 DIFF_MAX = 12
+LOG_ENDS = 3
 PAIRS_MAX = 2
 STEPS_BEFORE_FAULT = 3
 WIDTH = 200
@@ -41,7 +42,7 @@ def describe_group(group: FailureGroup, fixes: tuple[Fix, ...]) -> Problem:
         group.effect if group.verdict is Verdict.VIOLATED else f"{group.effect} (not confirmed by a replay)",
         ids=(group.property,),
         places=tuple(places),
-        why=(*_state_cause(group, steps), *shown, *related),
+        why=(*_state_cause(group, steps), *shown, *_quote_log(group), *related),
         steps=tuple(steps),
         all_steps=tuple(all_steps) if all_steps != steps else (),
         fixes=fixes,
@@ -84,6 +85,16 @@ def _state_cause(group: FailureGroup, steps: Collection[str]) -> Iterator[str]:
         yield f"{len(group.faults):,} tests fail in this way, with {name_faults(group.kinds)}"
     if group.property != NO_DENIED_REQUEST:
         yield from _limit_width([f"RBAC denies the request to {request}" for request in group.denied])
+
+
+def _quote_log(group: FailureGroup) -> list[str]:
+    """Return both ends of the log before an exit. A panic of Go starts with its cause, and a traceback of Python ends with it."""
+    if group.property != NO_EXIT or not group.log:
+        return []
+    lines = group.log
+    if len(lines) > 2 * LOG_ENDS + 1:
+        lines = [*lines[:LOG_ENDS], "...", *lines[-LOG_ENDS:]]
+    return ["it has logged:", *(f"  {line.expandtabs(1)}" for line in _limit_width(lines))]
 
 
 def _list_effects(group: FailureGroup) -> Iterator[str]:

@@ -30,7 +30,7 @@ class OperatorPresenter(Presenter[CampaignDetails]):
     """The tests of an operator with one plan."""
 
     template = "commands/operator/section.html"
-    hidden_figures = ("covered", "untested")
+    hidden_figures = ("covered", "tested", "untested", "claim")
 
     @property
     def hazard_ids(self) -> list[str]:
@@ -71,7 +71,7 @@ class OperatorPresenter(Presenter[CampaignDetails]):
 
     def list_passed(self) -> Iterator[str]:
         if self.result.verdict is Verdict.HOLDS:
-            yield self._omit_untested(self.result.message)
+            yield self.details.claim or self.result.message
             yield from self.state_faults()
 
     def state_faults(self) -> Iterator[str]:
@@ -82,15 +82,12 @@ class OperatorPresenter(Presenter[CampaignDetails]):
     def list_scope(self) -> Iterator[str]:
         details = self.details
         if self.result.verdict is not Verdict.HOLDS and details.coverage:
-            yield f"tested {self._omit_untested(details.covered)}"
+            yield f"tested {details.tested}"
         if not self._has_other_cause():
             yield from details.gaps
         yield details.untested
         yield from (f"the plan accepts {effect.message}" for effect in details.accepted)
         yield from details.notes[:REMARKS_MAX]
-
-    def _omit_untested(self, text: str) -> str:
-        return text.removesuffix(f"; {self.details.untested}")
 
     def list_notes(self) -> Iterator[Note]:
         details = self.details

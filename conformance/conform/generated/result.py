@@ -47,7 +47,7 @@ from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.outputs import MARK
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.workers.executor import WorkerLost
 
@@ -71,17 +71,23 @@ def check_generated(subject: ComponentUnderTest, generation: Generation, options
     details = _summarize(campaign)
     details.gaps = [gap.reason for gap in decision.gaps if gap.kind is not GapKind.STOPPED]
     _report_groups(campaign, details)
-    message = _write_message(campaign, decision, details)
+    if decision.verdict is Verdict.HOLDS:
+        details.claim = _state_claim(campaign, details)
+    message = _write_message(decision, details)
     return decision.make_result(SUBJECT, KIND, details, message=message, seconds=time.perf_counter() - started)
 
 
-def _write_message(campaign: GeneratedCampaign, decision: Decision, details: ComponentDetails) -> str:
+def _write_message(decision: Decision, details: ComponentDetails) -> str:
     if details.violations:
         first, *others = details.violations
         return first.message + (f" (and {format_count(len(others), 'other failure')})" if others else "")
     if decision.gaps:
         return decision.explain()
-    message = f"{campaign.subject.component.executable} withstands {details.covered}"
+    return f"{details.claim}; {details.untested}"
+
+
+def _state_claim(campaign: GeneratedCampaign, details: ComponentDetails) -> str:
+    message = f"{campaign.subject.component.executable} withstands {details.tested}"
     exceptions = [format_count(len(details.hazards), "known hazard")] if details.hazards else []
     if any(trial.shared for trial in campaign.trials):
         exceptions.append("what the baseline does too")
@@ -108,6 +114,10 @@ def _summarize(campaign: GeneratedCampaign) -> ComponentDetails:
     for trial in trials:
         for sentence in trial.differences:
             differences[sentence].append(str(trial.plan))
+    tested = (
+        f"{format_count(len(plans), 'plan')} with {steps} from seed {campaign.generation.seed}, in {families} of "
+        f"{len(list_families(campaign.subject))} families, and {format_count(len(trials) - len(plans), 'test')} with a fault"
+    )
     return ComponentDetails(
         component=campaign.subject.component.name,
         version=campaign.runner.version,
@@ -115,11 +125,8 @@ def _summarize(campaign: GeneratedCampaign) -> ComponentDetails:
         seed=campaign.generation.seed,
         tests=len(trials),
         failed=sum(trial.suspicion is not None for trial in campaign.trials),
-        covered=(
-            f"{format_count(len(plans), 'plan')} with {steps} from seed {campaign.generation.seed}, in {families} of "
-            f"{len(list_families(campaign.subject))} families, and {format_count(len(trials) - len(plans), 'test')} with a "
-            f"fault; {UNTESTED}"
-        ),
+        covered=f"{tested}; {UNTESTED}",
+        tested=tested,
         untested=UNTESTED,
         coverage=dict(Counter(fault.kind for trial in trials for fault in trial.plan.faults)),
         not_reached=[str(trial.plan) for trial in campaign.trials if not trial.is_reached],

@@ -156,8 +156,12 @@ class CampaignDetails(Details, kw_only=True):
     """The failures by effect, the confirmed ones first."""
     covered: str = ""
     """What was tried, in words."""
+    tested: str = ""
+    """The start of `covered`, which tells what was tried."""
     untested: str = ""
     """The end of `covered`, which tells what was not tried."""
+    claim: str = ""
+    """If the campaign holds, its message without `untested`."""
     gaps: list[str] = field(default_factory=list)
     """What rules out `holds`, besides violations."""
     coverage: dict[str, int] = field(default_factory=dict)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.commands.conform.quotes import quote_run
 from kubeproof.conformance.report.diagnosis import Note, Problem, make_table
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
@@ -77,6 +78,11 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
                 notes=_note_diagram(example),
             )
 
+    def quote(self, place: Place) -> Place:
+        if self.result.verdict is Verdict.INVALID:  # Its place is in the user's file.
+            return place
+        return quote_run(place)
+
     def advise_on_gaps(self) -> str:
         if any(gap.kind is GapKind.LIMIT for gap in self.result.gaps):
             return "raise that limit, or test less, such as with --no-races or a shorter --duration"
@@ -99,9 +105,10 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
         yield from super().list_scope()
         if not details.races:
             yield "races of two writes were not enumerated"
-        yield (
-            f"the injected faults were {', '.join(dict.fromkeys(details.faults))}" if details.faults else "no fault was injected"
-        )
+        if details.faults:
+            yield f"the injected faults were {', '.join(dict.fromkeys(details.faults))}"
+        else:
+            yield "no fault was injected"
 
     def list_notes(self) -> Iterator[Note]:
         details = self.details

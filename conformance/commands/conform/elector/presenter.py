@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.conformance.commands.conform.quotes import quote_run
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem, make_table
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
@@ -45,6 +46,11 @@ class ElectorPresenter(Presenter[ElectorDetails]):
 
     def describe_violations(self) -> Iterator[Problem]:
         return map(_describe_cause, self.details.violations)
+
+    def quote(self, place: Place) -> Place:
+        if self.result.verdict is Verdict.INVALID:  # Its place is in the user's file.
+            return place
+        return quote_run(place)
 
     def advise_on_gaps(self) -> str:
         if any(test.verdict == Verdict.UNKNOWN for test in self.details.results):

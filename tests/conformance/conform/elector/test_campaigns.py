@@ -273,7 +273,7 @@ def test_a_finding_has_a_timeline_the_seconds_and_a_text_for_upstream(tmp_path):
     assert all(map(is_output, tmp_path.iterdir()))
     text = format_plain_text([present(result)], is_verbose=True)
     assert "the election library" in text
-    assert re.search(r"\[one_guarded_leader, no_deadline\]\n  --> .*partition-silent.ndjson:\d+\n", text)
+    assert re.search(r'\[one_guarded_leader, no_deadline\]\n  --> .*partition-silent.ndjson:\d+ \| \{"action":', text)
     assert re.search(r"violated +one_guarded_leader .* such as a paused leader", text)
     assert "this breaks the rule election.time_passes.gives_up_in_time" in text
 
