@@ -9,7 +9,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Sequence
 from copy import copy
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -18,7 +18,9 @@ from kubeproof.conformance.commands.options import InvalidOptions
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.verdict import InvalidInput
 
-HAS_REJECTED = "kubeproof.has_rejected"
+if TYPE_CHECKING:
+    from kubeproof.conformance.cli.wrong_files import Misfit
+
 EXPLAINED_FILES = "kubeproof.explained_files"
 WHOLE_HELP = object()
 """As the `obj` of click's context, it asks for the help that `help --all` prints."""
@@ -78,7 +80,7 @@ class Command(click.Command):
     def invoke(self, ctx: click.Context) -> Any:
         """Run the command. If it has rejected an input, name the commands that read its files."""
         try:
-            code = super().invoke(ctx)
+            return super().invoke(ctx)
         except InvalidOptions as error:
             ctx.fail("; ".join([str(error), *_list_hints(ctx)]))
         except InvalidInput as error:
@@ -90,9 +92,6 @@ class Command(click.Command):
             if hints := _list_hints(ctx):
                 ctx.fail("; ".join([error.format_message(), *hints]))
             raise
-        if ctx.meta.get(HAS_REJECTED) and (hints := _list_hints(ctx)):
-            print_text(hints, sys.stderr)
-        return code
 
     def _collect_values(self, ctx: click.Context, args: Sequence[str]) -> Iterator[tuple[str, list[object]]]:
         """Yield each given option that takes one value with all its values, by parsing as if it were repeatable."""
@@ -162,24 +161,22 @@ def shows_all(context: click.Context) -> bool:
     return context.obj is WHOLE_HELP
 
 
-def note_rejection() -> None:
-    """Tell the running command, if there is one, that an input was of no use."""
-    if context := click.get_current_context(silent=True):
-        context.meta[HAS_REJECTED] = True
+def print_hints() -> None:
+    """Name the commands that read those files of the running one which no result has explained."""
+    context = click.get_current_context(silent=True)
+    if context and (hints := _list_hints(context)):
+        print_text(hints, sys.stderr)
 
 
-def explain_foreign_file(path: str) -> list[str]:
-    """Return which command reads a rejected file, if the running one does not. No hint about that file follows then."""
+def take_misfit(path: str) -> Misfit | None:
+    """Return what a rejected file is, if the running command does not read that kind. No hint about that file follows then."""
     from kubeproof.conformance.cli.wrong_files import find_misfits
 
     context = click.get_current_context(silent=True)
     if context is None:
-        return []
-    misfit = next(find_misfits(context, lambda given: given == path), None)
-    if misfit is None or not misfit.is_foreign:
-        return []
+        return None
     context.meta.setdefault(EXPLAINED_FILES, set()).add(path)
-    return misfit.explain()
+    return next(find_misfits(context, lambda given: given == path), None)
 
 
 def _list_hints(context: click.Context, surplus: Sequence[str] = ()) -> list[str]:

@@ -2,7 +2,7 @@
 
 Manifests, scenarios, plans and descriptions of clusters are all YAML, and each reader can only say which of its keys is missing.
 This module recognises the kinds by the start of their text, and neither validates nor runs anything. That is only a hint for
-people: it never changes a verdict, or the JSON.
+people: it never changes a verdict or a message.
 """
 
 from __future__ import annotations
@@ -39,6 +39,8 @@ class Kind(NamedTuple):
     readers: tuple[str, ...] = ()
     readers_with_others: tuple[str, ...] = ()
     """These take it only together with other files."""
+    alternatives: tuple[str, ...] = ()
+    """Further advice."""
 
 
 OF_OBJECTS = ("manifests", "manifests --from", "schedule --pod", "schedule --cluster", "serve --apply")
@@ -94,10 +96,12 @@ STEPS = Kind("a trace of a specification", "try `kubeproof check FILE --spec SPE
 STEPS_START = re.compile(r'\s*\{\s*"(#meta|vars|sorts|initial|hidden|action"\s*:\s*"\w+"\s*,\s*"args)"')
 CUSTOM_LOG = Kind(
     "a custom JSON log",
-    "test the running program with `kubeproof conform elector` or `kubeproof conform scheduler`; "
-    "or log the steps of a specification, for `kubeproof check FILE --spec NAME` "
-    "(`kubeproof help reference/specification-traces.md`); "
-    f"or let a Raft library print facts such as {SAMPLE_FACT} (`kubeproof help checking-traces.md`)",
+    "test the running program with `kubeproof conform elector` or `kubeproof conform scheduler`",
+    alternatives=(
+        "log the steps of a specification, for `kubeproof check FILE --spec NAME` "
+        "(`kubeproof help reference/specification-traces.md`)",
+        f"let a Raft library print facts such as {SAMPLE_FACT} (`kubeproof help checking-traces.md`)",
+    ),
 )
 OTHER_FILES = {"command", "folder", "more", "words", "library", "system", "names"}
 """The arguments that are no input of kubeproof."""
@@ -116,20 +120,22 @@ class Misfit(NamedTuple):
         """Whether only other commands read it, so that neither a correction nor a further file would help."""
         return bool(self.kind.readers) and self.reader not in self.kind.readers_with_others
 
-    def format_hint(self) -> str:
-        """Return the sentence that follows the reader's own error."""
-        what = f"{self.path} looks like {self.kind.noun}"
-        advice = _fill_in(self.kind.advice, self.path)
-        if self.reader in self.kind.readers_with_others:
-            return f"{what}; if you have no other file to add, {advice}"
-        return f"{what}: {advice}"
+    def list_advice(self) -> list[str]:
+        """Return each thing that the user can do with the file."""
+        condition = "if you have no other file to add, " if self.reader in self.kind.readers_with_others else ""
+        return [condition + _fill_in(advice, self.path) for advice in (self.kind.advice, *self.kind.alternatives)]
 
-    def explain(self) -> list[str]:
-        """Return the lines that replace the reader's own error, for a foreign file."""
+    def format_hint(self) -> str:
+        """Return the sentence that follows an error which is no result."""
+        return f"{self.path} looks like {self.kind.noun}: {'; or '.join(self.list_advice())}"
+
+    def explain(self) -> str:
+        """Return what the file is, and for a foreign one that the command does not read it."""
+        if not self.is_foreign:
+            return f"this looks like {self.kind.noun}"
         flags = [reader.removeprefix(self.reader) for reader in self.kind.readers if reader.startswith(f"{self.reader} --")]
         refusal = f"reads only after{flags[0]}" if flags else "does not read"
-        what = f"this looks like {self.kind.noun}, which `kubeproof {self.reader}` {refusal}"
-        return [what, _fill_in(self.kind.advice, self.path)]
+        return f"this looks like {self.kind.noun}, which `kubeproof {self.reader}` {refusal}"
 
 
 def find_misfits(context: click.Context, is_wanted: Callable[[str], bool], surplus: Sequence[str] = ()) -> Iterator[Misfit]:
