@@ -2,6 +2,7 @@
 
 Looking at every key in Python would take longer than the check. So the text is first decoded into a *strict* copy of the structs,
 which skips all values and rejects new keys. Only text that fails there is examined, and its keys are admitted from then on.
+Even that would add a quarter to the check of a trace with short lines, so those that differ only in digits are decoded once.
 """
 
 from __future__ import annotations
@@ -19,6 +20,8 @@ from kubeproof.conformance.run.unread import MOST_KEYS, Shape, get_unread_keys
 
 _MOST_RECURSIONS = 2
 """A struct that contains itself is examined to this depth."""
+_DIGITS_AS_ONES = bytes.maketrans(b"023456789", b"1" * 9)
+"""It turns a line into its pattern, which is still JSON."""
 
 _StructKey = tuple[type, str]
 
@@ -72,12 +75,24 @@ class KeyScanner:
         self._schema = schema
         self._unread = get_unread_keys()
         self._admitted: frozenset[_StructKey] = frozenset()
+        self._patterns: set[bytes] = set()
+        """The patterns of the previous block."""
 
     def scan_lines(self, path: str, first: int, block: bytes) -> None:
         """Scan a block with an object on each line. Lines without one are left to the reader."""
-        if self.has_news(block):
-            lines = enumerate(block.split(b"\n"), first)
-            self.scan_records(path, ((number, parse_leading_object(line)[0]) for number, line in lines if self.has_news(line)))
+        patterns = block.translate(_DIGITS_AS_ONES).split(b"\n")
+        known = self._patterns
+        self._patterns = set(patterns)
+        fresh = self._patterns - known
+        if not self.has_news(b"\n".join(fresh)):
+            return
+        records = []
+        for number, (pattern, line) in enumerate(zip(patterns, block.split(b"\n"), strict=True), first):
+            if pattern in fresh:
+                fresh.remove(pattern)
+                if self.has_news(line):
+                    records.append((number, parse_leading_object(line)[0]))
+        self.scan_records(path, records)
 
     def has_news(self, text: bytes) -> bool:
         """Return whether a sequence of objects may have a key that has not been noted yet."""

@@ -24,7 +24,7 @@ from msgspec.structs import replace
 from kubeproof.conformance.run.folders import find_paths
 from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import explain_validation_error, is_regular_file, read_chunks, read_text
+from kubeproof.conformance.run.ndjson import BLOCK_BYTES, explain_validation_error, is_regular_file, read_chunks, read_text
 from kubeproof.conformance.run.unread import get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NEVER, NO_COUNT, NO_VERSION, PUT, Operation, Request
@@ -44,9 +44,11 @@ class _Traffic(msgspec.Struct):
 
 
 _UNUSED_KEYS = ("Metadata", "Persisted", "PersistedRevision", "Defragment", "LeaseGrant", "LeaseRevoke", "Compact")
+_OF_RECORDERS = ("member-id", "Serializable")
 _FIELDS_OF_RUNS = ("created", "lease", "count_only", "arranged", "end", "txn", "ttl", "previous", "omitted", "client")
 _SCHEMAS: dict[type, Schema] = {
-    type_: Schema(type_, others=_UNUSED_KEYS, harmless=_FIELDS_OF_RUNS) for type_ in (Operation, Request, Watch, _Traffic)
+    type_: Schema(type_, others=_UNUSED_KEYS + _OF_RECORDERS, harmless=_FIELDS_OF_RUNS)
+    for type_ in (Operation, Request, Watch, _Traffic)
 }
 
 
@@ -265,7 +267,11 @@ def read_objects(path: str, type_: type[Item], limits: Limits) -> list[Item]:
 
 def scan_first_keys(path: Path, type_: type, limits: Limits) -> None:
     """Note the unread keys in the first block of a file."""
-    _scan_keys(str(path), next(read_chunks(str(path), limits), b""), KeyScanner(_SCHEMAS[type_]))
+    block = next(read_chunks(str(path), limits), b"")
+    whole, _, last = block.rpartition(b"\n{")
+    scanner = KeyScanner(_SCHEMAS[type_])
+    # The last object of a full block is cut, which would have all of them examined one by one.
+    _scan_keys(str(path), block if len(block) < BLOCK_BYTES else whole or last, scanner)
 
 
 def _scan_keys(path: str, text: bytes, scanner: KeyScanner) -> None:

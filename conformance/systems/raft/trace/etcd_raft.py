@@ -182,8 +182,12 @@ class EtcdRaftReader:
 
 
 def _find_optional_parts(records: list[Record | None]) -> list[int]:
-    """Return the positions of the events in which a misnamed key is no error: it may be their tag, or in their `prop`."""
-    return [at for at, record in enumerate(records) if record and record.event and (record.event.prop or not record.tag)]
+    """Return the positions of the events in which a misnamed key is no error: it may be their tag, or in their change."""
+    return [
+        at
+        for at, record in enumerate(records)
+        if record and (event := record.event) and (not record.tag or (event.prop and event.prop.cc))
+    ]
 
 
 class _RecordDecoder(LineDecoder[Record]):
