@@ -36,7 +36,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.writes import Invalid
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, name, namespace, node_of, owners
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded, Version, iter_version_chain, make_object_key
-from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, SCHEDULER, WORKLOADS, Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, NO_REQUEST, SCHEDULER, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated
 from kubeproof.conformance.systems.kubernetes.rules.placement import (
     DEFAULT_SCHEDULER,
@@ -234,7 +234,8 @@ class Tallies:
                 self._check_rule(rule, write._replace(actor=actor), place, write.actor)
         if write.kind == "pods":
             self._note_ports(write, place)
-            if write.change == BINDS:
+            # Any other request only shows a binding that the logs lack.
+            if write.change == BINDS and (write.request is NO_REQUEST or write.request.method == "POST"):
                 self._bindings.setdefault(self._explain_exemption(write), place)
 
     def _explain_exemption(self, binding: Write) -> str:

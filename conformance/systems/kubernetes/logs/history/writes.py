@@ -420,7 +420,7 @@ class WriteReconstructor:
             if request.options:
                 sent = Request(sent.method, sent.path, body=request.options)
             write = Write(request.sender, kind, old, new, sent, revision, history.now, is_acknowledged)
-            if self._profiles and self._find_profile(write) in self._profiles:
+            if self._profiles and request.verb == "create" and self._find_profile(write) in self._profiles:
                 write = write._replace(actor=SCHEDULER)
             if request.is_new and not self._begin:
                 self._begin = revision

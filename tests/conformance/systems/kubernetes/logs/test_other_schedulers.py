@@ -95,6 +95,17 @@ def test_another_scheduler_is_checked_if_it_is_named(check, form):
     assert "packer binds" in named.message
 
 
+@pytest.mark.parametrize("profiles", [(), ("default-scheduler",)], ids=str)
+def test_an_update_after_an_unlogged_binding_is_no_binding(check, profiles):
+    logs = start(**TAINTED)
+    create(logs, "a")
+    logs.write("manager", "pods", "team/a", spec=pod_spec("100m", nodeName="n"))
+    details = check(logs, AUDIT, *profiles).details
+    assert not details.warnings
+    assert not details.violations
+    assert not details.unconfirmed
+
+
 def test_a_watch_without_nodes_says_that_it_lacks_them(check):
     [warning] = check(place(Logs(), "a"), "objects").details.warnings
     assert "taints and selectors" in warning.what
