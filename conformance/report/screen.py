@@ -89,7 +89,10 @@ def format_explanation(problem: Problem, *, is_verbose: bool = False) -> list[st
 
 def format_last_line(diagnosis: Diagnosis, *, has_failed: bool, time: str = "") -> str:
     """Return whether the command fails, how many problems of each kind it has, and the size of the work."""
-    nouns = Counter(problem.heading.noun for problem in diagnosis.problems)
+    nouns = Counter[str]()
+    for problem in diagnosis.problems:
+        hazards = problem.ids if problem.heading is Heading.HAZARD else ()  # One cause may have several.
+        nouns[problem.heading.noun] += len(hazards) or 1
     problems = ", ".join(f"{count:,} {noun}{'s' if count > 1 else ''}" for noun, count in nouns.items())
     line = paint("FAILED" if has_failed else "passed")
     if problems:

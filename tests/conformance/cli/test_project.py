@@ -82,7 +82,7 @@ def test_results_of_several_kinds_share_one_screen(tmp_path: Path) -> None:
     assert re.match(r"HAZARD  .*\[more_pods, two_leaders\]\n  --> pause.yaml", hazard)
     assert ending.startswith("ok:     good-plain.ndjson: ")
     assert "good-plain.ndjson: not checked: " in ending
-    assert ending.splitlines()[-1].startswith("FAILED: 1 problem, 1 hazard (2 of 3 checks passed, Kubernetes ")
+    assert ending.splitlines()[-1].startswith("FAILED: 1 problem, 2 hazards (2 of 3 checks passed, Kubernetes ")
     assert done.returncode == 1
     alerts = json.loads((tmp_path / "out.sarif").read_text())["runs"][0]["results"]
     assert {alert["ruleId"]: alert["level"] for alert in alerts} == {
