@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator, Mapping
+from typing import Any
 
 from kubeproof.conformance.run.configuration import Keys
 from kubeproof.conformance.run.details.evidence import Place
@@ -29,9 +31,18 @@ def locate_field(workload: Found, keys: Keys = ()) -> Place | None:
     origin = workload.origin
     if origin is None:
         return None
-    if keys[-2:-1] == ("requests",) and origin.find_line(*keys) == origin.find_line(*keys[:-2]):
+    if keys[-2:-1] == ("requests",) and not origin.is_rendered and not _has_field(json.loads(origin.text), keys):
         keys = (*keys[:-2], "limits", keys[-1])  # The defaults of a Pod have copied it from there.
     return Place("", origin.file, origin.find_line(*(keys or ("metadata", "name"))), origin.foreign_source)
+
+
+def _has_field(value: Any, keys: Keys) -> bool:
+    try:
+        for key in keys:
+            value = value[key]
+    except (LookupError, TypeError):
+        return False
+    return True
 
 
 def blame_fields(workload: Found, refused: Mapping[str, NodeRejection]) -> dict[str, list[Place]]:

@@ -114,6 +114,10 @@ def test_the_cause_is_the_schedulers_summary(tmp_path):
     [
         ({"nodeSelector": {"disk": "sdd"}}, "disk: sdd"),
         ({"initContainers": [{"name": "big", "image": "big", "resources": {"limits": {"cpu": 99}}}]}, "cpu: 99"),
+        (
+            {"initContainers": [{"name": "big", "image": "big", "resources": {"requests": {"memory": 1}, "limits": {"cpu": 9}}}]},
+            "cpu: 9",
+        ),
         ({"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "dat"}}]}, "claimName: dat"),
     ],
 )
