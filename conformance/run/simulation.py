@@ -47,8 +47,11 @@ def conclude(
     evidence: Callable[[str | None], RejectionDetails] | None = None,
 ) -> Outcome:
     """Return the outcome of a run with this account. The `remark` is its message if it holds."""
-    result = decide(account).make_result("", "simulation", details)
+    decision = decide(account)
+    result = decision.make_result("", "simulation", details)
     details = result.get_details(SimulationDetails)
+    if decision.violations and decision.violations[0].sentence:
+        details |= SimulationDetails(sentence=decision.violations[0].sentence)
     return Outcome(result.verdict, result.property, result.message or remark, details, result.gaps, evidence)
 
 

@@ -91,9 +91,10 @@ class SimulationPresenter(Presenter[SimulationDetails]):
         told = set()
         problems = []
         for problem in diagnosis.problems:
-            if not (problem.heading is Heading.MISSED and has_violation):
-                problems.append(structs.replace(problem, is_similar=(problem.heading, problem.ids) in told))
-                told.add((problem.heading, problem.ids))
+            is_similar = (problem.heading, problem.ids) in told
+            told.add((problem.heading, problem.ids))
+            if problem.heading is not Heading.MISSED or not (has_violation or is_similar):
+                problems.append(structs.replace(problem, is_similar=is_similar))
         held = [presenter._list_claims() for presenter in presenters if presenter.result.verdict is Verdict.HOLDS]
         passed = []
         if held:
@@ -111,9 +112,8 @@ class SimulationPresenter(Presenter[SimulationDetails]):
         yield from super().list_problems()
         if self.heading is Heading.MISSED:
             sentence = f"this run did not expose the injected bug {' and '.join(self.details.bugs or ())}"
-            yield Problem(
-                Heading.MISSED, sentence, fixes=make_fixes("inject faults with --faults, and try more runs with --seeds")
-            )
+            fix = f"inject {'other ' if self.details.faults else ''}faults with --faults, and try more runs with --seeds"
+            yield Problem(Heading.MISSED, sentence, fixes=make_fixes(fix))
         elif self.heading is Heading.HAZARD and self.details.hazard:
             yield Problem(
                 Heading.HAZARD,
@@ -126,18 +126,21 @@ class SimulationPresenter(Presenter[SimulationDetails]):
     def describe_violations(self) -> Iterator[Problem]:
         for problem in super().describe_violations():
             why = [*problem.why]
+            sentence = self.details.sentence or self.result.message
             if claim := (self.details.claims or {}).get(self.result.property or ""):
-                why.insert(0, f"the property says: {claim.removesuffix('.')}")
+                sentence = f'"{claim.removesuffix(".")}" is false'
             # Users change no line of a simulated run, so its events are the steps.
             steps = [item.what for item in get_evidence(self.result)]
-            if self.result.message not in steps:
+            if self.result.message not in (sentence, *steps):
                 why.insert(0, self.result.message)
             yield structs.replace(
                 problem,
-                sentence=f"the run of {self.result.subject} violates a property",
-                places=(Place("", self.run, get_line(self.result)),) if self.run else problem.places,
+                sentence=sentence,
+                places=(Place(f"the run of {self.result.subject}", self.run, get_line(self.result)),)
+                if self.run
+                else problem.places,
                 why=tuple(why),
-                steps=strip_numbers(steps),
+                steps=strip_numbers(step for step in steps if step != sentence),
             )
 
     def list_passed(self) -> Iterator[str]:

@@ -35,6 +35,8 @@ class SimulationDetails(RejectionDetails):
     """For a specification, how often each action was taken."""
     claims: dict[str, str] | UnsetType = UNSET
     """For a specification, what each property says."""
+    sentence: str | UnsetType = UNSET
+    """What is wrong, if that can be said in fewer words than the message has."""
     elections: int | UnsetType = UNSET
     """For Raft, the number of elections that were won."""
     commit: int | UnsetType = UNSET

@@ -102,7 +102,10 @@ def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
     if not plan.liveness or violation is not None:
         account.outside[LIVENESS] = "the Run ended with a violation" if plan.liveness else "needs --liveness"
     if violation is not None:
-        account.findings.append(Finding(violation.property, violation.message, objects=(violation.node,), step=violation.event))
+        sentence = violation.make_finding().sentence
+        account.findings.append(
+            Finding(violation.property, violation.message, objects=(violation.node,), step=violation.event, sentence=sentence)
+        )
         return conclude(account, details, evidence=violation.details)
     if failure is not None:
         account.findings.append(Finding(LIVENESS, failure))
