@@ -98,7 +98,7 @@ class ReplayPresenter(Presenter[ReplayDetails]):
             f"the saved run was repeated, and its {noun} occurs again",
             ids=(found.property,),
             places=self._locate(),
-            why=tuple(filter(None, ((self.result.message or found.message).removesuffix("."), found.cause))),
+            why=tuple(filter(None, ((self.result.message or found.message).removesuffix("."), found.cause or ""))),
             all_steps=strip_numbers(item.what for item in evidence),
             fixes=make_fixes(found.advice or ""),
         )
