@@ -29,7 +29,7 @@ class Objection(NamedTuple):
     reason: str
     advice: Advice | None = None
     headline: str = ""
-    """The effect in fewer words, if it is long."""
+    """The effect as a short sentence, if it is none."""
     doubt: str = ""
 
     def state_cause(self) -> str:
@@ -85,4 +85,5 @@ def object_to_untimed_address(spec: ClusterSpec, outage: OutageBound) -> Objecti
     others = "`kind: lease` for kube-vip, or `kind: etcd-session` for Talos"
     fix = f"write `{key}: {{kind: vip, vrrp: {{machine: 4s}}}}` for keepalived, {others}"
     advice = advise(fix, spec.lines.locate_endpoint("kind", of=key), is_tested=False)
-    return Objection(outage.limit, GapKind.UNSETTLED, [outage.name], effect, reason, advice)
+    headline = f"the limit of {limit} needs a `vip` that moves quickly"
+    return Objection(outage.limit, GapKind.UNSETTLED, [outage.name], effect, reason, advice, headline)

@@ -231,6 +231,7 @@ class Checker:
             degraded=[text for defect in self._defects for text in defect.reasons] + [each.message for each in versions.findings],
             unsafe_timers=["; ".join([each.sentence, *each.reasons, each.fix]) for each in self._unsafe_timers],
             concerns=[*self._concerns],
+            clause=failure.clause,
             main_assumption=state_main_assumption(spec.plane),
             accepted=spec.accepted.get(failure.name) if any(finding.excuse for finding in account.findings) else None,
         )
@@ -348,7 +349,7 @@ class Checker:
         if failure.name not in spec.accepted and (is_certain or is_understood):
             fix = find_lower_latency(spec, failure, longest.limit) or find_fix(spec, failure, group, self._limits)
         gap = None if is_certain else GapKind.UNSETTLED
-        headline = f"{'' if is_certain else 'maybe '}{'no leaders' if names == [*ELECTED] else lack} {brief}"
+        headline = f"{_state_lack(longest.limit, names, is_certain=is_certain)} {brief}"
         return Objection(longest.limit, gap, names, f"{lack} {extent}", reason, fix, headline, doubt)
 
     def _describe_witness(self, observed: float, limit: float) -> str:
@@ -369,7 +370,9 @@ class Checker:
         fix = find_lower_latency(spec, failure, outage.limit)
         if limit < observed < inf and not (spec.unmodelled or spec.unresolved):
             extent = f"for {format_seconds(observed)} in a simulation (your limit is {format_seconds(limit)})"
-            return Objection(outage.limit, None, names, f"{_describe_lack(outage.limit, names)} {extent}", outage.doubt, fix)
+            effect = f"{_describe_lack(outage.limit, names)} {extent}"
+            headline = f"{_state_lack(outage.limit, names, is_certain=True)} {extent}"
+            return Objection(outage.limit, None, names, effect, outage.doubt, fix, headline)
         effect = f"there may be {_describe_lack(outage.limit, names)} while the latency lasts"
         return Objection(outage.limit, GapKind.UNSETTLED, names, effect, outage.doubt, fix)
 
@@ -458,6 +461,18 @@ def _describe_lack(limit: str, names: Sequence[str]) -> str:
     if limit == SERVICE_WRITES:
         return "no API writes through the Service `kubernetes`"
     return f"{'too few pods' if limit == PODS_REPLACED else 'no leader'} of {name_some(names)}"
+
+
+def _state_lack(limit: str, names: Sequence[str], *, is_certain: bool) -> str:
+    """Return the start of a sentence, which a duration completes."""
+    may = "" if is_certain else "may "
+    if limit == API_WRITES:
+        return f"API writes {may}stop"
+    if limit == SERVICE_WRITES:
+        return f"API writes from pods {may}stop"
+    subject = "controllers and scheduler" if names == [*ELECTED] else name_some(names)
+    verb = "lacks" if is_certain and len(names) == 1 else f"{may}lack"
+    return f"{subject} {verb} {'pods' if limit == PODS_REPLACED else 'a leader'}"
 
 
 def _find_read_chance(plane: Plane, schedule: Schedule, outages: Iterable[OutageBound]) -> float | None:

@@ -621,7 +621,7 @@ def save_counterexample(name: str, scenario: Scenario, model: Model, violation: 
     steps = recorded.describe_steps(model, way)
     prevention = model.preventions.get(violation.property)
     summary = _summarize_path(model, violation.way)
-    explored = ExploredViolation(violation.property, violation.sentence, len(violation.way), steps, summary, prevention)
+    explored = ExploredViolation(violation.property, violation.sentence, steps, summary, prevention)
     return ExplorationDetails(
         steps=len(violation.way),
         loop=len(violation.loop) or UNSET,

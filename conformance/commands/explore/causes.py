@@ -20,8 +20,6 @@ OF_FAULTS = ("two_leaders", OUTAGE)
 """These hazards only restate a pause or a restore."""
 STAGES = (*OF_FAULTS, "lost_write")
 """A fault does its further harm through these, so they share the block of such a harm."""
-SENTENCE_MAX = 87
-"""With its first word, a sentence of this length fills 100 columns. The id counts as a part of it."""
 
 
 class Reached(NamedTuple):
@@ -72,9 +70,6 @@ def describe_cause(group: Sequence[Reached], heading: Heading) -> Problem:
     fix = state_prevention(hazard.prevention)
     if main.has_words:
         sentence, fix = _word_harms(group)
-    elif len(sentence + hazard.id) > SENTENCE_MAX:
-        why.append(sentence)
-        sentence = "a run reaches a harmful state that the system allows"
     if hazard.summary and hazard.summary.conflict and hazard.summary.conflict not in key_steps:
         why.append(hazard.summary.conflict)
     return Problem(

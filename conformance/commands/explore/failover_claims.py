@@ -42,13 +42,13 @@ OF_ELECTIONS = {
     "deposed_leader": Harm("make a healthy leader exit", "start no older version unless it is to become leader"),
 }
 HARMS = {
-    "more_pods": Harm("cause surplus pods", "add a ResourceQuota on pods, or use a StatefulSet"),
-    "two_leaders": Harm("overlap with another leader", "none; a lower --leader-elect-renew-deadline shortens the overlap"),
+    "more_pods": Harm("cause surplus pods", "use a ResourceQuota on pods, or a StatefulSet"),
+    "two_leaders": Harm("overlap its successor", "none; a lower --leader-elect-renew-deadline shortens it"),
     "overcommitted_node": Harm("overcommit a node", "give every pod a controller, which replaces it if the kubelet rejects it"),
     "miscounted_job": Harm("make a Job count too many successes", "set `completionMode: Indexed`"),
     "outage": Harm("stop the cluster"),
     "lost_write": Harm("lose writes", "recover from an up-to-date member (--force-new-cluster)"),
-    "duplicate_pod": Harm("run a pod twice", "stop all containers before a restore"),
+    "duplicate_pod": Harm("run a pod twice", "stop all containers before restoring"),
     "deleted_replacement": Harm("delete a pod's replacement", "let the application survive one more restart"),
     "deleted_claim": Harm("delete a claim without a scale-down", "set `whenScaled: Retain`"),
     "missing_pod": Harm("leave a StatefulSet a pod short", "set `whenScaled: Retain`, or scale up after the claim is deleted"),

@@ -37,7 +37,8 @@ def locate_hazards(result: Result) -> list[Reached]:
     for hazard in list_reachable_hazards(result):
         searches = [search for search in details.searches or () if hazard.id in search.hazards]
         workloads = details.workload or " and ".join(dict.fromkeys(search.workload for search in searches))
-        run = Place(workloads, hazard.run, hazard.line or None) if hazard.run else None
+        what = ", ".join(filter(None, (workloads, "for `kubeproof replay`")))
+        run = Place(what, hazard.run, hazard.line or None) if hazard.run else None
         reached.append(Reached(hazard, locate_finding(result, hazard.id, searches, run), is_built_in(details)))
     return reached
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from msgspec import UNSET, structs
 
 from kubeproof.conformance.commands.explore.advice import choose_next_step
-from kubeproof.conformance.commands.explore.causes import SENTENCE_MAX, Reached, describe_cause
+from kubeproof.conformance.commands.explore.causes import Reached, describe_cause
 from kubeproof.conformance.commands.explore.coverage import state_rejections
 from kubeproof.conformance.commands.explore.hazards import is_built_in
 from kubeproof.conformance.commands.explore.places import locate_finding
@@ -49,9 +49,11 @@ def _describe_violation(result: Result, details: ExplorationDetails, violation: 
     claim = violation.sentence.removesuffix(".")
     sentence = f'"{claim}" is false'
     why = []
-    if len(sentence + id_) > SENTENCE_MAX:
-        sentence = f"a run of {format_step_count(violation.length)} violates a property"
-        why.append(f'it contradicts "{claim}"')
+    fix = choose_next_step(result, id_)
+    if not violation.steps and not details.needs_all_steps:
+        why.append("it is false in the initial state, before any step or fault")
+        if not details.as_expected:
+            fix = "correct the property, or what the search starts with"
     if violation.summary.conflict:
         why.append(violation.summary.conflict)
     if id_ == result.property:
@@ -65,7 +67,7 @@ def _describe_violation(result: Result, details: ExplorationDetails, violation: 
         why=tuple(why),
         steps=merge_repeated_steps(steps),
         all_steps=steps,
-        fixes=make_fixes(choose_next_step(result, id_)),
+        fixes=make_fixes(fix),
     )
 
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from msgspec import structs
 
-from kubeproof.conformance.commands.failover.outages import NAMED_MAX, name_first
+from kubeproof.conformance.commands.failover.outages import NAMED_MAX
 from kubeproof.conformance.commands.failover.procedures import name_procedure
 from kubeproof.conformance.report.diagnosis import Fix, Problem
 from kubeproof.conformance.report.headings import Heading
@@ -17,7 +17,9 @@ from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.failover import Concern, Excess, FailoverDetails
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
+CLAUSES_MAX = 2
 SENTENCE_MAX = 86
 """With the first word and the brackets around its id, the line then has 100 columns."""
 
@@ -62,7 +64,7 @@ def list_problems(rows: Sequence[FailoverDetails]) -> Iterator[Problem]:
                 owners.setdefault(change, cases[0])
     problems = [_describe_cause(cases, owners) for cases in groups]
     concerns = dict.fromkeys(_describe_concern(concern, owners) for row in rows for concern in row.concerns)
-    blamed = {problem.places[0] for problem in problems if problem.places and problem.places[0].line}
+    blamed = {place for problem in problems if problem.fixes for place in problem.places if place.line}
     for concern in concerns:
         if concern.heading is not Heading.WARNING or blamed.isdisjoint(concern.places):
             yield concern
@@ -96,11 +98,16 @@ def _describe_cause(cases: Sequence[_Case], owners: dict[str, _Case]) -> Problem
         why.append(procedure.risk)
     if procedure and procedure.origin and all(case.row.procedure for case in alike):
         why.append(f"the steps are those of {name_procedure(procedure)}")
-    sentence = f"{_name_failures(alike)}: {main.excess.effect}"
-    if len(sentence) + len(main.excess.property) > SENTENCE_MAX:
+    first, *further = _list_clauses(alike)
+    sentence = f"{main.excess.effect} if {first}"
+    if main.excess.property == "pods-replaced" and not main.excess.measures:  # A workload is not timed in any failure.
         sentence = main.excess.effect
-        why.append(f"this concerns: {_name_failures(alike)}")
-    why += [f"also {_name_failures(own)}: {own[0].excess.effect}" for own in others]
+    elif len(sentence) + len(main.excess.property) > SENTENCE_MAX:
+        sentence = main.excess.effect
+        why.insert(0, f"that is so {_state_condition([first, *further])}")
+    elif further:
+        why.insert(1, f"likewise {_state_condition(further)}")
+    why += [f"also, {own[0].excess.effect} {_state_condition(_list_clauses(own))}" for own in others]
     remedies = [remedy for case in cases for remedy in case.excess.remedies if owners[remedy.what] is main]
     places = [place for remedy in remedies for place in remedy.places]
     if main.excess.place and not any(place.line or place.what for place in places):
@@ -115,12 +122,15 @@ def _describe_cause(cases: Sequence[_Case], owners: dict[str, _Case]) -> Problem
     )
 
 
-def _list_failures(cases: Iterable[_Case]) -> list[str]:
-    return [*dict.fromkeys(case.row.failure for case in cases)]
+def _list_clauses(cases: Iterable[_Case]) -> list[str]:
+    return [*dict.fromkeys(case.row.clause for case in cases)]
 
 
-def _name_failures(cases: Iterable[_Case]) -> str:
-    return name_first(_list_failures(cases), 2)
+def _state_condition(clauses: Sequence[str]) -> str:
+    conditions = [f"if {clause}" for clause in clauses[:CLAUSES_MAX]]
+    if others := clauses[CLAUSES_MAX:]:
+        conditions.append(f"in {format_count(len(others), 'other failure')}")
+    return ", or ".join(conditions)
 
 
 def _select_places(places: Sequence[Place]) -> tuple[Place, ...]:
@@ -161,7 +171,7 @@ def _list_last_resorts(cases: Sequence[_Case]) -> Iterator[Fix]:
 
     if NOT_NEAR in excess.reason:  # This is kube-scheduler's message.
         yield Fix("use storage that the remaining nodes can attach: the pod can run only where its PersistentVolume is")
-    failures = _list_failures(cases)
+    failures = [*dict.fromkeys(case.row.failure for case in cases)]
     names = json.dumps(failures[:NAMED_MAX], ensure_ascii=False)
     others = ", and likewise the other failures" if len(failures) > NAMED_MAX else ""
     yield Fix(f"if you can live with this, add `accept: {names}` to your cluster file{others}; no setting that was tried helps")

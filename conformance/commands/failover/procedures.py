@@ -22,12 +22,12 @@ def list_problems(rows: Sequence[FailoverDetails]) -> Iterator[Problem]:
         origin = [f"the steps are those of {name_procedure(procedure)}"] if procedure.origin else []
         refusals = [f"`{step.step}` fails: {step.refusal}" for step in procedure.steps if step.refusal]
         if refusals and not any(excess.property == STEPS_ACCEPTED for excess in row.excesses):
-            yield Problem(Heading.WARNING, f"{row.failure}: not every step succeeds", places=places, why=(*refusals, *origin))
+            yield Problem(Heading.WARNING, f"a step fails if {row.clause}", places=places, why=(*refusals, *origin))
         if procedure.risk and not any(_fails_by_risk(pair, procedure) for pair in pairs):
             remarks = origin if pairs else [*origin, "a second failure counts in the verdict only with --pairs"]
             yield Problem(
                 Heading.HAZARD,
-                f"{row.failure}: a second failure meanwhile can stop the control plane",
+                f"if {row.clause}, a failure meanwhile can stop the control plane",
                 places=places,
                 why=tuple(filter(None, (procedure.risk, "; ".join(remarks)))),
                 fixes=() if procedure.proposal in told else make_fixes(procedure.proposal),

@@ -74,7 +74,7 @@ class TimingPresenter(Presenter[TimingDetails]):
 
     def list_passed(self) -> Iterator[str]:
         if safe := [component for component, failures in self.details.components.items() if not list_unsafe(failures)]:
-            yield f"these timers allow only one active leader of {join_with_and(safe)}"
+            yield f"unless it is paused, a leader of {' or '.join(safe)} is the only active one"
         if survived := self.details.outage_survived:
             yield f"the leader keeps its Lease if the API server is down for less than {survived:g} s"
 

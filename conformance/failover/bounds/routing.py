@@ -146,7 +146,7 @@ def _describe_removal(endpoint: Endpoint, host: str) -> str:
 
 def _bound_dead_connections(host: str, fault: Fault) -> Period:
     # An idle timeout of a balancer is no bound: each request that the client sends starts it anew.
-    cause = f"clients wait {format_seconds(DEAD_CONNECTION_S)} on their dead connections to {host}"
+    cause = f"clients wait {format_seconds(DEAD_CONNECTION_S)} on dead connections to {host}"
     return Period(fault.start, fault.start + DEAD_CONNECTION_S, cause)
 
 

@@ -71,6 +71,25 @@ class Failure(NamedTuple):
     """What the last part was laid out from, if that has steps of maintenance."""
     beside: str = ""
     """The name of the failure that a procedure is paired with."""
+    pair_clause: str = ""
+
+    @property
+    def clause(self) -> str:
+        """Its name in words that can follow "if"."""
+        if self.pair_clause:
+            return self.pair_clause
+        if not self.kinds:
+            return f'"{self.name}" happens'
+        match self.kinds[0]:
+            case "process" | "silent-machine" | "partition" | "returning-member":
+                return self.name
+            case "machine" | "worker" | "zone" | "member-replacement":
+                return f"you {self.name}"
+            case "disk-stall":
+                return f"the {self.name}"
+            case "cold-start" | "rolling-restart" | "rolling-upgrade" | "slow-disk" | "slow-link":
+                return f"there is a {self.name}"
+        return f'you run "{self.name}"'
 
     @property
     def is_story(self) -> bool:
@@ -191,6 +210,7 @@ def _can_coincide(one: _Instance, other: _Instance) -> bool:
 
 def _join(plane: Plane, one: Failure, other: Failure) -> Failure:
     pair = Failure(f"{one.name} + {other.name}", one.kinds + other.kinds, one.parts + other.parts, {**one.equals, **other.equals})
+    pair = pair._replace(pair_clause=f"{one.clause} and {other.clause}")
     for planned, accident in ((one, other), (other, one)):
         if planned.procedure:
             return revise(plane, pair._replace(parts=accident.parts + planned.parts, beside=accident.name), planned.procedure)

@@ -65,10 +65,8 @@ class ExploredViolation(Struct):
     """The id of the property or the hazard."""
     sentence: str
     """What the property says, or what the hazard is."""
-    length: int
-    """The number of steps to the violation."""
     steps: list[str]
-    """These steps, and those of a loop after them."""
+    """The steps to the violation, and those of a loop after them."""
     summary: PathSummary
     """What explains them."""
     prevention: str | None

@@ -258,3 +258,5 @@ class FailoverDetails(Details):
     """What is degraded, is not modelled, or looks like a mistake, with its lines."""
     main_assumption: str = ""
     """The one of `assumptions_made` that a single lost machine may refute, if any."""
+    clause: str = ""
+    """The failure in words that can follow "if"."""

@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.commands.explore.causes import SENTENCE_MAX
 from kubeproof.conformance.commands.explore.failover_claims import CAUSES, HARMS, OF_ELECTIONS
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
@@ -40,7 +39,7 @@ def test_a_small_control_plane_is_the_cause_of_its_restore():
 def test_each_harm_fits_a_line():
     for id_, harm in HARMS.items():
         cause = "a coordinated election" if id_ in OF_ELECTIONS else max(CAUSES.values(), key=len)
-        assert len(f"{cause} can {harm.effect}{id_}") <= SENTENCE_MAX, id_
+        assert len(f"HAZARD  {cause} can {harm.effect} [{id_}]") <= 100, id_
 
 
 def test_an_invariant_of_a_scenario_is_quoted(tmp_path):
@@ -49,6 +48,13 @@ def test_an_invariant_of_a_scenario_is_quoted(tmp_path):
     path.write_text(f"system: failover\ninvariants:\n  any: 'true'\n{line}\n")
     [problem] = list_problems(str(path), "workload=replicaset", "fault=none")
     assert [(place.line, place.quote) for place in problem.places] == [(4, line)]
+
+
+def test_a_violation_without_steps_says_so(tmp_path):
+    path = tmp_path / "own.yaml"
+    path.write_text("system: failover\ninvariants: {some: \"objects('pods').size() > 5\"}")
+    [problem] = list_problems(str(path), "workload=replicaset", "fault=none")
+    assert problem.why == ("it is false in the initial state, before any step or fault",)
 
 
 def test_the_property_of_an_operator_is_its_function(tmp_path):

@@ -115,7 +115,7 @@ def read_text(*words):
         ("--lease 11s", "kube-controller-manager outlasts its Lease if the leader cannot reach"),
         ("--lease 27s", "why:  kube-scheduler outlasts its Lease if the API server is slow\n"),
         ("--lease 27s", "for an instant"),
-        ("--lease 28s", "HOLDS  these timers allow only one active leader of kube-controller-manager and kube-scheduler"),
+        ("--lease 28s", "HOLDS  unless it is paused, a leader of kube-controller-manager or kube-scheduler is the only"),
         ("--lease 28s", "if the leader is paused, two leaders are possible with any timers"),
         ("--lease 28s", "the leader keeps its Lease if the API server is down for less than 8 s"),
         ("--lease 60s -v", "the Lease fences the requests of kube-controller-manager that take less than 43 s"),
@@ -138,10 +138,10 @@ def test_the_timers_are_explained_in_sentences(words, sentence):
         ({"flags": {"etcd": {"odd": 1}}}, "the times may be wrong, as a part of your input is not modelled"),
         ({"flags": {"etcd": {"odd": 1}}}, "why:  the flag --odd of etcd at "),
         ({"require": {"api-writes": "1s"}}, "the limit; to simulate whether it is really exceeded, omit --seeds 0"),
-        ({"require": {"api-writes": "1s"}}, "UNKNOWN  lose cp-1: maybe no API writes for up to 11 s (limit: 1 s)"),
-        ({"require": {"api-writes": "1s", "leader": "1s"}}, "maybe no leaders for up to 29 s (limit: 1 s)"),
+        ({"require": {"api-writes": "1s"}}, "UNKNOWN  API writes may stop for up to 11 s (limit: 1 s) if you lose cp-1"),
+        ({"require": {"api-writes": "1s", "leader": "1s"}}, "scheduler may lack a leader for up to 29 s (limit: 1 s)"),
         ({"require": {"api-writes": "1s"}}, "max 11 s, maybe over limit"),
-        ({"require": {"api-writes": "1s"}, "accept": ["lose cp-1"]}, 'HOLDS  you accept "lose cp-1": maybe no API writes'),
+        ({"require": {"api-writes": "1s"}, "accept": ["lose cp-1"]}, 'HOLDS  you accept "lose cp-1": API writes may stop'),
         ({"require": {"pods-replaced": "1s"}}, "`require` has pods-replaced, but no workload has pods"),
         ({"failures": ["slow-disk 2s"]}, "there may be no API writes while the latency lasts"),
     ],
@@ -237,7 +237,7 @@ def test_a_failure_without_a_fix_says_what_to_do(tmp_path):
     cluster.write_text(description + text.partition("if you can live with this, add `")[2].partition("`")[0])
     text = read_text(str(cluster), "--seeds", "0")
     assert not text.startswith("VIOLATED")
-    assert 'you accept "lose zone a": too few pods of StatefulSet db permanently' in text
+    assert 'you accept "lose zone a": StatefulSet db lacks pods permanently' in text
     assert "live with this" not in text
 
 

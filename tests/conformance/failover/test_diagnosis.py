@@ -11,7 +11,7 @@ from kubeproof.conformance.failover.inputs.reading import KEYS, read_spec
 from kubeproof.conformance.report.screen import format_table
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.failover import files
-from tests.conformance.failover.clusters import check, check_spec, diagnose, format_results, make_workload, tolerate
+from tests.conformance.failover.clusters import check, check_spec, diagnose, format_results, make_workload, read, tolerate
 
 ZONES = "zones: {a: {control-plane: 3, workers: 2}}"
 SILENT = "failures: [silent-machine]"
@@ -41,6 +41,8 @@ def test_failures_with_one_cause_share_a_block_and_each_fix_stands_once():
     quorum, connections = diagnose(results).problems
     assert [(place.line, place.quote) for place in quorum.places] == [(3, zones[2])]
     assert [(place.line, place.quote) for place in connections.places] == [(6, "  closes-connections: false")]
+    assert quorum.sentence == "API writes stop permanently if you lose zone a"
+    assert connections.why[1] == "likewise if you lose zone b"
     assert quorum.fixes[0].what.endswith('and apply the fix for "cp-1 goes silent"')
     assert format_results(results).count("shutdown-sessions") == 1
     assert all("shutdown-sessions" in format_results([result]) for result in results)
@@ -68,6 +70,19 @@ def test_the_first_place_is_the_line_to_change(setting, limit, expected):
     Path("kubeadm.yaml").write_text(KUBEADM)
     place = diagnose(check_lines(ZONES, setting, SILENT, f"require: {{{limit}}}")).problems[0].places[0]
     assert (place.file, place.line, place.quote) == expected
+
+
+def test_each_kind_of_failure_has_a_clause(tmp_path):
+    kinds = ["process", "disk-stall", "slow-disk 1s", "slow-link 1s", "returning-member"]
+    specs = read(tmp_path), read(tmp_path, failures=kinds)
+    clauses = {failure.clause for spec in specs for failure in spec.list_failures(1)}
+    assert clauses >= {"etcd crashes on cp-1", "the disk of cp-1 stalls for 12 s", "there is a cold start"}
+    assert [clause for clause in clauses if '"' in clause] == []  # Only the names that a user has chosen are quoted.
+
+
+def test_a_warning_does_not_repeat_the_fix_for_its_line():
+    problems = diagnose(check_lines("zones: {a: {control-plane: 2}}", "endpoint: single", SILENT)).problems
+    assert [problem.heading.word for problem in problems if problem.fixes] == ["violated"]
 
 
 def test_a_long_toleration_is_found_in_the_workload(tmp_path):

@@ -157,7 +157,7 @@ def test_an_invalid_copy_of_a_workload_is_not_blamed_on_the_user(tmp_path, monke
 @pytest.mark.parametrize(
     ("keys", "outcome"),
     [
-        ({"zones": make_zones(2, 1)}, "VIOLATED  lose zone a: no API writes permanently"),
+        ({"zones": make_zones(2, 1)}, "VIOLATED  API writes stop permanently if you lose zone a"),
         ({}, "scope:  any duration passes, as you have set no limit (the key `require`)"),
         ({"require": {"leader": "2m"}}, "in time\n       your limits are leader 120 s\n"),
     ],
@@ -181,7 +181,7 @@ def test_a_bound_over_the_limit_is_a_violation_only_with_a_witness(tmp_path):
     assert check(tmp_path, **keys)[0].verdict == "unknown"
     [result] = check(tmp_path, seeds=1, **keys)
     assert (result.verdict, result.property) == ("violated", "leader")
-    assert "45 s on their dead connections" in result.message
+    assert "45 s on dead connections" in result.message
     assert "close dead connections" in result.details.excesses[0].fix
 
 
