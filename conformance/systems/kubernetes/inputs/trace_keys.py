@@ -7,6 +7,7 @@ field for omitted. The keys become warnings of the running check (run/unread.py)
 from __future__ import annotations
 
 from functools import cache
+from string import ascii_uppercase
 from typing import Any
 
 from kubeproof.conformance.run.unread import Shape, get_unread_keys
@@ -17,15 +18,35 @@ Where = tuple[str, int | None]
 """A file, and a line if that is known."""
 _SCALARS = {"string": str, "Time": str, "MicroTime": str, "bool": bool, "int32": int, "int64": int}
 _SYNONYMS = {"node": "nodeName", "host": "nodeName", "rv": "resourceVersion", "version": "resourceVersion", "id": "uid"}
-_OF_PATCHES = "$"
-"""The directives of a strategic merge patch start with this."""
 _WITHOUT = {
     "name": "it cannot be told from others",
     "uid": "it cannot be told from a successor of the same name",
     "resourceVersion": "it was not checked",
 }
 """What follows if the metadata of a stored object lack a field."""
+_EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")
 _LIST = Shape("a list", {"items": list, "kind": str, "apiVersion": str, "metadata": dict})
+_NOT_IN_OUTLINES = bytes(set(range(256)) - set(b"{}[]:,_" + ascii_uppercase.encode()))
+_MOST_OUTLINES = 100_000
+
+
+class Outlines:
+    """Tells which JSON texts have a new structure, by their punctuation and capitals, at a fraction of the cost of decoding.
+
+    A program misspells a key whenever it writes that part of an object, so the first text of each structure shows all its slips.
+    """
+
+    def __init__(self) -> None:
+        self._known: set[int] = set()
+
+    def admit(self, text: bytes) -> bool:
+        """Remember the structure of a text, and return whether it is new."""
+        outline = hash(text.translate(None, _NOT_IN_OUTLINES))
+        if outline in self._known:
+            return False
+        if len(self._known) < _MOST_OUTLINES:
+            self._known.add(outline)
+        return True
 
 
 def note_unknown_keys(where: Where, value: object, api_version: str = "v1", kind: str = "") -> None:
@@ -46,7 +67,7 @@ def note_unknown_keys(where: Where, value: object, api_version: str = "v1", kind
 
 
 def note_stored(where: Where, value: object, api_version: str = "v1", kind: str = "") -> None:
-    """Note the unknown keys in a stored object or a list of such, and the omission of a field that identifies a version."""
+    """Note the unknown keys in a stored object or a list of such, and the lack of a field that no API server omits."""
     if not isinstance(value, dict) or value.get("kind") in ("Status", "Table"):
         return
     note_unknown_keys(where, value, api_version, kind)
@@ -55,6 +76,9 @@ def note_stored(where: Where, value: object, api_version: str = "v1", kind: str 
         for field, effect in _WITHOUT.items():
             if not at(item, "metadata", field):
                 get_unread_keys().note_omission(*where, field, f"an object has no metadata.{field}, so {effect}")
+        taints = at(item, "spec", "taints") if kind == "Node" or at(item, "kind") == "Node" else None
+        if isinstance(taints, list) and any(at(taint, "effect") not in _EFFECTS for taint in taints):
+            get_unread_keys().note_omission(*where, "effect", f"a taint was ignored: its effect is none of {', '.join(_EFFECTS)}")
 
 
 def _note_typed(where: Where, value: object, type_: Type) -> None:
@@ -63,8 +87,7 @@ def _note_typed(where: Where, value: object, type_: Type) -> None:
             _note_typed(where, item, type_.element)
     elif isinstance(value, dict) and type_.fields:
         if not value.keys() <= type_.fields.keys():
-            record = {key: child for key, child in value.items() if not str(key).startswith(_OF_PATCHES)}
-            get_unread_keys().note(*where, record, _describe_type(type_))
+            get_unread_keys().note(*where, value, _describe_type(type_))
         for key, child in value.items():
             if type(child) is not str and key in type_.fields:
                 _note_typed(where, child, type_.fields[key].type)

@@ -1,7 +1,7 @@
 """Finds the slips of a program that writes a trace: keys that no reader knows, and objects that lack their identity.
 
 The readers decode only the fields that they need, which is what makes them fast. So a `Screen` decodes lines a second time, as a
-whole. It stops early in the output of a real server: if a shipper has renamed keys there, it has done so in every line.
+whole. Beyond the start of what a server has written, it takes only the lines with a new structure.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import msgspec
 
 from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.unread import Shape, get_unread_keys
-from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import Where, note_stored, note_unknown_keys
+from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import Outlines, Where, note_stored, note_unknown_keys
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS, Kind, list_trimmed_parts
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.clients import ClientReader
@@ -26,7 +26,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.watches import ListLi
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
 
 SCREENED_BYTES = 1 << 17
-"""Of what real servers have written, this much of each file is screened. It is less than the first block."""
+"""Of what servers have written, each line in this much of a file is screened. It is less than the first block."""
 _OF_SERVERS = (b'"creationTimestamp"', b'"auditID"', b'"mod_revision"', b'"t1"')
 _OF_TESTS = ("required", "form", "version", "server", "requestURI")
 _SCHEMAS: dict[type[Any], Schema] = {
@@ -46,6 +46,8 @@ _SCHEMAS: dict[type[Any], Schema] = {
     ListReader: Schema(ListLine, types={"items": list}),
     RunReader: Schema(RunReader.type, others=("kubeproof", "version", "system", "options"), types={"args": dict, "source": None}),
 }
+_UNLOGGED = {"Metadata": ("requestObject", "responseObject"), "Request": ("responseObject",)}
+"""What an audit event omits at each level, so that no key of a log shipper stands for it."""
 _EVENT = Shape("the event", {"type": str, "object": dict})
 _TYPED = Shape("the object", {"kind": str}, ("apiVersion",))
 _USER = Shape("'user'", {"username": str}, ("uid", "groups", "extra"))
@@ -59,12 +61,15 @@ class Screen:
         self._reader = reader
         self._locate = locate
         self._left = SCREENED_BYTES
+        self._outlines = Outlines()
 
     def take(self, first: int, block: bytes) -> None:
         """Screen the lines from the place `first` on."""
         for place, line in enumerate(BytesIO(block), first):
-            if self._left <= 0:
-                return
+            if self._left <= 0 and self._reader is AuditReader:
+                return  # Workers may read the rest, and no result depends on their number.
+            if not self._outlines.admit(line) and self._left <= 0:
+                continue
             if any(sign in line for sign in _OF_SERVERS):
                 self._left -= len(line)
             with suppress(*DECODING_ERRORS):  # The reader reports such a line.
@@ -81,6 +86,8 @@ def note_slips(where: tuple[str, int], line: object, reader: type[Any]) -> None:
     if reader is StreamReader:
         _note_streamed(where, line)
         return
+    if reader is AuditReader:
+        line = dict.fromkeys(_UNLOGGED.get(str(line.get("level")), ())) | line
     file, number = where
     records = line.values() if reader is ListReader else [line]
     KeyScanner(_SCHEMAS[reader]).scan_records(file, [(number, record) for record in records])
@@ -134,7 +141,8 @@ def _note_audited(where: Where, event: Object) -> None:
     if group := at(event, "objectRef", "apiGroup"):
         api_version = f"{group}/{at(event, 'objectRef', 'apiVersion') or 'v1'}"
     is_deletion = event.get("verb") in ("delete", "deletecollection")
-    note_unknown_keys(where, event.get("requestObject"), api_version, "DeleteOptions" if is_deletion else kind)
+    if event.get("verb") != "patch":  # A patch is logged as it was sent, with the keys that the server has ignored.
+        note_unknown_keys(where, event.get("requestObject"), api_version, "DeleteOptions" if is_deletion else kind)
     note_unknown_keys(where, event.get("responseObject"), api_version, "Status" if subresource == "binding" else kind)
 
 

@@ -19,7 +19,7 @@ from kubeproof.conformance.run.ndjson import join_chunks
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.explain.calls import read_revision
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents
-from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import note_stored
+from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import Outlines, note_stored
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_dumps import UnusualYaml, parse_dump
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import REDUCED
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import guess_resource
@@ -37,7 +37,7 @@ from kubeproof.impl.controllers.kinds import BY_NAME
 UNUSED = ("Secret", "ConfigMap", "Event", "Lease")
 """Audit policies omit the content of the first two, and no sync reads the others. Only their revisions count."""
 SCREENED_ITEMS = 200
-"""So many objects of a list are searched for unknown keys. A longer one is that of a real server."""
+"""So many objects of a list are searched for unknown keys, and then those with a new structure."""
 REDACTED = b"***HIDDEN***"
 """The support bundles of troubleshoot.sh have this in place of confidential values."""
 _TYPES = {kind.resource.plural: name for name, kind in BY_NAME.items() if kind.resource.group_version.endswith(name[0])}
@@ -159,8 +159,9 @@ def _split(path: str, document: Any) -> Iterator[ObjectList]:
     reached = read_revision(document)
     kind = str(document.get("kind", "")).removesuffix("List")
     time = -inf
+    outlines = Outlines()
     for index, item in enumerate(items):
-        if index < SCREENED_ITEMS:
+        if index < SCREENED_ITEMS or outlines.admit(_encode(item)):
             note_stored((path, None), item, str(document.get("apiVersion")), kind)
         if not (revision := read_revision(item)):
             if isinstance(at(item, "metadata", "resourceVersion"), int | float):
@@ -179,6 +180,13 @@ def _split(path: str, document: Any) -> Iterator[ObjectList]:
         reached = max(reached, revision)
         time = max(time, _read_renewal(item))
     yield from lists.values()
+
+
+def _encode(item: object) -> bytes:
+    try:
+        return msgspec.json.encode(item)
+    except (TypeError, ValueError):  # YAML allows keys and texts that JSON does not.
+        return ascii(item).encode()
 
 
 def _normalize(item: Object, api_version: object, kind: str) -> Object:

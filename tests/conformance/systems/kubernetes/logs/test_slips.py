@@ -10,7 +10,9 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.unread import UnreadKeys
-from kubeproof.conformance.systems.kubernetes.logs.snapshots.reading import read_snapshot
+from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
+from kubeproof.conformance.systems.kubernetes.logs.readers.slips import SCREENED_BYTES, note_slips
+from kubeproof.conformance.systems.kubernetes.logs.snapshots.reading import SCREENED_ITEMS, read_snapshot
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from tests.conformance.systems.kubernetes.logs.test_other_schedulers import TAINTED, list_events, place, start
 
@@ -97,6 +99,29 @@ def test_a_misspelt_binding_does_not_hold(check):
     assert re.search("'node_name'.*'nodeName'", warning.what)
 
 
+def test_a_slip_is_found_late_in_the_output_of_a_server(check):
+    lines = json.loads(json.dumps(write_trace("objects", is_wrong=True)).replace("nodeName", "nodename"))
+    lines[0]["metadata"] |= {"creationTimestamp": "2026-01-01T00:00:00Z", "annotations": {"long": "x" * SCREENED_BYTES}}
+    assert [warning.line for warning in check(lines).details.warnings] == [4]
+
+
+def test_a_typo_in_a_patch_and_the_keys_of_a_shipper_are_no_slips():
+    patch = {"verb": "patch", "objectRef": {"resource": "nodes"}, "requestObject": {"spec": {"taint": []}}}
+    shipped = write_trace("audit")[0] | {"level": "Metadata", "kubernetes": {"host": "a"}}
+    del shipped["responseObject"]
+    unread = UnreadKeys()
+    with unread.collect():
+        for event in (patch, shipped):
+            note_slips(("audit.log", 1), event, AuditReader)
+    assert not unread.list_warnings()
+
+
+def test_a_taint_with_a_misspelt_effect_is_named(check):
+    lines = json.loads(json.dumps(write_trace("objects", is_wrong=True)).replace("NoSchedule", "noschedule"))
+    [warning] = check(lines).details.warnings
+    assert warning.what.startswith("a taint was ignored")
+
+
 def test_a_field_of_a_later_release_changes_no_verdict(check):
     lines = write_trace("objects")
     for pod in lines[2:]:
@@ -116,7 +141,7 @@ def test_an_omitted_status_is_named(check):
 def test_a_snapshot_names_an_unknown_key():
     pod = write_trace("objects")[2]
     pod["spec"]["toleration"] = pod["spec"].pop("tolerations")
-    text = json.dumps({"apiVersion": "v1", "kind": "List", "items": [pod]})
+    text = json.dumps({"apiVersion": "v1", "kind": "List", "items": [*write_trace("objects")[:1] * SCREENED_ITEMS, pod]})
     unread = UnreadKeys()
     with unread.collect():
         read_snapshot(Recording("pods.json", iter([text.encode()])), Limits())
