@@ -568,6 +568,8 @@ def _explain_unknown_format(path: str, rows: list[Format], whole: list[WholeForm
             return InvalidInput(path, 1, f"expected a log or a recording, got {got}: {advice}")
         return InvalidInput(path, 1, f"system: expected {' or '.join(systems)}, got {header.system!r}")
     line = first.split(b"\n", 1)[0]
+    if b'"fact":' in line and b'"node"' not in line:
+        return InvalidInput(path, 1, "expected the key 'node' in a fact of Raft, found none")
     if any(row.name == "kubernetes" for row in whole):
         from kubeproof.conformance.systems.kubernetes.logs.readers.sources import explain_near_miss
 

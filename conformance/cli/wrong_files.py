@@ -237,7 +237,7 @@ def _recognise_file(path: str, limits: Limits) -> Kind | None:
         return TRACE
     if _configures_plane(path, text, limits):
         return PLANE_PART
-    return CUSTOM_LOG if is_log and record.keys().isdisjoint(("kubeproof", "apiVersion")) else None
+    return CUSTOM_LOG if is_log and record.keys().isdisjoint(("kubeproof", "apiVersion", "fact")) else None
 
 
 def _configures_plane(path: str, text: str, limits: Limits) -> bool:

@@ -22,7 +22,8 @@ from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.gaps import Gap, GapKind
 
 LOGGER_KEYS = frozenset(
-    {"ts", "time", "timestamp", "level", "lvl", "severity", "msg", "message", "logger", "caller", "pid", "thread", "host"}
+    {"ts", "time", "timestamp", "date"}
+    | {"level", "lvl", "severity", "msg", "message", "logger", "caller", "pid", "thread", "host"}
 )
 """These stand only for a field that they resemble."""
 MOST_KEYS = 1000
@@ -58,9 +59,13 @@ class UnreadKey:
     """The omitted field that it resembles, or of which it is a synonym."""
     fields: list[str]
     """All fields that it may stand for."""
+    is_wrapper: bool = False
+    """Whether these fields are within its value."""
 
     def describe(self) -> str:
         """Return a sentence that names the key and what it may stand for, but never its value."""
+        if self.is_wrapper:
+            return f"the key {self.key!r} of {self.kind} was not read: move {' and '.join(map(repr, self.fields))} out of it"
         fields = " or ".join(map(repr, self.fields)) if len(self.fields) <= _MOST_LISTED else "an omitted field"
         return f"the key {self.key!r} of {self.kind} was not read: if it means {fields}, rename it"
 
@@ -88,6 +93,8 @@ class UnreadKeys:
                 if len(self._keys) >= MOST_KEYS:
                     continue
                 unread = UnreadKey(file, line, shape.name, name, *_match_fields(name, value, record, shape))
+                if not unread.nearest and (wrapped := _list_wrapped(value, record, shape)):
+                    unread = replace(unread, fields=wrapped, is_wrapper=True)
                 self._keys[shape.name, name] = unread
             unread.fields = [field for field in unread.fields if field not in record]
 
@@ -154,11 +161,18 @@ def _match_fields(key: str, value: object, record: Container[str], shape: Shape)
     fitting = [field for field in omitted if shape.fields[field] and _has_type(value, shape.fields[field])]
     similar = [field for field in omitted if _measure_similarity(key, field) >= _LEAST_SIMILARITY]
     nearest = max(similar, key=lambda field: (field in fitting, _measure_similarity(key, field)), default=None)
-    if shape.synonyms.get(key.lower()) in omitted:
-        nearest = shape.synonyms[key.lower()]
+    if meaning := shape.synonyms.get(key.lower()):
+        nearest = meaning if meaning in omitted else None
     if nearest:
         return nearest, [nearest]
     return None, [] if key.lower().lstrip("@") in LOGGER_KEYS else fitting
+
+
+def _list_wrapped(value: object, record: Container[str], shape: Shape) -> list[str]:
+    """Return the omitted fields that are one level too deep, within this value."""
+    if not isinstance(value, dict):
+        return []
+    return [field for field, type_ in shape.fields.items() if type_ and field in value and field not in record]
 
 
 def _measure_similarity(key: str, field: str) -> float:

@@ -74,6 +74,19 @@ def test_state_under_another_key_is_not_lost(tmp_path, old, new):
     assert "holds" not in result.details.properties.values()
 
 
+def test_state_within_another_key_is_named(tmp_path):
+    result = check_text(tmp_path, FACTS.replace('"term":1,"vote":"a",', '"state":{"term":1,"vote":"a"},'))
+    assert list_warnings(result) == [(10, "the key 'state' of 'start' was not read: move 'term' and 'vote' out of it")]
+
+
+def test_facts_without_their_node_say_so(tmp_path):
+    assert "expected the key 'node'" in check_text(tmp_path, FACTS.replace('"node"', '"id"')).message
+
+
+def test_the_number_zero_is_a_vote_for_the_node_of_that_name(tmp_path):
+    assert check_text(tmp_path, FACTS.replace('"vote":"a"', '"vote":0').replace('"a"', '"0"')).verdict == "holds"
+
+
 def test_an_unread_key_excuses_no_other_loss(tmp_path):
     result = check_text(tmp_path, FACTS.replace('"vote":"a","entries"', '"log"'))
     assert (result.verdict, result.property) == ("violated", "durable_state")
@@ -121,7 +134,14 @@ def test_a_custom_log_gets_advice_for_electors_and_schedulers(tmp_path):
     done = run(["check", path.name], tmp_path)
     assert done.returncode == 3
     for advice in ("--spec", "conform elector", "conform scheduler"):
-        assert advice in done.stdout + done.stderr
+        assert advice in done.stdout
+    assert done.stdout.splitlines()[-1].startswith("FAILED")
+    assert not done.stderr
+
+
+def test_the_date_of_a_logger_is_no_payload(tmp_path):
+    facts = map(json.loads, FACTS.replace(',"data":"x"', "").splitlines())
+    assert check_text(tmp_path, join_lines(fact | {"date": "2026-01-01"} for fact in facts)).verdict == "holds"
 
 
 def test_a_long_report_with_a_misnamed_key_leaves_the_fast_path(tmp_path):

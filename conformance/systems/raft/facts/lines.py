@@ -194,7 +194,8 @@ def normalize_vote(fact: Start | Vote, ids: Container[Id]) -> str:
 
     Libraries write 0 or -1 for none, unless that is among the `ids` of their nodes. Term 0 has no election.
     """
-    if fact.vote is None or (fact.vote in (0, -1) and not (fact.term and fact.vote in ids)):
+    is_node = fact.vote in ids or str(fact.vote) in ids
+    if fact.vote is None or (fact.vote in (0, -1) and not (fact.term and is_node)):
         return ""
     return str(fact.vote)
 

@@ -31,7 +31,7 @@ _SCHEMA = Schema(
     synonyms={
         **dict.fromkeys(("command", "cmd", "payload", "value"), "data"),
         **dict.fromkeys(("peers", "members", "nodes"), "voters"),
-        **dict.fromkeys(("ts", "timestamp", "@timestamp"), "time"),
+        **dict.fromkeys(("ts", "timestamp", "@timestamp", "date"), "time"),
         "log": "entries",
     },
 )
