@@ -197,6 +197,8 @@ class Decoder:
             self.remarks.setdefault(key, f"{location}: {manifest} has the field {key} twice, and the last one counts")
             origin = manifest.origin
             paths = [keys for keys, _ in walk(manifest.value) if f'"{keys[-1]}"' == key]
+            if origin.is_rendered and len(paths) > 1:  # No line tells them apart.
+                paths = []
             last = next((keys for keys in paths if origin.find_line(*keys) >= origin.first_line + offset), ())
             self.slips.setdefault(key, Slip(origin, last, f"it has the field {key} twice, and the last one counts", "remove one"))
 
