@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.commands.check.quotes import count_lines
+from kubeproof.conformance.commands.check.lines import count_lines
 from kubeproof.conformance.report.fields import get_line
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind

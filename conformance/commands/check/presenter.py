@@ -88,7 +88,8 @@ class CheckPresenter(Presenter[CheckDetails]):
             text = quotes.get((place.file, place.line))
             if not text:
                 return place
-            is_sentence = self.details.incident and not text.startswith("{")  # An ordinary log needs no description.
+            # The whole message of an ordinary log needs no description.
+            is_sentence = self.details.incident and not text.endswith(("}", "..."))
             return structs.replace(place, what="" if is_sentence else place.what, quote=text)
 
         quoted = [structs.replace(problem, places=tuple(map(quote, problem.places))) for problem in diagnosis.problems]

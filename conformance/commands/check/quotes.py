@@ -10,23 +10,19 @@ from __future__ import annotations
 import json
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
-from contextlib import suppress
+from collections.abc import Iterable
 from typing import Any
 
+from kubeproof.conformance.commands.check.lines import read_lines
 from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.ndjson import count_newlines, is_regular_file, read_blocks
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects import credentials
-from kubeproof.conformance.systems.kubernetes.objects.confidential import OMITTED, conceal
+from kubeproof.conformance.systems.kubernetes.objects.confidential import NAMED_VALUES, OMITTED, conceal
 
 QUOTE_MAX = 160
 VALUE_MAX = 32
 """A longer string in a trace may be an encoded object, such as the payload of an entry of etcd."""
 TEXT_MAX = 4000
 """Longer text is not searched for credentials, and so is not quoted."""
-COUNTED_BYTES_MAX = 1 << 20
-OBJECT_LINES_MAX = 4000
 QUOTED_WHOLE = frozenset({"raft-facts", "specification", "porcupine-etcd", "porcupine-kv", "jepsen-edn", "jepsen-json"})
 _OF_OBJECT = ("kind", "metadata.name", "metadata.resourceVersion", "spec.nodeName", "spec.holderIdentity")
 IDENTIFYING = (
@@ -44,8 +40,21 @@ IDENTIFYING = (
 _KLOG = re.compile(r"\b[IWEF]\d{4} (\d\d:\d\d:\d\d)\.\d+ +\d+ [\w.-]+:\d+\] (.*)")
 _TIMESTAMP = re.compile(r"(?:raft)?(?:\d{4}[-/]\d\d[-/]\d\d[T ]|[A-Z][a-z]{2} [ \d]\d )\d\d:\d\d:\d\d")
 _EVENT = re.compile(r"""["'](?:fact|node|action|process)["']|:(?:invoke|ok|fail|info)\b""")
-_PART_OF_OBJECT = re.compile(r"\b(?:apiVersion|metadata|stringData|Secret|env)\b")
-_CREDENTIAL_KEY = re.compile(r"(?i)pass(?:word|wd|phrase)|secret|token")
+_PART_OF_OBJECT = re.compile(rf"\b(?:apiVersion|metadata|stringData|Secret|{'|'.join(NAMED_VALUES)})\b")
+_CREDENTIAL_WORD = r"(?i:pass(?:word|wd|phrase)|secret|token|credentials?|cookie|\b(?:auth|pwd)\b)"
+_CREDENTIAL_KEY = re.compile(_CREDENTIAL_WORD)
+_BEFORE_VALUE = re.compile(
+    "|".join(
+        (
+            rf"{_CREDENTIAL_WORD}(?:=|: ?)(?![\\\"']*<hidden)",
+            rf"--[\w-]{{0,40}}{_CREDENTIAL_WORD} ",
+            r"\b(?i:sig|signature)=",  # a signed URL
+            r":(?=[^\s:]*@(?:tcp|unix)\()",  # the address of a MySQL database
+            r'\bvalue:(?=\\*")',  # a request of etcd
+            r"\bSlow SQL\b",  # kine, whose statement follows with its arguments
+        )
+    )
+)
 _ENCODED = re.compile(rf"[\w+/=-]{{{VALUE_MAX + 1},}}")
 
 
@@ -67,6 +76,20 @@ def quote_line(line: str, format_: str) -> str:
     return text if len(text) <= QUOTE_MAX else f"{text[:QUOTE_MAX]}..."
 
 
+def cut_at_value(text: str) -> str:
+    """Hide the rest of a concealed text from where a value may start whose end cannot be found."""
+    start = _BEFORE_VALUE.search(text)
+    return f"{text[: start.end()]}..." if start else text
+
+
+def _conceal_text(text: str) -> str:
+    return cut_at_value(conceal(text))
+
+
+def _names_credential(text: str) -> bool:
+    return bool(_CREDENTIAL_KEY.search(text)) or any(map(credentials.NAME.search, re.findall(r"[\w.-]+", text)))
+
+
 def _find_object(line: str) -> dict[str, Any] | None:
     """Return the JSON object with which a line ends, after any prefix of a logger."""
     _, brace, rest = line.partition("{")
@@ -81,94 +104,60 @@ def _quote_whole(line: str) -> str:
     if len(line) > TEXT_MAX or _PART_OF_OBJECT.search(line):
         return ""
     if event := _find_object(line):
-        return json.dumps(_hide_values(event), ensure_ascii=False, separators=(",", ":"))
-    if _EVENT.search(line) and not _CREDENTIAL_KEY.search(line):
-        return _ENCODED.sub(OMITTED, conceal(line))
+        return _format_json(_hide_values(event))
+    if _EVENT.search(line) and not _names_credential(line):
+        return _ENCODED.sub(OMITTED, _conceal_text(line))
     return ""
 
 
 def _hide_values(value: Any, key: str = "") -> Any:
     """Hide credentials and long strings. A number under the key `token` is a fencing token."""
-    is_credential = credentials.NAME.search(key) or _CREDENTIAL_KEY.search(key)
-    if is_credential and not (key == "token" and isinstance(value, int)):
+    if _names_credential(key) and not (key == "token" and isinstance(value, int)):
         return OMITTED
     if isinstance(value, dict):
-        return {name: _hide_values(member, name) for name, member in value.items()}
+        if "value" in value and _names_credential(f"{value.get('name')} {value.get('key')}"):
+            value = value | {"value": OMITTED}
+        return {conceal(name): _hide_values(member, name) for name, member in value.items()}
     if isinstance(value, list):
+        if any(isinstance(item, str) and _names_credential(item) for item in value):  # Its value may be the next item.
+            return OMITTED
         return [_hide_values(item) for item in value]
     if isinstance(value, str):
-        return conceal(value) if len(value) <= VALUE_MAX else OMITTED
+        return _conceal_text(value) if len(value) <= VALUE_MAX else OMITTED
     return value
 
 
 def _identify(line: str) -> str:
     # A message may go on with an object in any notation.
-    start, brace, _ = line.partition("{")
+    start = re.split(r"\{|\bmap\[", line, maxsplit=1)[0]
     if len(start) > TEXT_MAX:
         return ""
-    rest = "..." if brace else ""
+    rest = "" if start == line else "..."
     if klog := _KLOG.search(start):
-        return f"{klog[1]} {conceal(klog[2])}{rest}"
+        return cut_at_value(f"{klog[1]} {conceal(klog[2])}{rest}")
     if event := _find_object(line):
-        fields = ",".join(_list_identifying(event))
+        fields = _format_json(_select_identifying(event))[1:-1]
         return fields and f"{{{fields},...}}"
     if _TIMESTAMP.match(start):
-        return f"{conceal(start)}{rest}"
+        return cut_at_value(f"{conceal(start)}{rest}")
     return ""
 
 
-def _list_identifying(event: dict[str, Any]) -> Iterator[str]:
+def _format_json(event: dict[str, Any]) -> str:
+    return json.dumps(event, ensure_ascii=False, separators=(",", ":"))
+
+
+def _select_identifying(event: dict[str, Any]) -> dict[str, Any]:
+    """Return the fields by their last keys. The kind of an object replaces that of the event around it."""
+    fields: dict[str, Any] = {}
     for path in IDENTIFYING:
         if path == "kind" and "verb" in event:  # That of an audit event would be taken for the kind of its object.
             continue
         value: Any = event
         for key in path.split("."):
             value = value.get(key) if isinstance(value, dict) else None
-        if isinstance(value, int) or (isinstance(value, str) and 0 < len(value) <= TEXT_MAX):
-            yield f'"{key}":{json.dumps(conceal(value), ensure_ascii=False)}'
-
-
-def read_lines(path: str, wanted: set[int]) -> Iterator[tuple[int, str]]:
-    """Yield the wanted lines of a file. Standard input and pipes cannot be read again, nor can a line that is a whole export."""
-    if is_regular_file(path):
-        with suppress(InvalidInput):
-            for number, text in _select_lines(read_blocks(path), wanted):
-                yield number, text.decode(errors="replace").strip()
-
-
-def count_lines(path: str) -> int | None:
-    """Return the length of a file, unless reading it all would take noticeable time."""
-    if not is_regular_file(path):
-        return None
-    text = b""
-    try:
-        for block in read_blocks(path):
-            text += block
-            if len(text) > COUNTED_BYTES_MAX:
-                return None
-    except InvalidInput:
-        return None
-    return count_newlines(text.rstrip()) + 1
-
-
-def _select_lines(blocks: Iterable[bytes], wanted: set[int]) -> Iterator[tuple[int, bytes]]:
-    """Yield the wanted lines with their numbers. A line that opens an indented JSON object comes with the rest of it."""
-    first = 1
-    last = max(wanted)
-    for block in blocks:
-        end = first + count_newlines(block) + (not block.endswith(b"\n"))
-        if numbers := [number for number in wanted if first <= number < end]:
-            lines = block.split(b"\n")
-            for number in numbers:
-                yield number, _complete_object(*lines[number - first : number - first + OBJECT_LINES_MAX])
-        if end > last:
-            return
-        first = end
-
-
-def _complete_object(line: bytes, *following: bytes) -> bytes:
-    if line.strip() != b"{":
-        return line
-    closing = line.replace(b"{", b"}").rstrip()  # The closing brace has the indentation of the opening one.
-    count = next((at for at, later in enumerate(following, 1) if later.startswith(closing)), 0)
-    return b"\n".join([line, *following[:count]])
+        if isinstance(value, int):
+            fields[key] = value
+        elif isinstance(value, str) and 0 < len(value) <= TEXT_MAX:
+            fields[key] = _conceal_text(value.partition("{")[0])
+    return fields

@@ -15,7 +15,8 @@ from typing import Any
 import msgspec
 from msgspec import structs
 
-from kubeproof.conformance.commands.check.quotes import read_lines
+from kubeproof.conformance.commands.check.lines import read_lines
+from kubeproof.conformance.commands.check.quotes import cut_at_value
 from kubeproof.conformance.commands.check.writes import format_write_diff, index_unexplained
 from kubeproof.conformance.run.details.check import CheckDetails, Incident
 from kubeproof.conformance.run.details.evidence import PropertyViolation
@@ -108,7 +109,7 @@ def _cite_violations(violations: Sequence[PropertyViolation], severity: Severity
 
 
 def _read_texts(path: str, wanted: set[int]) -> dict[int, str]:
-    return {number: _conceal_line(text)[:LONGEST_TEXT] for number, text in read_lines(path, wanted)}
+    return {number: cut_at_value(_conceal_line(text)[:LONGEST_TEXT]) for number, text in read_lines(path, wanted)}
 
 
 def _conceal_line(line: str) -> str:

@@ -10,7 +10,9 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.cli.init import EXAMPLES
-from kubeproof.conformance.commands.check.quotes import QUOTE_MAX, quote_line, read_lines
+from kubeproof.conformance.commands.check.lines import read_lines
+from kubeproof.conformance.commands.check.quotes import QUOTE_MAX, quote_line
+from kubeproof.conformance.commands.check.time_axis import build_time_axis
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import BLOCK_BYTES
@@ -95,7 +97,19 @@ def test_the_facts_of_an_incident_stand_once():
         json.dumps({"node": "a", "data": "hunter2" * 9}),
         '{"node":"a","token":"hunter2',
         '{:type :ok, :password "hunter2"}',
+        '{:type :ok, :api-key "hunter2"}',
+        json.dumps({"node": "a", "data": {"name": "DB_PASSWORD", "value": "hunter2"}}),
+        json.dumps({"node": "a", "extraEnv": ["A=hunter2"]}),
+        json.dumps({"node": "a", "args": ["--password", "hunter2"]}),
+        json.dumps({"node": "a", "http://u:hunter2@h": 1}),
+        json.dumps({"ts": 1, "msg": "cannot sync &Secret{key:hunter2}"}),
         "  key: hunter2",
+        f"{KLOG}cannot sync map[key:hunter2]",
+        f"{KLOG}wrong password: hunter2",
+        f"{KLOG}runs with --agent-token hunter2",
+        f"{KLOG}cannot get https://h/?sig=hunter2",
+        f"{KLOG}cannot open root:hunter2@tcp(db)/k",
+        f"{KLOG}Slow SQL: SELECT 1 : [hunter2]",
         f"{KLOG}request with Bearer hunter2hunter2",
         f"{KLOG}cannot sync &Secret{{key:hunter2}}",
     ],
@@ -104,8 +118,21 @@ def test_no_quote_has_a_confidential_value(line, format_):
     assert "hunter2" not in quote_line(line, format_)
 
 
+def test_a_value_in_the_log_of_etcd_is_neither_quoted_nor_on_the_page(tmp_path):
+    (tmp_path / "etcd.log").write_text(
+        "2026-03-01 10:00:00.000000 I | raft: 8e9e05c52164694d became leader at term 2\n"
+        '2026-03-01 10:00:02.000000 W | etcdserver: failed to apply request "put:<value:\\"hunter2\\" >" '
+        'with response "" took (1s) to execute, err is etcdserver: no space\n'
+    )
+    result = check(tmp_path / "etcd.log")
+    for text in (format_result(result, is_verbose=True), str(build_time_axis(result))):
+        assert "put:<value:..." in text
+        assert "hunter2" not in text
+
+
 def test_only_the_identity_of_an_object_or_a_request_is_quoted():
     assert quote_line(json.dumps(SECRET), "kubernetes") == '{"kind":"Secret","name":"db",...}'
+    assert quote_line(json.dumps({"kind": "EVENT", "object": SECRET}), "kubernetes") == '{"kind":"Secret","name":"db",...}'
     assert quote_line('{"action":"invoke","args":{"key":"a","value":"b"}}', "run") == '{"action":"invoke",...}'
 
 
