@@ -36,7 +36,7 @@ from kubeproof.conformance.proofs.work import (
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails
 from kubeproof.conformance.run.details.proof import MutantDetails
-from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
@@ -154,13 +154,26 @@ def _complete_hypotheses(spec: Specification, unproven: Collection[str]) -> Spec
 def _check_mutants_of_file(name: str, how: ProofOptions, limits: Limits) -> list[Result]:
     try:
         with limit_time(limits.check_time), import_specification(name) as file:
-            return [*check_mutants({file.spec.name: _prepare(file.spec)}, _disable_caches(how), limits)]
+            spec = _prepare(file.spec)
+            how = _disable_caches(how)
+            return [*check_mutants({spec.name: spec}, how, limits, unproven=_find_unproven(spec, how, limits))]
     except LimitReached as limit:
         details = MutantDetails(name, expected=Verdict.HOLDS, obligations=0, proved=0, spec=name, solver=SOLVER)
         return [report_gap(name, "mutant", make_gap(limit), details)]
     except InvalidInput as error:
         details = MutantDetails(name, expected=Verdict.HOLDS, obligations=0, proved=0, spec=name, solver=SOLVER)
         return [error.make_result(name, "mutant", details | _locate_error(error))]
+
+
+def _find_unproven(spec: Specification, how: ProofOptions, limits: Limits) -> Gap | None:
+    """Return a gap if the properties of a file are not inductive as they stand. Raises LimitReached."""
+    attempts = attempt_proofs({spec.name: spec}, None, how, limits, with_controls=False)
+    names = [attempt.name for _, attempt in attempts if attempt.name in spec.properties and not attempt.holds]
+    if not names:
+        return None
+    limits.check()
+    advice = "run `prove` without --mutants, and paste the helper invariants that it finds"
+    return Gap(GapKind.UNSETTLED, f"the file's own invariants do not prove {names[0]}, even without a mutation: {advice}")
 
 
 def _disable_caches(how: ProofOptions) -> ProofOptions:

@@ -60,11 +60,17 @@ def check_shipped_mutants(names: Sequence[str], how: ProofOptions, limits: Limit
 
 
 def check_mutants(
-    specs: Mapping[str, Specification], how: ProofOptions, limits: Limits, *, is_strict: bool = False
+    specs: Mapping[str, Specification], how: ProofOptions, limits: Limits, *, is_strict: bool = False, unproven: Gap | None = None
 ) -> Iterator[Result]:
-    """Yield the results of specifications, which are given by their names. For `is_strict`, see `Breaker`."""
+    """Yield the results of specifications, which are given by their names. For `is_strict`, see `Breaker`.
+
+    A mutant without a script is checked by the induction of its changed actions. That tells nothing if the original is not
+    inductive, so such a mutant then gets the gap `unproven`.
+    """
     breaker = Breaker(specs, how.hints, is_strict)
-    tasks = [change for spec in specs.values() for change in _list_changes(spec)]
+    every = [change for spec in specs.values() for change in _list_changes(spec)]
+    blocked = {change: unproven for change in every if unproven and _needs_induction(specs[change.spec], change)}
+    tasks = [change for change in every if change not in blocked]
     found: dict[Change, ChangeOutcome] = {}
     missing = NO_OUTCOME
     try:
@@ -76,8 +82,14 @@ def check_mutants(
     if how.update_hints:
         for spec in specs.values():
             save_hints(spec, [each for each in found.values() if each.change.spec == spec.name])
-    for change in tasks:
-        yield _build_result(specs[change.spec], change, found.get(change), missing)
+    for change in every:
+        yield _build_result(specs[change.spec], change, found.get(change), blocked.get(change, missing))
+
+
+def _needs_induction(spec: Specification, change: Change) -> bool:
+    if mutant := spec.mutants.get(change.mutant):
+        return mutant.script is None
+    return not is_weakening(spec, change)
 
 
 def _require_reason(result: Result) -> Result:

@@ -282,7 +282,8 @@ def test_the_commands_take_a_file(tmp_path):
     assert "Action enter(n: node)" in commands.run(["spec", "good.py"], tmp_path, variables).stdout
     assert commands.run(["spec", "missing.py"], tmp_path, variables).returncode == 3
     mutants = commands.run(["prove", "good.py", "--mutants", "--jobs", "1"], tmp_path, variables)
-    assert "without ask.free" in mutants.stdout
+    assert mutants.stdout.startswith("UNKNOWN  s without ask.free is not decided")  # It needs helper invariants.
+    assert "do not prove alone, even without a mutation" in mutants.stdout
 
 
 def test_python_takes_a_file(tmp_path):
