@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, Literal
+from typing import Any, Literal, overload
 
 from kubeproof.conformance.commands.failover.options import DEFAULTS as FAILOVER
 from kubeproof.conformance.commands.failover.options import FailoverOptions
@@ -12,6 +12,29 @@ from kubeproof.conformance.commands.failover_time.options import TimingOptions
 from kubeproof.conformance.library.arguments import Path, list_names, open_execution, read_arguments
 from kubeproof.conformance.library.outcomes import Explored, Outages, Outcomes, Timed, run_as_one, run_jobs
 from kubeproof.conformance.run.verdict import InvalidInput
+
+
+@overload
+def failover(
+    *files: Path,
+    pairs: bool = ...,
+    seeds: int = ...,
+    release: str | None = ...,
+    time_limit_s: float | None = ...,
+    memory_limit_mb: float | None = ...,
+    search: Literal[False] = ...,
+) -> Outcomes[Outages]: ...
+
+
+@overload
+def failover(
+    *files: Path,
+    release: str | None = ...,
+    time_limit_s: float | None = ...,
+    memory_limit_mb: float | None = ...,
+    search: Literal[True],
+    **of_search: Any,
+) -> Outcomes[Explored]: ...
 
 
 def failover(
@@ -23,7 +46,7 @@ def failover(
     memory_limit_mb: float | None = None,
     search: bool = False,
     **of_search: Any,
-) -> Outcomes[Any]:
+) -> Outcomes[Outages] | Outcomes[Explored]:
     """Bound and simulate what each failure does to a control plane. There is a result for each failure.
 
     `files` are its description, or a dump of the cluster with kubeadm's configuration and static pods. The limits are for each

@@ -53,7 +53,8 @@ def invoke(words):
 def test_a_command_has_a_typed_function(name):
     function = getattr(kubeproof, FUNCTIONS.get(name, name.replace(" ", "_").replace("-", "_")))
     assert function.__annotations__.keys() == {*inspect.signature(function).parameters, "return"}
-    assert function.__annotations__["return"].removeprefix("Outcomes[").removesuffix("]") in kubeproof.__all__
+    for returned in function.__annotations__["return"].split(" | "):
+        assert returned.removeprefix("Outcomes[").removesuffix("]") in kubeproof.__all__
 
 
 @pytest.mark.parametrize("name", [name for name in WITH_VERDICT if name not in NO_KEY])
