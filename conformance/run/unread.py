@@ -31,6 +31,8 @@ MOST_KEYS = 1000
 LONGEST_KEY = 60
 _MOST_LISTED = 4
 _LEAST_SIMILARITY = 0.75
+_DATA = re.compile(r"://|=|.@")
+"""A key with this is no name of a field, and may have a password."""
 _WORD = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+")
 
 
@@ -85,7 +87,7 @@ class UnreadKeys:
     def note(self, file: str, line: int | None, record: Mapping[Any, Any], shape: Shape) -> None:
         """Note the unknown keys of a record. Records within it need calls of their own."""
         for key, value in record.items():
-            if key in shape.fields or key in shape.others:
+            if key in shape.fields or key in shape.others or _DATA.search(str(key)):
                 continue
             name = str(key)[:LONGEST_KEY]
             unread = self._keys.get((shape.name, name))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import random
 import re
+from pathlib import Path
 
 import pytest
 
@@ -85,6 +86,16 @@ def test_facts_without_their_node_say_so(tmp_path):
 
 def test_the_number_zero_is_a_vote_for_the_node_of_that_name(tmp_path):
     assert check_text(tmp_path, FACTS.replace('"vote":"a"', '"vote":0').replace('"a"', '"0"')).verdict == "holds"
+
+
+def test_an_address_as_a_key_is_not_named(tmp_path):
+    assert not list_warnings(check_text(tmp_path, FACTS.replace('"start",', '"start","http://u:secret@h":1,')))
+
+
+def test_the_notes_of_a_real_recording_are_harmless():
+    path = Path(__file__).parents[3] / "traces/real/apiserver/binding-1.ndjson.gz"
+    result = check_file(str(path), None, Limits())
+    assert (result.verdict, list_warnings(result)) == ("holds", [])
 
 
 def test_an_unread_key_excuses_no_other_loss(tmp_path):

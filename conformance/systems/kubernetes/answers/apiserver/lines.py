@@ -16,8 +16,8 @@ from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.ndjson import LineDecoder, split_first_line
 from kubeproof.conformance.run.verdict import InvalidInput
 
-_OF_HEADERS = ("format", "of", "kubernetes", "recordings")
-_OF_LINES = ("warnings",)
+_OF_HEADERS = ("format", "of", "kubernetes", "recordings", "about", "theme", "name")
+_OF_LINES = ("warnings", "note")
 """These keys only describe a recording."""
 
 
