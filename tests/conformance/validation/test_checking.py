@@ -309,7 +309,7 @@ def test_the_command_writes_json_and_a_page(tmp_path):
 
 def test_a_hint_about_the_option_appears_only_without_it(tmp_path):
     (tmp_path / "trace").write_bytes(encode([TWO, step("arive", "a")]))
-    assert "try `kubeproof check trace --spec" in commands.run(["check", "trace"], tmp_path).stderr
+    assert "try `kubeproof check trace --spec" in commands.run(["check", "trace"], tmp_path).stdout
     assert not commands.run(["check", "trace", "--spec", f"{SPECS}:barrier"], tmp_path).stderr
 
 
