@@ -2,6 +2,7 @@
 
 import inspect
 import json
+import re
 import shlex
 import shutil
 from pathlib import Path
@@ -145,7 +146,8 @@ def test_front_ends_and_writers_agree(name):
     words, keys, call = SAME[name]
     shutil.copytree(ROOT / "docs/tutorial", ".", dirs_exist_ok=True)
     printed = run([name, *shlex.split(words), "-v", "--junit", "junit.xml"]).stdout
-    assert ElementTree.parse("junit.xml").find("*/failure").text == printed.rstrip("\n")
+    time = re.compile(r"[\d.]+ s\)\n?\Z")  # The terminal has that of the whole command.
+    assert time.sub("", ElementTree.parse("junit.xml").find("*/failure").text) == time.sub("", printed)
     expected = json.loads(run([name, *shlex.split(words), "--json"]).stdout)
     called = call()
     Path("kubeproof.toml").write_text(f"{name.replace('-', '_')} = {{{keys}}}")
