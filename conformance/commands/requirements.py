@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.report.diagnosis import Diagnosis
+from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.properties import AS_EXPECTED, list_property_ids, report_unmatched_requirements, require_properties
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Details, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
 
@@ -37,6 +39,14 @@ class Requirements(NamedTuple):
         known = {name for result in results for name in list_property_ids(result)}
         required = [translate_id(name, known) for name in self.properties if name not in self.skipped]
         return [*report_unmatched_requirements(required, results)]
+
+
+class RequirementPresenter(Presenter[Details]):
+    """A required property that no input has. Its subject is that name, and no file to cite."""
+
+    @classmethod
+    def diagnose_together(cls, presenters: Sequence[Self], *, is_named: bool) -> Diagnosis:  # noqa: ARG003
+        return Diagnosis(tuple(problem for presenter in presenters for problem in presenter.list_problems()))
 
 
 def decide_expectation(result: Result, *, is_met: bool) -> Verdict:

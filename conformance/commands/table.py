@@ -28,6 +28,7 @@ BY_KIND = {
     "manifests": "manifests.presenter:ManifestsPresenter",
     "mutant": "prove.presenter:ProofPresenter",
     "proof": "prove.presenter:ProofPresenter",
+    "requirement": "requirements:RequirementPresenter",
 }
 """These take all results of their kind, also those without details, as when the input cannot be read."""
 

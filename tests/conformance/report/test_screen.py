@@ -8,6 +8,7 @@ import pytest
 import yaml
 
 from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.report import write_report
 from kubeproof.conformance.report.diagnosis import Diagnosis, Fix, Note, Problem, make_table, merge
 from kubeproof.conformance.report.headings import Heading
@@ -129,6 +130,12 @@ def test_several_inputs_are_told_apart():
         "ok:     a: 3 votes",
         "FAILED: 1 problem (1 of 2 checks passed, 0.0 s)",
     ]
+
+
+def test_a_required_name_is_not_cited_as_a_file(capsys):
+    report = Report(as_json=False, required=Requirements(["kept"]))
+    assert report.end(report.take(Result(name, "check", Verdict.HOLDS)) for name in "ab") == 2
+    assert capsys.readouterr().out.startswith("UNKNOWN  no input has the required property kept\n\n")
 
 
 def test_an_input_without_a_sentence_is_named_once():
