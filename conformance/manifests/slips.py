@@ -15,6 +15,7 @@ from kubeproof.conformance.manifests.resolving import AUTOSCALER, find_naming_pa
 from kubeproof.conformance.manifests.risks import NAMES_RESOLVE, Effect, Risk, locate
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
@@ -27,10 +28,10 @@ TOPOLOGY_KEYS = (HOSTNAME, ZONE, "topology.kubernetes.io/region")
 
 def find_slips(version: AppVersion, objects: Sequence[Found], decoder: Decoder) -> Iterator[Risk]:
     """Yield the slips of a version. `objects` also has those that stay in the cluster."""
-    labels: dict[str, list[Mapping[str, str]]] = {}
+    workloads: dict[str, list[Found]] = {}
     for found in objects:
-        if template := find_pod_template(found.value):
-            labels.setdefault(found.ref.namespace, []).append(template.get("metadata", {}).get("labels", {}))
+        if find_pod_template(found.value):
+            workloads.setdefault(found.ref.namespace, []).append(found)
     present = {*version.providers, *[found.ref for found in objects]}
     for found in version.objects:
         if found.is_saved:
@@ -39,7 +40,7 @@ def find_slips(version: AppVersion, objects: Sequence[Found], decoder: Decoder) 
             _warn(found, slip.keys, slip.problem, slip.fix) for slip in decoder.slips.values() if slip.origin == found.origin
         )
         if found.kind.name in ("Service", "PodDisruptionBudget"):
-            yield from _check_selector(found, labels.get(found.ref.namespace, []))
+            yield from _check_selector(found, workloads.get(found.ref.namespace, []))
         if found.kind.name == "Service":
             yield from _check_target_ports(found, version)
         elif found.kind.name == AUTOSCALER:
@@ -49,7 +50,8 @@ def find_slips(version: AppVersion, objects: Sequence[Found], decoder: Decoder) 
     yield from _check_references(version, present)
 
 
-def _check_selector(found: Found, pods: Sequence[Mapping[str, str]]) -> Iterator[Risk]:
+def _check_selector(found: Found, workloads: Sequence[Found]) -> Iterator[Risk]:
+    pods = [*map(_get_labels, workloads)]
     selector = found.value.get("spec", {}).get("selector")
     keys: Keys = ("spec", "selector", "matchLabels")
     if found.kind.name == "Service":
@@ -61,6 +63,10 @@ def _check_selector(found: Found, pods: Sequence[Mapping[str, str]]) -> Iterator
     if any(map(selector_of(selector).matches, pods)):
         return
     wanted = (selector or {}).get("matchLabels", {})
+    if found.ref.namespace == "kube-system" or any(_may_label_itself(workload, wanted) for workload in workloads):
+        remark = _warn(found, keys[:2], "it selects no pod of these manifests, but may do so in the cluster", "")
+        yield remark._replace(effect=Effect.REMARK)
+        return
     nearest = max(pods, key=lambda labels: len(labels.items() & wanted.items()), default={})
     wrong = next((key for key in wanted if nearest.get(key) != wanted[key]), None)
     fix = "select the labels of its pods, unless they are deployed elsewhere"
@@ -78,10 +84,25 @@ def _check_selector(found: Found, pods: Sequence[Mapping[str, str]]) -> Iterator
     yield _warn(found, keys, f"it selects no pod of these manifests, so it {harm}", fix)
 
 
+def _get_labels(workload: Found) -> Mapping[str, str]:
+    return get_mapping(find_pod_template(workload.value), "metadata", "labels")
+
+
+def _may_label_itself(workload: Found, wanted: Mapping[str, str]) -> bool:
+    """Return whether a StatefulSet lacks just one label of several. The members of Vault or Patroni add that of their role."""
+    labels = _get_labels(workload)
+    lacking = [key for key in wanted if labels.get(key) != wanted[key]]
+    if workload.kind.name != "StatefulSet" or len(wanted) == 1 or len(lacking) != 1:
+        return False
+    return not _find_similar(lacking[0], labels)
+
+
 def _check_target_ports(service: Found, version: AppVersion) -> Iterator[Risk]:
     """A port need not be declared. But if each container declares some, one of them should get the Service's requests."""
     spec = service.value["spec"]
-    containers = [each for found in version.selected.get(service.ref, ()) for each in version.get_pod(found.ref)["containers"]]
+    pods = [version.get_pod(found.ref) for found in version.selected.get(service.ref, ())]
+    containers = [each for pod in pods for each in pod["containers"]]
+    containers += [each for pod in pods for each in pod.get("initContainers", ()) if each.get("restartPolicy") == "Always"]
     ports = spec.get("ports") or ()
     if spec.get("clusterIP") == "None" or not (ports and containers and all(each.get("ports") for each in containers)):
         return

@@ -77,6 +77,8 @@ VIOLATIONS = {
 }
 SLIPS = {
     "app: wbe": [workload(), service("wbe")],
+    "tier: front": [workload(), make_service(selector={"app": "web", "tier": "front"})],
+    "app: db": [workload(kind="StatefulSet"), service("db")],
     "app: wep": [workload(), budget("wep", maxUnavailable=1)],
     "port: 80": [make_container(ports=[{"containerPort": 8080}]), service()],
     "name: wbe": [workload(), make_autoscaler("wbe")],
@@ -94,6 +96,21 @@ def test_a_violation_quotes_its_cause(tmp_path, quote):
 @pytest.mark.parametrize("quote", SLIPS)
 def test_a_likely_typo_is_a_warning(tmp_path, quote):
     assert find_problem(saved(tmp_path, SLIPS[quote]), "install") == ("warning", "shop.yaml", quote)
+
+
+PROXY = {"name": "proxy", "image": "proxy:1", "restartPolicy": "Always", "ports": [{"containerPort": 80}]}
+MAIN = {"name": "main", "image": "shop:1", "ports": [{"containerPort": 8080}]}
+IDIOMS = {
+    "a sidecar's port": [workload(containers=[MAIN], initContainers=[PROXY]), service()],
+    "a leader's label": [workload(kind="StatefulSet"), make_service(selector={"app": "web", "role": "leader"})],
+    "the cluster's pods": [workload(), service("dns") | {"metadata": {"name": "dns", "namespace": "kube-system"}}],
+}
+
+
+@pytest.mark.parametrize("name", IDIOMS)
+def test_an_idiom_of_real_charts_is_no_warning(tmp_path, name):
+    [result] = results("manifests", saved(tmp_path, IDIOMS[name]), "--event", "install", *QUICK)
+    assert (result["verdict"], result["warnings"]) == ("holds", [])
 
 
 def test_a_change_that_breaks_a_selector_is_one_problem(tmp_path):
