@@ -1,7 +1,8 @@
 """Finds the line in which a user can change a field, and quotes the field without its confidential values.
 
 The quote comes from the value that was read, so standard input has one, too. A rendered field is traced to the values of its
-chart or to a patch of its overlay, but only if these have the very value that was rendered.
+chart or to a patch of its overlay, but only if these have the very value that was rendered. report/yaml_lines.py
+quotes for the commands that know only a line, and so have to read its file again.
 """
 
 from __future__ import annotations

@@ -1,12 +1,14 @@
 """Groups the violations of `kubeproof manifests` by their cause.
 
 One budget that allows no eviction violates two properties in two events, in each environment that has it. Two violations of a
-workload have one cause if they have the same steps, line or fix. Two workloads have one cause if their violations have the same
-traits. Likewise, a reason for `unknown` or `invalid` stands once for all its events and applications.
+workload have one cause if they have the same steps, line or fix, unless one event needs another fix than the other. Two workloads
+have one cause if their violations have the same traits. Likewise, a reason for `unknown` or `invalid` stands once for all its
+events and applications.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
@@ -97,9 +99,11 @@ def find_causes(results: Iterable[Result]) -> list[Cause]:
                 by_workload.setdefault((result.subject, *violation.places[:1]), []).append(Symptom(result, violation))
     causes: dict[Hashable, Cause] = {}
     for symptoms in by_workload.values():
+        seen: Counter[Hashable] = Counter()
         for related in _connect(symptoms):
             key = frozenset((each.violation.property, *each.brief.traits) for each in related)
-            causes.setdefault(key, Cause([])).workloads.append(related)
+            seen[key] += 1  # Two causes of one workload stay apart, even if they look alike.
+            causes.setdefault((key, seen[key]), Cause([])).workloads.append(related)
     return [*causes.values()]
 
 
@@ -110,9 +114,19 @@ def _connect(symptoms: Sequence[Symptom]) -> Iterator[list[Symptom]]:
     while remaining:
         group = remaining[:1]
         for member in group:
-            group += [other for other in remaining if other not in group and traits[other] & traits[member]]
+            linked = [other for other in remaining if other not in group and traits[other] & traits[member]]
+            group += [other for other in linked if not _needs_other_fix(symptoms[other], symptoms[group[0]])]
         remaining = [number for number in remaining if number not in group]
         yield [symptoms[number] for number in sorted(group)]
+
+
+def _needs_other_fix(symptom: Symptom, first: Symptom) -> bool:
+    """Return whether the fix of `first` is none for another event. A second replica survives one drain, but not two."""
+    own = symptom.violation.suggestions
+    offered = first.violation.suggestions
+    if symptom.event == first.event or not own or not offered:
+        return False
+    return all(suggestion.what != offered[0].what for suggestion in own)
 
 
 def _list_traits(symptom: Symptom) -> Iterator[Hashable]:

@@ -14,14 +14,21 @@ from kubeproof.conformance.commands.manifests.wording import name_applications, 
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestWarning, Place
+from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, ManifestWarning, Place, Suggestion
 from kubeproof.conformance.run.verdict import Result
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, name_application
+from kubeproof.conformance.systems.kubernetes.objects.sentences import (
+    format_count,
+    join_with_and,
+    name_application,
+    number_sentences,
+)
 
 HEADLINE_LENGTH_MAX = 87
 """With the verdict and the brackets, the sentence and its ids then fill 100 columns."""
 WARNINGS_MAX = 8
 """Further warnings need `-v`."""
+IMPLIED_EVENTS = {"rollout_ends": {"rollout"}, "drain_ends": {"drain", "upgrade"}}
+"""The events that go without saying for a property. A node upgrade is a series of drains."""
 
 
 def are_hazards(violated: Collection[str]) -> bool:
@@ -42,9 +49,7 @@ def describe_cause(cause: Cause, *, is_named: bool) -> Problem:
     sentence = first.brief.sentence
     why = [*first.brief.why]
     circumstances = []
-    is_named_by_sentence = (violation.property, *cause.events) in (("rollout_ends", "rollout"), ("drain_ends", "drain"))
-    # What goes wrong from the start depends on no event.
-    if violation.steps and first.event != "install" and not is_named_by_sentence:
+    if _needs_occasion(cause):
         during = f"during {name_occasions(cause.events)}"
         if len(f"{sentence} {during}{', '.join(ids)}") <= HEADLINE_LENGTH_MAX and len(cause.events) == 1:
             sentence += f" {during}"
@@ -53,7 +58,7 @@ def describe_cause(cause: Cause, *, is_named: bool) -> Problem:
     if is_named and not _is_evident(first.result.subject, places):
         circumstances.append(f"in {name_application(first.result.subject)}")
     if circumstances:
-        why.append(", ".join(circumstances))
+        why.append(f"this happens {', '.join(circumstances)}")
     if others := cause.workloads[1:]:
         why.append(f"the same happens to {format_count(len(others), 'other workload')}")
     if violation.why_no_suggestion and not any(each.suggestions for each in cause.violations):
@@ -68,8 +73,18 @@ def describe_cause(cause: Cause, *, is_named: bool) -> Problem:
         all_steps=tuple(step.sentence for step in violation.steps),
         fixes=tuple(_list_fixes(cause, places)),
         replay=f"kubeproof replay {shlex.quote(violation.counterexample)}" if violation.counterexample else "",
-        notes=(Note("details", tuple(dict.fromkeys(_list_details(cause)))),),
+        notes=(Note("details", tuple(_list_details(cause))),),
     )
+
+
+def _needs_occasion(cause: Cause) -> bool:
+    """Return whether the reader has to be told the events of a cause."""
+    violation = cause.first.violation
+    if not violation.steps or cause.first.event == "install":  # What goes wrong from the start depends on no event.
+        return False
+    if cause.events == ["upgrade"]:  # A single drain may finish.
+        return True
+    return not IMPLIED_EVENTS.get(violation.property, set()).issuperset(cause.events)
 
 
 def _is_evident(subject: str, places: Sequence[Place]) -> bool:
@@ -120,15 +135,20 @@ def _list_fixes(cause: Cause, places: Sequence[Place]) -> Iterator[Fix]:
     """Yield the fixes of the first violation that has some. That of another may cure only its own symptom."""
     suggestions = next((violation.suggestions for _, violation in cause.workloads[0] if violation.suggestions), [])
     for suggestion in suggestions:
-        what = suggestion.what + (f", but {suggestion.drawback}" if suggestion.drawback else "")
         place = suggestion.place or None
         if place and places and _is_same_line(place, places[0]):
             place = None
-        yield Fix(what, place, is_tested=bool(suggestion.explored_with))
+        yield Fix(_state_suggestion(suggestion), place, is_tested=bool(suggestion.explored_with))
     if not suggestions:
         yield from make_fixes(cause.first.violation.advice or "")
     if entries := {violation.accept: None for symptoms in cause.workloads for _, violation in symptoms if violation.accept}:
         yield Fix("if it is intended, add to kubeproof.toml:", code=(f"accept = [{', '.join(entries)}]",))
+
+
+def _state_suggestion(suggestion: Suggestion) -> str:
+    if suggestion.drawback:
+        return f"{suggestion.what}, but {suggestion.drawback}"
+    return suggestion.what
 
 
 def _list_details(cause: Cause) -> Iterator[str]:
@@ -136,14 +156,23 @@ def _list_details(cause: Cause) -> Iterator[str]:
     first = cause.first.violation
     if first.start.sentence:
         yield first.start.sentence
-    told = [suggestion.what for suggestion in first.suggestions or ()]
+    told = {*_list_passages(first)}
     for symptom in (symptom for symptoms in cause.workloads for symptom in symptoms):
         violation = symptom.violation
-        yield f"{symptom.event} violates {violation.property}: {violation.message}"
-        yield from (text for text in violation.ending if text not in first.ending)
-        yield from (f"to fix that, {each.what}" for each in violation.suggestions or () if each.what not in told)
-        if violation.counterexample and violation is not first:
-            yield f"`kubeproof replay {shlex.quote(violation.counterexample)}` prints its steps"
+        for passage in [(f"{symptom.event} violates {violation.property}: {violation.message}",), *_list_passages(violation)]:
+            if passage not in told:
+                told.add(passage)
+                yield from passage
+
+
+def _list_passages(violation: ManifestViolation) -> Iterator[tuple[str, ...]]:
+    """Yield the story of a violation, each of its fixes, and its replay."""
+    steps = number_sentences(step.sentence for step in violation.steps)
+    yield tuple(filter(None, (violation.start.sentence, *steps, *violation.ending)))
+    for suggestion in violation.suggestions or ():
+        yield (f"to fix that, {_state_suggestion(suggestion)}",)
+    if violation.counterexample:
+        yield (f"`kubeproof replay {shlex.quote(violation.counterexample)}` reproduces it",)
 
 
 def add_extent(problem: Problem, obstacle: Obstacle, *, is_named: bool) -> Problem:
@@ -173,7 +202,7 @@ def describe_hazards(results: Sequence[Result]) -> Iterator[Problem]:
             f"other faults, such as a paused leader, can harm {workloads}",
             tuple(hazards),
             why=tuple(f"{name}: {HAZARDS[name].sentence} ({name_few(names)})" for name, names in hazards.items()),
-            fixes=make_fixes(f"`kubeproof failover {file} --search` prints the steps to each hazard, and what prevents it"),
+            fixes=make_fixes(f"`kubeproof failover {file} --search` prints the cause of each hazard, and what prevents it"),
         )
 
 

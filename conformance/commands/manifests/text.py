@@ -15,7 +15,7 @@ from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails
 from kubeproof.conformance.run.properties import list_checked, list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, name_application
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, name_application
 
 CLAIMS_MAX = 3
 REMARKS_MAX = 2
@@ -84,10 +84,10 @@ def list_scope(results: Sequence[Result], *, is_brief: bool) -> Iterator[str]:
     changes = [text for result in results if isinstance(result.details, BaseDetails) for text in result.details.not_modelled]
     yield from (f"not checked: {text}" for text in changes)
     yield from _keep_first("accepted: ", _collect(results, _list_accepted))
-    if not is_brief:
+    if is_brief:
+        yield from _keep_first("not checked: ", _collect([*filter(None, results)], _name_unchecked))
+    else:
         yield from _keep_first("not checked: ", _collect(results, _explain_unchecked))
-    elif names := [name for result in filter(None, results) for name in list_unchecked(result)]:
-        yield f"only partly checked: {', '.join(dict.fromkeys(names))}"
     assumptions = _collect_each(results, lambda event: event.main_assumptions)
     yield from _keep_first("assumed: ", assumptions, REMARKS_MAX if is_brief else ASSUMPTIONS_MAX)
     told = "\n".join([*changes, *[gap.reason for result in results for gap in result.gaps]])
@@ -157,13 +157,26 @@ def _list_accepted(events: Events) -> list[str]:
     return [f"{each.message} [{each.property}]: {each.reason}" for event in events for each in event.accepted_violations]
 
 
+def _select_unchecked(event: ManifestsDetails) -> dict[str, str]:
+    """Return why properties have no verdict. Those that are `unknown` or accepted have their reasons elsewhere."""
+    told = {*(event.properties or ()), *event.accepted_properties}
+    return {name: why for name, why in (event.not_judged or {}).items() if name not in told}
+
+
+def _name_unchecked(events: Events) -> list[str]:
+    """Return which properties have no verdict in which events."""
+    alike: dict[tuple[str, ...], list[str]] = {}
+    for event in events:
+        alike.setdefault(tuple(_select_unchecked(event)), []).append(event.event)
+    return [f"that {join_claims(names)} in {join_with_and(own)}" for names, own in alike.items() if names]
+
+
 def _explain_unchecked(events: Events) -> list[str]:
-    """Return each reason why properties have no verdict. Those that are `unknown` or accepted have their reasons elsewhere."""
+    """Return each reason why properties have no verdict."""
     names: dict[str, dict[str, None]] = {}
     for event in events:
-        for name, why in (event.not_judged or {}).items():
-            if name not in (event.properties or ()) and name not in event.accepted_properties:
-                names.setdefault(why, {})[name] = None
+        for name, why in _select_unchecked(event).items():
+            names.setdefault(why, {})[name] = None
     return [f"that {name_claims(own)}: {why}" for why, own in names.items()]
 
 

@@ -152,7 +152,7 @@ def _describe_happenings(writes: Sequence[Write]) -> Iterator[str]:
 def _describe_happening(write: Write) -> str:
     match write.verb:
         case "reject_eviction":
-            return f"the eviction of {write.target.name} is rejected: {_explain_refusal(write.detail)}"
+            return _explain_refusal(write.target.name, write.detail)
         case "reject_create":
             return f"a new pod of {_format_short(write.target)} is rejected: {write.detail}"
         case "reject_request":
@@ -170,12 +170,13 @@ def _describe_happening(write: Write) -> str:
     return f"{_format_short(write.target)} is {write.verb}"
 
 
-def _explain_refusal(message: str) -> str:
+def _explain_refusal(pod: str, message: str) -> str:
     """Return why an eviction is rejected. "Needs 1 and has 1", as the API server puts it, sounds as if all were well."""
     if not (match := BUDGET_REFUSAL.fullmatch(message)):
-        return message
+        return f"the eviction of {pod} is rejected: {message}"
     name, needed, healthy = match.groups()
-    return f"the disruption budget {name} needs {format_count(int(needed), 'healthy pod')} and has {healthy}, so none may go"
+    pods = format_count(int(needed), "healthy pod")
+    return f"PodDisruptionBudget {name} needs {pods} and has {healthy}, so {pod} cannot be evicted"
 
 
 def _describe_failure(writes: Sequence[Write]) -> str:

@@ -219,7 +219,7 @@ class _Case:
 
     def _allow_one_disruption(self, budget: Ref) -> Iterator[Remedy]:
         if self._get_spec(budget).get("maxUnavailable") != 1:
-            yield self._set_max_unavailable(budget, "the budget then requires fewer ready pods")
+            yield self._set_max_unavailable(budget, "that weakens it")
 
     def _set_max_unavailable(self, budget: Ref, drawback: str) -> Remedy:
         value = self._patch_spec(budget, {"minAvailable": None, "maxUnavailable": 1})

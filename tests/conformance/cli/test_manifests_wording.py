@@ -249,11 +249,34 @@ def test_a_summary_says_what_each_hazard_of_a_failover_is(installed):
     assert re.fullmatch(r"more_pods: There .+ \(Deployment api\)", diagnose(result).problems[0].why[0])
 
 
+def diagnose_objects(folder, objects, *events, **settings):
+    files = [str(shops.saved(folder, objects))]
+    return diagnose(*check_applications(Settings(files=files, events=[*events], nodes=3, **settings), Limits(), (), ()))
+
+
+def test_a_stuck_drain_has_one_reason_and_names_what_other_events_omit(tmp_path):
+    diagnosis = diagnose_objects(tmp_path, shops.STUCK_DRAIN, "drain", "upgrade", "node_loss")
+    [problem] = diagnosis.problems
+    assert len(problem.why) == 1
+    assert "upgrade violates drain_ends" in str(problem.notes)
+    assert diagnosis.scope[0] == "not checked: that PodDisruptionBudgets stay met in node_loss"
+
+
+def test_a_fix_is_offered_only_for_the_events_that_it_cures(tmp_path):
+    objects = [shops.workload(replicas=1), shops.service()]
+    single, series = diagnose_objects(tmp_path, objects, "drain", "upgrade", "node_loss", single_replicas=True).problems
+    assert single.why == ("this happens during a drain and the loss of a node",)
+    assert single.fixes[0].what == "run 2 replicas of Deployment web"
+    assert "1. node-1 fails" in str(single.notes), "the steps of the second event"
+    assert "add a PodDisruptionBudget" in series.fixes[0].what
+    assert len(diagnose_objects(tmp_path, objects, "drain", "upgrade", single_replicas=True).problems) == 2
+
+
 def test_a_rejected_eviction_says_why_the_budget_is_in_the_way():
     message = "The disruption budget web needs 1 healthy pods and has 1 currently"
     write = Write("reject_eviction", Ref("Pod", "default", "web-1"), detail=message)
     sentence = narrate_step(Step("drain", "drain", (write,), Placement((), ()), ""))
-    assert sentence.endswith("rejected: the disruption budget web needs 1 healthy pod and has 1, so none may go")
+    assert sentence == "PodDisruptionBudget web needs 1 healthy pod and has 1, so web-1 cannot be evicted"
 
 
 def test_an_owner_in_the_current_folder_is_named_without_it():

@@ -241,11 +241,7 @@ def test_one_finding_at_the_budget_that_another_application_adds(monkeypatch):
     assert annotated_places() == [("budget/budget.yaml", 2)]
     assert done.output.count("::error file=budget/budget.yaml,line=2,") == done.output.count("::error") == 1
     summary = Path("out.md").read_text()
-    assert (summary.count("[drain_ends]"), summary.count("scope:"), "during a drain and a node upgrade" in summary) == (
-        1,
-        1,
-        True,
-    )
+    assert (summary.count("[drain_ends]"), summary.count("scope:")) == (1, 1)
     assert len(summary.splitlines()) <= 40
 
 
@@ -263,7 +259,7 @@ def test_equal_causes_are_one_finding_and_others_stay_apart():
         ("b.yaml", 21),
         ("a.yaml", 6),
     ]
-    assert "why:  the eviction of web-1 is rejected" in shared["message"]["text"]
+    assert "why:  PodDisruptionBudget web needs 1 healthy pod" in shared["message"]["text"]
     assert "fix:  run 2 replicas" in shared["message"]["text"]
 
 

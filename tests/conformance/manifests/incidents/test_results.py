@@ -51,8 +51,8 @@ def test_a_stuck_drain_names_the_budget(tmp_path: Path) -> None:
     [result] = explored(tmp_path, STUCK_DRAIN, "--event", "drain", "--no-suggestions")
     [violation] = result["violations"]
     assert re.fullmatch(r"node-\d is cordoned.*", violation["steps"][0]["sentence"])
-    assert violation["ending"][0].startswith("the eviction of web-1 is rejected: ")
-    assert "budget web" in violation["ending"][0]
+    assert violation["ending"][0].endswith("so web-1 cannot be evicted")
+    assert "PodDisruptionBudget web" in violation["ending"][0]
 
 
 @pytest.mark.parametrize("verb", get_args(Verb))

@@ -85,7 +85,7 @@ def test_the_first_patch_removes_its_violation_and_adds_none(name: str, tmp_path
 def test_what_keeps_the_guarantee_comes_first(tmp_path: Path) -> None:
     [result] = explored(tmp_path, STUCK_DRAIN, "--event", "drain")
     assert [each["keeps_guarantee"] for each in result["suggestions"]] == [True, False]
-    assert "fewer ready pods" in result["suggestions"][1]["drawback"]
+    assert "weakens" in result["suggestions"][1]["drawback"]
 
 
 def test_a_change_that_breaks_another_event_is_completed(tmp_path: Path) -> None:
