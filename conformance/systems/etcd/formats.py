@@ -38,7 +38,10 @@ def _check_run(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTra
     from kubeproof.conformance.systems.etcd.histories.run import read_run
 
     with pause_collector():
-        return judge(read_run(path, blocks), limits)
+        recording = read_run(path, blocks)
+        judged = judge(recording, limits)
+    judged.details.contents = recording.describe_contents()
+    return judged
 
 
 def _is_response(line: bytes) -> bool:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
+from kubeproof.conformance.histories.judged import describe_operations
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.systems.etcd.histories.deadlines import Deadline
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
@@ -85,3 +86,15 @@ class Recording(NamedTuple):
     has_one_member: bool = False
     is_sequential: bool = False
     """Whether one client has sent all requests, also those of watches, one after the other."""
+
+    def describe_contents(self) -> str:
+        """Return how many operations, clients, written keys and watches the history has."""
+        operations = [*self.operations, *self.stale_reads]
+        transactions = filter(None, (operation.request.txn for operation in operations))
+        keys = {step.put.key for txn in transactions for step in txn.iter_steps() if step.put}
+        text = describe_operations(len(operations), {operation.client for operation in operations})
+        if keys:
+            text += f" with puts of {len(keys):,} {'key' if len(keys) == 1 else 'keys'}"
+        if self.watches:
+            text += f", and {len(self.watches):,} {'watch' if len(self.watches) == 1 else 'watches'}"
+        return text

@@ -46,6 +46,10 @@ def judged(path: Path, events: list[dict[str, Any]]) -> Result:
     return check_file(str(path), None, Limits())
 
 
+def test_a_run_says_what_it_contains(tmp_path: Path) -> None:
+    assert judged(tmp_path / "run", START).as_json()["contents"] == "2 operations of 1 client with puts of 1 key, and 1 watch"
+
+
 def expiry(ms: int) -> list[dict[str, Any]]:
     return [
         watched(ms, 3, events=[{"type": "DELETE", "kv": {"key": "a", "mod_revision": 3}}]),
