@@ -272,4 +272,5 @@ def _locate(finding: LogFinding, files: Sources) -> TraceFinding:
         excuse=finding.excuse,
         cause=finding.cause,
         is_hazard=finding.is_hazard,
+        sentence=finding.sentence,
     )

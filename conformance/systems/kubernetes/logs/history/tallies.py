@@ -103,7 +103,10 @@ class Suspect(NamedTuple):
 
     resource: str
     name: str
-    sentence: str
+    act: str
+    """Who does what to which object."""
+    contrast: str
+    """What the rule has expected, and what it has got."""
     place: int
     actor: str
     time: float
@@ -129,6 +132,11 @@ class Suspect(NamedTuple):
     """The kinds that the rule has read besides the write itself."""
     has_bound_pods: bool = False
     """Whether it has read a pod that a kubelet may have changed, other than the written one."""
+
+    @property
+    def sentence(self) -> str:
+        """The write, and what is wrong with it."""
+        return ": ".join(filter(None, (self.act, self.contrast)))
 
 
 @dataclass(slots=True)
@@ -316,7 +324,7 @@ class Tallies:
             return ""
         finally:
             cluster.observed = usual
-        return self._describe_violation(finding, write) if isinstance(finding, Mismatch) else ""
+        return ": ".join(self._describe_violation(finding, write)) if isinstance(finding, Mismatch) else ""
 
     def _describe_missing(self, kind: str) -> str:
         """Say what the input lacks of the objects of a kind, and what to do about it."""
@@ -410,10 +418,12 @@ class Tallies:
         reading = self._store.reading
         read = self._store.list_read(reading)
         keys = [make_object_key(write.value), *[version.key for version in read]]
+        act, contrast = self._describe_violation(violation, write)
         suspect = Suspect(
             resource=write.kind,
             name="/".join(keys[0]),
-            sentence=self._describe_violation(violation, write),
+            act=act,
+            contrast=contrast,
             place=place,
             actor=write.actor,
             time=write.time,
@@ -433,12 +443,13 @@ class Tallies:
         )
         suspects.append(suspect)
 
-    def _describe_violation(self, violation: Mismatch, write: Write) -> str:
+    def _describe_violation(self, violation: Mismatch, write: Write) -> tuple[str, str]:
+        """Return the write in words, and what is wrong with it."""
         if write.change == BINDS and not self._store.has_requests:
             write = write._replace(actor=get_scheduler_name(write.value))
         elif write.change == BINDS and (request := self._timing.get_request()):
             write = write._replace(actor=request.sender)
-        return describe(violation, write)
+        return describe(None, write), describe(violation)
 
     def _is_about_ports(self, rule: Rule, violation: Mismatch) -> bool:  # noqa: ARG002
         return rule is ports_are_exclusive

@@ -273,7 +273,9 @@ class Controllers(of_logs.Rule):
             elif rule is only_own_pods_are_bound:
                 justifies = "if kube-scheduler has a profile of that name, say so with --scheduler-profile"
             justifies = self.edges.qualify(justifies, suspect.time)
-            self.violated(rule.id, suspect, suspect.sentence, *suspect.about, (suspect.place, justifies))
+            finding = make_finding(rule.id, suspect, suspect.sentence, *suspect.about, (suspect.place, justifies))
+            cause = "; ".join(filter(None, (suspect.contrast, f'the rule is "{rule.sentence}"')))
+            self.findings.add(finding._replace(sentence=f"{suspect.act} wrongly", cause=cause))
 
     def _find_excuse(self, id_: str, suspect: Suspect, former_leaders: Mapping[str, Citation]) -> LogFinding:
         """Return the finding of a suspect, with an excuse if a former leader, a webhook or a known flaw has caused it."""

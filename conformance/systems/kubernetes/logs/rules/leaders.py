@@ -15,7 +15,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation, make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import LeaseSpec, describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Role
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
@@ -180,12 +180,16 @@ class Leaders(Candidates):
                 # A violation that rests on times may be withdrawn when clocks turn out to differ, so it must hide no other.
                 if has_own_version:
                     self._reported.add(key)
-                self.violated(
+                finding = make_finding(
                     ONE_LEADER,
                     lease.life,
                     f"{actor} {write.what} while {holder} holds Lease {lease.life.name}",
-                    (lease.place, f"{holder} holds the Lease at resourceVersion {lease.at}"),
+                    (lease.place, f"{holder} holds Lease {lease.life.name} at resourceVersion {lease.at}"),
                     (request.place, f"{actor} {write.what} after that"),
+                )
+                name = actor.user.removeprefix("system:").removeprefix("serviceaccount:kube-system:")
+                self.findings.add(
+                    finding._replace(sentence=f"{name} {write.what} without the Lease"),
                     is_certain=partial(self.clocks.confirms, window),
                     cite_hazard=partial(self.cite_former_tenure, request, lease.life.name),
                 )

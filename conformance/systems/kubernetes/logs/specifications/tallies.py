@@ -44,8 +44,6 @@ OVERTAKEN = "another request has changed the object during its deletion"
 UNFENCED = "its sender had not observed a write of another leader; the properties that assume fencing do not apply"
 CACHED_DECISIONS = 5000
 """A checker of steps keeps each state that it has seen, so it is replaced after so many."""
-_BUT = "\n"
-"""In the sentence of a suspect, it separates the write from what forbids it."""
 
 
 @dataclass(slots=True)
@@ -186,9 +184,9 @@ class _Tallies(Tallies):
     def _is_about_ports(self, rule: Rule, violation: Mismatch) -> bool:
         return (rule.id, violation.code) == ("filters", "assume.node_ports")
 
-    def _describe_violation(self, violation: Mismatch, write: Write) -> str:
+    def _describe_violation(self, violation: Mismatch, write: Write) -> tuple[str, str]:
         what = compose_sentence(write.actor or "a client", [describe_object_change(write.old, write.new)])
-        return f"{what}{_BUT}{violation.got}"
+        return what, str(violation.got)
 
 
 class Writers(Controllers):
@@ -230,9 +228,8 @@ class Writers(Controllers):
                     (tally.suspects[-1].place, f"from here on, too many writes seem to break {name} to examine all")
                 )
             for suspect in tally.suspects + tally.doubtful + tally.mutated:
-                what, _, why = suspect.sentence.rpartition(_BUT)
                 about = ObjectName(suspect.resource, suspect.name)
-                rejection = Rejection(suspect.place, about, what, why, suspect.code, suspect.about)
+                rejection = Rejection(suspect.place, about, suspect.act, suspect.contrast, suspect.code, suspect.about)
                 former_leaders = {} if self._allows_for_rivals(score, suspect) else self._list_former_leaders(suspect)
                 excuse = self._find_excuse(name, suspect, former_leaders).excuse
                 score.reject(
