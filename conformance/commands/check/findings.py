@@ -136,7 +136,7 @@ def join_by_line(problems: Iterable[Problem]) -> list[Problem]:
     for problem in sorted(problems, key=lambda problem: problem.heading.rank):
         key: Hashable = problem
         if problem.places[0].line:
-            key = problem.heading, problem.places[0].file, problem.places[0].line
+            key = problem.heading.word, problem.places[0].file, problem.places[0].line
         joined[key] = _join(joined[key], problem) if key in joined else problem
     return [*joined.values()]
 
@@ -144,24 +144,29 @@ def join_by_line(problems: Iterable[Problem]) -> list[Problem]:
 def _join(main: Problem, other: Problem) -> Problem:
     cited = {(place.file, place.line) for place in main.places}
     why = [text for text in other.why if text not in main.why]
-    if other.sentence != main.sentence:
-        why.insert(0, f"also, {other.sentence}")
+    notes = main.notes + other.notes
+    if main.steps and not {*other.steps} <= {*main.steps}:
+        notes += (Note(f"steps of {other.ids[0]}", other.steps),)
+    also = f"also, {other.sentence}"
+    if other.sentence != main.sentence and also not in main.why:
+        why.insert(0, also)
     return structs.replace(
         main,
         ids=tuple(dict.fromkeys(main.ids + other.ids)),
         places=(*main.places, *[place for place in other.places if (place.file, place.line) not in cited]),
         why=(*main.why, *why),
+        steps=main.steps or other.steps,
         fixes=tuple(dict.fromkeys(main.fixes + other.fixes)),
-        notes=tuple(dict.fromkeys(main.notes + other.notes)),
+        notes=tuple(dict.fromkeys(notes)),
     )
 
 
 def fold_repetitions(problems: Iterable[Problem], *, shows_all: bool) -> Iterator[Problem]:
     """Yield the problems with each fix only once. Unless it `shows_all`, the first of a property stands for the others."""
-    named: set[tuple[Heading, str]] = set()
+    named: set[tuple[str, str]] = set()
     advised: set[Fix] = set()
     for problem in problems:
-        names = {(problem.heading, name) for name in problem.ids}
+        names = {(problem.heading.word, name) for name in problem.ids}
         is_similar = names <= named and not shows_all
         yield structs.replace(problem, is_similar=is_similar, fixes=tuple(fix for fix in problem.fixes if fix not in advised))
         named |= names

@@ -26,7 +26,8 @@ def add_incident(diagnosis: Diagnosis, incident: Incident, *, is_violated: bool)
     problems = []
     for problem in diagnosis.problems:
         mark = marks.get((problem.places[0].file, problem.places[0].line or 0)) if problem.places else None
-        problems.append(_explain(problem, mark, incident) if mark and not problem.is_similar else problem)
+        is_shown_finding = problem.ids and not problem.is_similar
+        problems.append(_explain(problem, mark, incident) if mark and is_shown_finding else problem)
     if main and not is_violated and _is_trouble(main, incident) and (main.file, main.line) not in _list_cited(problems):
         problems.append(_describe_trouble(main, incident))
 
