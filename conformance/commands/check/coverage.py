@@ -58,7 +58,8 @@ def state_passed(result: Result, invariants: Sequence[str]) -> Iterator[str]:
     events = details.events or 0
     contents = details.contents or f"{events:,} {'event' if events == 1 else 'events'}"
     checked = list_checked(result)
-    known = [*invariants, *[topic.words for name, topic in TOPICS.items() if name in checked]]
+    known = [name for name in invariants if name in checked]
+    known += [topic.words for name, topic in TOPICS.items() if name in checked]
     names = (known or [*checked])[:CHECKED_SHOWN]
     if more := len(checked) - len(names):
         names.append(f"{more:,} more")
@@ -82,14 +83,13 @@ def state_unchecked(result: Result) -> Iterator[str]:
 
 
 def state_gap(gap: Gap, result: Result) -> str:
-    """Return what is missing of the check of a violated trace. A stop at its last line is not worth telling."""
+    """Return what is missing of the check of a violated trace."""
     line = get_line(result)
     if gap.kind is not GapKind.STOPPED or line is None:
         return gap.reason
     total = count_lines(result.subject)
-    if total == line:
-        return ""
-    return f"the check has stopped at line {line}" + (f" of {total}" if total else "")
+    position = f"{line} of {total}" if total else f"{line}"
+    return f"stopped at line {position}, so other properties are not checked"
 
 
 def _is_expected(topic: Topic, details: CheckDetails) -> bool:

@@ -158,7 +158,7 @@ class CheckPresenter(Presenter[CheckDetails]):
         if self.result.verdict is Verdict.VIOLATED:
             warned = {warning.what for warning in details.warnings or ()}
             gaps = findings.list_untold_gaps(self.result)
-            yield from filter(None, (coverage.state_gap(gap, self.result) for gap in gaps if gap.reason not in warned))
+            yield from (coverage.state_gap(gap, self.result) for gap in gaps if gap.reason not in warned)
         if self.result.verdict is Verdict.HOLDS:
             yield from coverage.state_unchecked(self.result)
         yield from details.remarks or ()

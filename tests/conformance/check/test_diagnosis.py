@@ -54,7 +54,7 @@ def test_the_rejected_line_is_quoted_first(tmp_path, name):
     diagnosis = diagnose(check(tmp_path / "log"))
     [problem] = diagnosis.problems
     assert [(place.line, place.quote) for place in problem.places] == [(5, VOTES[4]), (4, VOTES[3])]
-    assert diagnosis.scope == ("the check has stopped at line 5 of 6",)
+    assert diagnosis.scope == ("stopped at line 5 of 6, so other properties are not checked",)
 
 
 def test_an_invalid_line_is_quoted(tmp_path):
@@ -75,6 +75,14 @@ def test_a_trace_that_holds_names_its_nodes_and_what_it_lacks(tmp_path):
 def test_two_properties_that_one_line_violates_are_one_problem():
     [problem] = diagnose(check(ROOT / "docs/findings/electors-python-partition.ndjson")).problems
     assert (problem.ids, len(problem.fixes)) == (("guarded_leader_holds", "one_guarded_leader"), 1)
+
+
+def test_the_write_of_a_former_leader_is_one_problem_with_its_harm():
+    problems = diagnose(check(ROOT / "traces/specifications/audit/two-leaders-replicas.log.gz")).problems
+    [problem] = [problem for problem in problems if not problem.is_similar]
+    assert (problem.heading, problem.ids) == (Heading.FAILING_HAZARD, ("one_active_leader", "replicas_not_exceeded"))
+    assert problem.sentence == "replicaset-controller creates pod replicas/web-2lg9l without the Lease"
+    assert " ".join(problem.why).count("expected at most 1 active pods, got 2") == 1
 
 
 def test_the_facts_of_an_incident_stand_once():

@@ -35,7 +35,7 @@ def test_check() -> None:
     assert checked.evidence[0].line == 61
     assert checked.properties == {"durable_state": "violated"}
     assert "election_safety" in checked.not_judged  # The check has stopped before the end.
-    with pytest.raises(AssertionError, match="durable_state: node 3 has"):
+    with pytest.raises(AssertionError, match=r"VIOLATED  node 3 has .* \[durable_state\]"):
         checked.require()
     assert not kubeproof.check("absent").holds
     assert kubeproof.check(ROOT / "traces/good-plain.ndjson").require().holds

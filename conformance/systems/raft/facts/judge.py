@@ -74,7 +74,7 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
         evidence = [Evidence(*place(line), what) for line, what in (*causes, (failure.number, shortened(error.happened)))]
         result = summarize()
         finding = error.make_finding()._replace(objects=(error.node,), evidence=evidence, advice=_advise(cluster, error))
-        result.account.findings.append(finding)
+        result.account.findings.append(finding._replace(cause=finding.cause or _explain(cluster, error)))
         stop_at_rejection(result.account)
         return result._replace(
             events=order.count + 1 if merges else order.count,  # `merge` has not counted the failing fact.
@@ -106,9 +106,15 @@ def _find_misnamed_state(cluster: FactCluster, fact: Fact, unread: UnreadKeys) -
     return next((key for key in unread.list_suspects() if key.kind == repr("start") and key.nearest == lost), None)
 
 
+def _explain(cluster: FactCluster, violation: WrongEvent) -> str:
+    if violation.property == DURABLE_STATE.id and not cluster.defers_writes:
+        return "Raft needs terms, votes and entries to survive a crash, and a logged one counts as stored"
+    return ""
+
+
 def _advise(cluster: FactCluster, violation: WrongEvent) -> str:
     if violation.property == DURABLE_STATE.id and not cluster.defers_writes:
-        return "if the library writes to disk later than it logs a change, let it also log the fact `stored` after each write"
+        return "log the fact `stored` after each write, if changes are logged before they are on disk"
     if violation.guard == APPLIES_COMMITTED and violation.field == "args.index" and not cluster.has_real_order:
-        return "if the hook for commit may print after that for apply, leave it out"
+        return "omit the hook for commit, if it may print after that for apply"
     return ""

@@ -275,7 +275,7 @@ def test_every_violation_is_on_the_time_axis(tmp_path):
         (lane["name"], mark) for lane in build_time_axis(result)["lanes"] for mark in lane["marks"] if mark["kind"] == "wrong"
     ]
     assert [(name, mark["line"]) for name, mark in marks] == [("a", 2), ("Pod shop/web", 2)]
-    assert "23:59:39  bind_once: pod shop/web is on n1, and then on n2" in format_result(result, is_verbose=True)
+    assert "23:59:39  pod shop/web is on n1, and then on n2" in format_result(result, is_verbose=True)
 
 
 def test_a_write_counts_although_another_request_has_returned_its_version():
