@@ -145,10 +145,14 @@ class InvalidInput(Exception):
     """Raised for input that cannot be checked. It says what was expected where, and becomes the verdict `invalid`.
 
     `where` is a file's name as the user gave it. `line` counts from 1, and is None if the input has no lines.
-    `source` is the template from which the input was rendered.
+    `source` is the template from which the input was rendered. `advice` follows the problem after a semicolon, and `gist` is
+    the problem without it.
     """
 
-    def __init__(self, where: str, line: int | None, problem: str, *, source: str | None = None) -> None:
+    def __init__(self, where: str, line: int | None, problem: str, *, source: str | None = None, advice: str = "") -> None:
+        self.gist = problem
+        if advice:
+            problem += f"; {advice}"
         super().__init__(where, line, problem)  # unformatted, so that the exception can be pickled
         self.line = line
         self.source = source
@@ -175,6 +179,6 @@ def format_step_count(count: int) -> str:
     return "1 step" if count == 1 else f"{count} steps"
 
 
-def shortened(text: str) -> str:
+def shortened(text: str, length_max: int = LONGEST_TEXT) -> str:
     """Return the text, or its beginning if it is too long."""
-    return text if len(text) <= LONGEST_TEXT else f"{text[:LONGEST_TEXT]}..."
+    return text if len(text) <= length_max else f"{text[:length_max]}..."

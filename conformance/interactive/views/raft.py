@@ -14,7 +14,7 @@ from kubeproof.conformance.nodes.member import Member as NodeMember
 from kubeproof.conformance.systems.etcd.model import member as etcd
 from kubeproof.conformance.systems.etcd.model.model import EtcdSystem
 from kubeproof.conformance.systems.raft.model.member import Members
-from kubeproof.conformance.systems.raft.model.narration import describe_message
+from kubeproof.conformance.systems.raft.model.narration import describe_content
 from kubeproof.conformance.systems.raft.model.state import Running, Stopped, merge_log
 from kubeproof.impl.etcd.wal import WAL
 from kubeproof.impl.raft import types
@@ -44,7 +44,7 @@ def make_raft_view(model: Model, trees: Trees, state: GlobalState) -> RaftView:
     def describe(in_flight: UnderWay) -> tuple[str, str]:
         body = in_flight.message.body
         if isinstance(body, types.Message):
-            return _name_member(body.from_), describe_message(body).rpartition(" from ")[0]
+            return _name_member(body.from_), describe_content(body)
         sender, summary = trees.describe_message(in_flight)
         return _name_member(body.sender) if isinstance(body, third_party.Delivered) else sender, summary
 

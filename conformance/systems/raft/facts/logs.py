@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     ONE_CHANGE_AT_A_TIME,
     STATE_MACHINE_SAFETY,
 )
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, WrongEvent
 
 _FORGET_EVERY = 4096
 """Payloads that no log has any more are forgotten when snapshots have advanced by so many entries."""
@@ -52,7 +52,7 @@ def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequen
     if index > old.last:
         raise damage.explain_gap(node, index)
     if node.role == "StateLeader":
-        reason = f"it replaces entry {index} while it is leader in term {node.term}"
+        reason = Deed(f"replaces entry {index} while it is leader in term {node.term}")
         evidence = (cluster.reigns[node.term].cite_election(), node.cite_last_append())
         raise WrongEvent(LEADER_APPEND_ONLY, node.id, reason, evidence=evidence)
     if index <= node.base:  # what a snapshot covers is not read again
@@ -62,7 +62,7 @@ def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequen
         index = node.base + 1
     log = extend_log(cluster, node, old.take_prefix(index - 1), entries, node.term)
     if (shared := measure_common_prefix(old, log)) < node.commit:
-        reason = f"it truncates entry {shared + 1}, which is committed"
+        reason = Deed(f"truncates entry {shared + 1}, which is committed")
         raise WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_commit(),))
     if shared < node.durable.log.last:
         _require_conflict(cluster, node, old.take_prefix(shared + 1))
@@ -83,12 +83,12 @@ def _require_conflict(cluster: FactCluster, node: FactServer, deleted: Log) -> N
     # A write that was queued may still follow the leader of the term before.
     committed = cluster.find_commit_before(node.term if cluster.defers_writes else node.term + 1)
     if committed is not None and deleted.last <= committed.index:
-        reason = f"it deletes entry {deleted.last}, which is committed"
+        reason = Deed(f"deletes entry {deleted.last}, which is committed")
         violation = WrongEvent(
             STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_append(), cluster.cite_last_commit())
         )
     elif deleted.get_last_term() == node.term:
-        reason = f"it deletes entry {deleted.last} of its own term {node.term}, which cannot conflict with the leader's log"
+        reason = Deed(f"deletes entry {deleted.last} of its own term {node.term}, which cannot conflict with the leader's log")
         violation = WrongEvent(LOG_MATCHING, node.id, reason, evidence=(node.cite_last_append(),))
     else:
         return
@@ -130,7 +130,7 @@ def _start_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log
     if index == 1 and cluster.snapshot_before is not None:
         raise _explain_different_starts(node)
     if term < (before.get_last_term() or 0):
-        reason = f"it has entry {index} of term {term} behind one of term {before.get_last_term()}"
+        reason = Deed(f"has entry {index} of term {term} behind one of term {before.get_last_term()}")
         raise WrongEvent(LOG_MATCHING, node.id, reason, evidence=(node.cite_last_append(),))
     known = cluster.segments.setdefault(term, log.segment)
     if known is not log.segment:
@@ -138,7 +138,7 @@ def _start_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log
         holders = (other for other in cluster.nodes.values() if other.log.has_prefix(rival_entry))
         has_same_predecessor = before.segment is known or (before.segment is known.parent and index == known.start)
         how = "with other data" if has_same_predecessor else "behind other entries"
-        reason = f"it has entry {index} of term {term} {how} than the leader of that term has written"
+        reason = Deed(f"has entry {index} of term {term} {how} than the leader of that term has written")
         raise WrongEvent(LOG_MATCHING, node.id, reason, evidence=(next((holder.cite_last_append() for holder in holders), None),))
 
 
@@ -156,7 +156,7 @@ def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, 
     if declared is not None:
         cluster.known_memberships.add(declared)
         if cluster.declared.setdefault(log, declared) != declared:
-            reason = f"it has entry {log.last} of term {entry.term} with other voters than another node"
+            reason = Deed(f"has entry {log.last} of term {entry.term} with other voters than another node")
             raise WrongEvent(LOG_MATCHING, node.id, reason)
     node.members = cluster.declared.get(log) or node.get_membership()
 
@@ -240,7 +240,7 @@ def _require_membership(cluster: FactCluster, node: FactServer, covered: Log, ow
     cluster.checked.add(CONFIG_CHANGE.id)
     if own != expected:
         voters = f"the voters {format_voters(*own)}, but entry {change} has made them {format_voters(*expected)}"
-        raise WrongEvent(CONFIG_CHANGE, node.id, f"it has a snapshot of entry {covered.last} with {voters}")
+        raise WrongEvent(CONFIG_CHANGE, node.id, Deed(f"has a snapshot of entry {covered.last} with {voters}"))
 
 
 def find_committed_log(cluster: FactCluster, node: FactServer, index: int, term: int) -> Log:
@@ -248,7 +248,9 @@ def find_committed_log(cluster: FactCluster, node: FactServer, index: int, term:
     if index <= cluster.committed.last:
         log = cluster.committed.take_prefix(index)
         if log.get_last_term() not in (None, term):
-            reason = f"it takes entry {index} of term {term} for committed, but that of term {log.get_last_term()} is committed"
+            reason = Deed(
+                f"takes entry {index} of term {term} for committed, but that of term {log.get_last_term()} is committed"
+            )
             raise WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, evidence=(cluster.cite_last_commit(),))
         return log
     segment = cluster.segments.get(term)

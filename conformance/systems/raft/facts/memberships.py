@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
 from kubeproof.conformance.systems.raft.trace.node import format_voters
 from kubeproof.conformance.systems.raft.trace.properties import CONFIG_CHANGE, ONE_CHANGE_AT_A_TIME
-from kubeproof.conformance.systems.raft.trace.violation import WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import Deed, WrongEvent
 
 # ---- which one counts
 
@@ -80,7 +80,7 @@ def require_voter(cluster: FactCluster, node: FactServer) -> None:
         options.append(_find_membership(cluster, node, node.log.take_prefix(change - 1)))
     voters = {voter for members in options for half in members for voter in half}
     if voters and node.id not in voters:
-        reason = f"it becomes leader, but is none of the voters {format_voters(*options[0])}"
+        reason = Deed(f"becomes leader, but is none of the voters {format_voters(*options[0])}")
         raise WrongEvent(CONFIG_CHANGE, node.id, reason, evidence=(node.cite_last_append(),))
 
 
@@ -123,8 +123,8 @@ def _require_succession(cluster: FactCluster, node: FactServer, old: Membership,
     cluster.checked.add(ONE_CHANGE_AT_A_TIME.id)
     if can_follow(old, new):
         return
-    reason = (
-        f"it changes the voters from {format_voters(*old)} to {format_voters(*new)} in one step: "
+    reason = Deed(
+        f"changes the voters from {format_voters(*old)} to {format_voters(*new)} in one step: "
         "expected a change of one voter, or a joint membership that has the old voters as one half"
     )
     violation = WrongEvent(ONE_CHANGE_AT_A_TIME, node.id, reason)
@@ -140,5 +140,5 @@ def require_kept(cluster: FactCluster, node: FactServer, log: Log, own: Membersh
         return
     if not log.find_last_change() or cluster.find_declared_membership(log) is not None:
         former = format_voters(*node.members)
-        reason = f"it restarts with the voters {format_voters(*own)} instead of {former}, and no entry has changed them so"
+        reason = Deed(f"restarts with the voters {format_voters(*own)} instead of {former}, and no entry has changed them so")
         raise WrongEvent(CONFIG_CHANGE, node.id, reason, evidence=(node.cite_last_append(),))

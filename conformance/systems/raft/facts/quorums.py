@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.raft.trace import safety
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
 from kubeproof.conformance.systems.raft.trace.properties import COMMIT_QUORUM, ELECTION_QUORUM, STATE_MACHINE_SAFETY
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, Evidence, WrongEvent
 
 
 def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
@@ -125,7 +125,7 @@ def require_applicable(cluster: FactCluster, node: FactServer, index: int) -> No
         return
 
     def explain(_incomplete: Container[str]) -> WrongEvent:
-        reason = f"it starts with the entries up to {index} applied, but no quorum has stored entry {index}"
+        reason = Deed(f"starts with the entries up to {index} applied, but no quorum has stored entry {index}")
         return WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_applied(), cluster.cite_last_commit()))
 
     raise Premature(f"entry {index} on a majority", explain)

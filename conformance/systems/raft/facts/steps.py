@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.raft.trace import safety
 from kubeproof.conformance.systems.raft.trace.log_trie import Log, measure_common_prefix
 from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE, MONOTONE_COMMIT, MONOTONE_TERM
 from kubeproof.conformance.systems.raft.trace.raft_events import Message, MessageType
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, Evidence, WrongEvent
 
 
 def check_fact(cluster: FactCluster, fact: lines.Fact) -> None:
@@ -57,7 +57,7 @@ def _start(cluster: FactCluster, fact: lines.Start) -> None:
         if not log.has_prefix(node.durable.log):
             raise node.durable.explain_lost_entries(measure_common_prefix(log, node.durable.log))
     if fact.commit > log.last:
-        raise WrongEvent(DURABLE_STATE, name, f"it starts with commit index {fact.commit}, which is beyond its log")
+        raise WrongEvent(DURABLE_STATE, name, Deed(f"starts with commit index {fact.commit}, which is beyond its log"))
     members = membership(fact.voters, fact.outgoing)
     memberships.require_kept(cluster, node, log, members)
     logs.note_held(node, log, fact.term)
@@ -145,7 +145,7 @@ def _panic(_cluster: FactCluster, node: FactServer, fact: lines.Panic) -> None:
 def _handle_term(cluster: FactCluster, node: FactServer, fact: lines.Term | lines.Vote) -> None:
     term = fact.term
     if term < node.term:
-        reason = f"it goes back from term {node.term} to term {term}"
+        reason = Deed(f"goes back from term {node.term} to term {term}")
         raise WrongEvent(MONOTONE_TERM, node.id, reason, evidence=(node.cite_last_term(),))
     _enter_term(cluster, node, term)
     if term > node.durable.term:

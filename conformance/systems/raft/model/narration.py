@@ -76,7 +76,7 @@ def _narrate_action(states: tuple[Local, ...], action: Action) -> Narrated:
     after = taken.step.state
     summary = ""
     if isinstance(after, Running):
-        summary = f" ({str(after).replace(after.role.name, f'{ROLES[after.role]},', 1)})"
+        summary = f" ({ROLES[after.role]}, {after.describe_progress()})"
     return Narrated(actor, "; ".join([headline + summary, *contradictions]), headline=headline)
 
 
@@ -87,7 +87,8 @@ def _describe_step(before: Local, taken: Taken) -> str:
     if isinstance(after, Panicked):
         return f"{cause}, and panics: {after.reason}"
     if not isinstance(before, Running):
-        return f"is down, and misses {cause.removeprefix('receives ')}"
+        assert isinstance(taken.cause, system.Message)  # A member that is down has no events.
+        return f"is down, and misses {_describe_received(taken.cause)}"
     if not isinstance(after, Running):
         return cause
     sent = [message.body for message in taken.step.sends]
@@ -106,12 +107,17 @@ def _describe_step(before: Local, taken: Taken) -> str:
     return f"{', '.join(first)}{', and ' if first else ''}{last}"
 
 
+def _describe_received(message: system.Message) -> str:
+    body = message.body
+    if isinstance(body, client.Ask):
+        return f"read {body.read} from a client{' again' if body.again else ''}"
+    assert isinstance(body, Message)
+    return describe_message(body)
+
+
 def _describe_cause(cause: system.Event | system.Message) -> str:
     if isinstance(cause, system.Message):
-        if isinstance(cause.body, client.Ask):
-            return f"receives read {cause.body.read} from a client{' again' if cause.body.again else ''}"
-        assert isinstance(cause.body, Message)
-        return f"receives {describe_message(cause.body)}"
+        return f"receives {_describe_received(cause)}"
     argument: Any = cause.argument
     match cause.name:
         case member.CHANGE:
@@ -132,6 +138,11 @@ def _describe_conf_change(change: ConfChange | ConfChangeV2) -> str:
 
 def describe_message(body: Message) -> str:
     """Return a message as a noun, with its term and its sender."""
+    return f"{describe_content(body)} from member {body.from_}"
+
+
+def describe_content(body: Message) -> str:
+    """Return a message as a noun, with its term."""
     if body.type in _VOTES:
         what = f"a {'rejected ' if body.reject else ''}{_VOTES[body.type]}"
     elif body.type is MessageType.MsgApp:
@@ -148,7 +159,7 @@ def describe_message(body: Message) -> str:
     else:
         what = _MESSAGES.get(body.type, body.type.name)
     term = f" for term {body.term}" if body.term else ""
-    return f"{what}{term} from member {body.from_}"
+    return f"{what}{term}"
 
 
 def _describe_changes(before: Running, after: Running) -> Iterator[str]:

@@ -74,10 +74,14 @@ class Running(NamedTuple):
         return (entry for entry in self.log if entry.index > self.applied and entry.type is not EntryType.EntryNormal)
 
     def __str__(self) -> str:
+        return f"{self.role.name} {self.describe_progress()}"
+
+    def describe_progress(self) -> str:
+        """Return its term, its log and its pending work."""
         first, *log = self.log
         compacted = f"..{first.index} " if first.index else ""
         entries = f"{compacted}{' '.join(map(_format_entry, log))}"
-        text = f"{self.role.name} term {self.term}, commit index {self.commit}, log as term/index [{entries}]"
+        text = f"term {self.term}, commit index {self.commit}, log as term/index [{entries}]"
         if self.config.is_joint:
             text += f", voters {self.config.voters}"
         for queue, what in self.list_queues():

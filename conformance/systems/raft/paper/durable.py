@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from kubeproof.conformance.systems.raft.trace.log_trie import Log, measure_common_prefix
 from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE
-from kubeproof.conformance.systems.raft.trace.violation import Evidence, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import Deed, Evidence, WrongEvent
 
 Key = tuple[str, str, int, bool]
 """Groups one sender's messages that promise the same apart from their index: (type, receiver, term, reject)."""
@@ -78,17 +78,17 @@ class Durable:
     def require_vote(self, term: int, vote: str) -> None:
         """Raise a WrongEvent if a restart with this term and vote has lost the stored ones."""
         if term < self.term:
-            reason = f"it has lost its term {self.term} in a restart"
+            reason = Deed(f"has lost its term {self.term} in a restart")
             raise WrongEvent(DURABLE_STATE, self.node, reason, evidence=self.term_shown)
         if term == self.term and self.vote not in ("", vote):
-            reason = f"it has lost its vote for node {self.vote} in term {term} in a restart"
+            reason = Deed(f"has lost its vote for node {self.vote} in term {term} in a restart")
             raise WrongEvent(DURABLE_STATE, self.node, reason, evidence=self.vote_shown)
 
     def explain_lost_entries(self, kept: int) -> WrongEvent:
         """Return the violation for a restart that has only the first `kept` of the stored entries."""
         lost = f"entry {kept + 1}" if kept + 1 == self.log.last else f"the entries {kept + 1} to {self.log.last}"
         evidence = Evidence(self.log_line, f"node {self.node} has stored the entries up to {self.log.last}")
-        return WrongEvent(DURABLE_STATE, self.node, f"it has lost {lost} in a restart", evidence=(evidence,))
+        return WrongEvent(DURABLE_STATE, self.node, Deed(f"has lost {lost} in a restart"), evidence=(evidence,))
 
     def restart(self, term: int, vote: str, logs: list[Log], line: int) -> None:
         """Record what the node has read from its storage, with one of `logs`. Responses that promised more must never arrive."""

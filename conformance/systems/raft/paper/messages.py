@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     VOTE_UP_TO_DATE,
 )
 from kubeproof.conformance.systems.raft.trace.raft_events import Message
-from kubeproof.conformance.systems.raft.trace.violation import Evidence, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import Deed, Evidence, WrongEvent
 
 FROM_LEADER = frozenset({"MsgApp", "MsgHeartbeat", "MsgSnap"})
 RESPONSES = frozenset({"MsgVoteResp", "MsgAppResp"})
@@ -36,7 +36,7 @@ def send(cluster: PaperCluster, node: Server, message: Message) -> None:
     log = cluster.empty
     index = 0
     if message.from_ != node.id:
-        raise WrongEvent(MESSAGE_ORIGIN, node.id, f"it sends in the name of node {message.from_}")
+        raise WrongEvent(MESSAGE_ORIGIN, node.id, Deed(f"sends in the name of node {message.from_}"))
     if kind == "MsgVote":
         _request_vote(cluster, node, message)
     elif kind == "MsgVoteResp" and not message.reject:
@@ -55,7 +55,7 @@ def require_leader(cluster: PaperCluster, node: Server, message: Message) -> Non
     """Only the node that was elected in a term sends entries, heartbeats and snapshots of that term."""
     cluster.checked.add(LEADER_ONLY.id)
     if not rules.was_elected(cluster, node, message.term):
-        reason = f"it sends a {message.type} of term {message.term}, in which it was not elected"
+        reason = Deed(f"sends a {message.type} of term {message.term}, in which it was not elected")
         raise WrongEvent(LEADER_ONLY, node.id, reason, evidence=(cluster.cite_election(message.term),))
 
 
@@ -68,7 +68,7 @@ def _request_vote(cluster: PaperCluster, node: Server, message: Message) -> None
     if node.narrow_logs(lambda log: log.last == message.index and log.get_last_term() in (None, message.log_term)):
         node.log.segment.learn_term(message.index, message.log_term)
     elif all(claimed > (log.get_last_term() or 0, log.last) for log in node.list_possible_logs()):
-        reason = "it requests votes with a last entry that it does not have"
+        reason = Deed("requests votes with a last entry that it does not have")
         expected = f"entry {node.log.last} of term {node.log.get_last_term()}"
         got = f"entry {message.index} of term {message.log_term}"
         raise WrongEvent(VOTE_UP_TO_DATE, node.id, reason, "message.log_term/index", expected, got)
@@ -81,7 +81,7 @@ def _grant_vote(cluster: PaperCluster, node: Server, message: Message) -> None:
         return
     request = node.requests.get((message.to, message.term))
     if request is None:
-        reason = f"it grants node {message.to} a vote in term {message.term} without having received its request"
+        reason = Deed(f"grants node {message.to} a vote in term {message.term} without having received its request")
         raise WrongEvent(MESSAGE_ORIGIN, node.id, reason)
     last_term, last_index, evidence, was_up_to_date = request
     cluster.checked.add(VOTE_UP_TO_DATE.id)
@@ -111,9 +111,9 @@ def _acknowledge(cluster: PaperCluster, node: Server, message: Message) -> Log:
     cluster.checked.add(LOG_MATCHING.id)
     if not node.narrow_logs(matches_leader):
         if index > max(log.last for log in node.list_possible_logs()):
-            reason = f"it acknowledges the entries up to {index}, but has only those up to {node.log.last}"
+            reason = Deed(f"acknowledges the entries up to {index}, but has only those up to {node.log.last}")
         else:
-            reason = f"it acknowledges entry {index}, but has another one there than the leader of term {term}"
+            reason = Deed(f"acknowledges entry {index}, but has another one there than the leader of term {term}")
         raise WrongEvent(LOG_MATCHING, node.id, reason, evidence=(cluster.cite_election(term),))
     return node.log.take_prefix(index)
 
@@ -130,7 +130,7 @@ def was_sent(sender: Server, message: Message) -> bool:
 
 def explain_never_sent(node: Server, message: Message) -> WrongEvent:
     """Return the violation for a message that is received although it was not sent."""
-    return WrongEvent(MESSAGE_ORIGIN, node.id, f"it receives a {message.type} that node {message.from_} has not sent")
+    return WrongEvent(MESSAGE_ORIGIN, node.id, Deed(f"receives a {message.type} that node {message.from_} has not sent"))
 
 
 def _get_acknowledged_index(message: Message) -> int:
@@ -141,7 +141,7 @@ def receive(cluster: PaperCluster, node: Server, sender: Server, message: Messag
     """Check and record the arrival of a message. It must have been sent, and its type must be in `CHECKED_TYPES`."""
     cluster.checked.add(MESSAGE_ORIGIN.id)
     if message.to != node.id:
-        raise WrongEvent(MESSAGE_ORIGIN, node.id, f"it receives a message for node {message.to}")
+        raise WrongEvent(MESSAGE_ORIGIN, node.id, Deed(f"receives a message for node {message.to}"))
     if message.type == "MsgVote":
         request_evidence = Evidence(cluster.line, f"node {node.id} receives the request of node {sender.id}")
         is_up_to_date = any(safety.is_up_to_date(message.log_term, message.index, log) for log in node.list_possible_logs())
@@ -183,7 +183,7 @@ def _enforce_promise(cluster: PaperCluster, sender: Server, response: Message) -
             _cite_response(sender, response, past.line, past.index),
             Evidence(past.restart, f"node {sender.id} restarts without that"),
         )
-        reason = "it has responded before its write, and lost the write in a restart"
+        reason = Deed("has responded before its write, and lost the write in a restart")
         raise WrongEvent(DURABLE_STATE, sender.id, reason, evidence=evidence)
 
 

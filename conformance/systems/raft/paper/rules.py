@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     ONE_VOTE_PER_TERM,
     STATE_MACHINE_SAFETY,
 )
-from kubeproof.conformance.systems.raft.trace.violation import Evidence, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import Deed, Evidence, WrongEvent
 
 
 def enter_term(cluster: PaperCluster, node: Server, term: int) -> None:
@@ -65,7 +65,7 @@ def make_leader(cluster: PaperCluster, node: Server) -> None:
 def require_commit_not_lower(node: Server, index: int) -> None:
     """A commit index goes down only by a restart."""
     if index < node.commit:
-        reason = f"it lowers its commit index from {node.commit} to {index}"
+        reason = Deed(f"lowers its commit index from {node.commit} to {index}")
         raise WrongEvent(MONOTONE_COMMIT, node.id, reason, evidence=(node.cite_last_commit(),))
 
 
@@ -84,7 +84,7 @@ def commit(cluster: PaperCluster, node: Server, index: int, term: int) -> None:
 
 def explain_second_change(cluster: PaperCluster, node: Server, pending: int, since: Evidence | None = None) -> WrongEvent:
     """Return the violation for a membership change appended before the one at `pending` is committed (Raft thesis, 4.1)."""
-    reason = f"it appends a membership change while that of entry {pending} is not committed"
+    reason = Deed(f"appends a membership change while that of entry {pending} is not committed")
     return WrongEvent(ONE_CHANGE_AT_A_TIME, node.id, reason, evidence=(since, cluster.cite_last_commit()))
 
 
@@ -96,10 +96,10 @@ def require_next(node: Server, index: int) -> None:
     resume_points = {applied, *node.snapshots}
     before = max((point for point in resume_points if point < index), default=None)
     if before is None:
-        reason = f"it applies entry {index} to a state machine that has it already"
+        reason = Deed(f"applies entry {index} to a state machine that has it already")
         raise WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_applied(),))
     if command := _find_last_command(node.log, before, index - 1):
-        reason = f"it applies entry {index}, but has not applied entry {command}"
+        reason = Deed(f"applies entry {index}, but has not applied entry {command}")
         raise WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_applied(),))
     node.snapshots = [snapshot for snapshot in node.snapshots if snapshot > index]
 
@@ -127,5 +127,7 @@ def require_agreement(cluster: PaperCluster, node: Server, change: Log) -> None:
         cluster.checked.add(CONFIG_CHANGE.id)
     if known != own:
         others = format_voters(*known)
-        reason = f"it has the voters {format_voters(*own)} after the change in entry {change.last}, but another node has {others}"
+        reason = Deed(
+            f"has the voters {format_voters(*own)} after the change in entry {change.last}, but another node has {others}"
+        )
         raise WrongEvent(CONFIG_CHANGE, node.id, reason, evidence=(first,))

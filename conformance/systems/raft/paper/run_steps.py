@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
 )
 from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChangeArgs, Message
 from kubeproof.conformance.systems.raft.trace.sent_messages import SentMessages
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, Evidence, WrongEvent
 
 _LONGEST_BOOTSTRAP = 10_000
 
@@ -109,7 +109,7 @@ def switch_membership(cluster: RunCluster, node: RunServer, args: ApplyConfChang
         added = set(voters) - {*node.voters, *cluster.first_members}
         removed = set(node.voters) - set(voters)
         if unexplained := sorted((added | removed) - cluster.changed_members):
-            reason = f"it takes the voters {format_voters(voters)}, but no change adds or removes node {unexplained[0]}"
+            reason = Deed(f"takes the voters {format_voters(voters)}, but no change adds or removes node {unexplained[0]}")
             raise WrongEvent(CONFIG_CHANGE, node.id, reason)
     node.former = node.get_membership()
     node.voters = voters
@@ -173,7 +173,7 @@ def send_as_leader(cluster: RunCluster, node: RunServer, message: Message) -> No
         log = _find_source_log(cluster, node, message)
         if log is None:
             raise WrongEvent(
-                LOG_MATCHING, node.id, f"it sends entries behind index {message.index} that are not those of its log"
+                LOG_MATCHING, node.id, Deed(f"sends entries behind index {message.index} that are not those of its log")
             )
         log.take_prefix(message.index).segment.learn_term(message.index, message.log_term)
         replication.require_own_entries(node, log, message)
@@ -181,7 +181,7 @@ def send_as_leader(cluster: RunCluster, node: RunServer, message: Message) -> No
     if message.term == node.term:
         observe_commit(cluster, node, claimed_commit)
     elif claimed_commit > cluster.committed.last:
-        reason = f"it tells node {message.to} that entry {claimed_commit} is committed, which it is not"
+        reason = Deed(f"tells node {message.to} that entry {claimed_commit} is committed, which it is not")
         raise WrongEvent(COMMIT_QUORUM, node.id, reason, evidence=(cluster.cite_last_commit(),))
 
 
@@ -205,7 +205,7 @@ def offer(cluster: RunCluster, node: RunServer, sender: RunServer, message: Mess
     if message.snapshot is not None:
         index = message.snapshot.index
         if index > cluster.committed.last:
-            reason = f"it sends a snapshot of entry {index}, which is not committed"
+            reason = Deed(f"sends a snapshot of entry {index}, which is not committed")
             raise WrongEvent(STATE_MACHINE_SAFETY, sender.id, reason, evidence=(cluster.cite_last_commit(),))
         node.snapshots.append(index)
         node.heard_commit = max(node.heard_commit, index)
@@ -275,16 +275,16 @@ def observe_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
     elif node.role == "StateLeader":
         _commit_by_quorum(cluster, node, index)
     else:
-        reason = f"it takes entry {index} for committed, although no leader has told it so"
+        reason = Deed(f"takes entry {index} for committed, although no leader has told it so")
         raise WrongEvent(COMMIT_QUORUM, node.id, reason, evidence=(node.cite_last_commit(),))
 
 
 def recover_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
     """Check the commit index, or the index of the snapshot, with which a node starts."""
     if index > max(log.last for log in node.list_possible_logs()):
-        raise WrongEvent(DURABLE_STATE, node.id, f"it starts with commit index {index}, which is beyond its log")
+        raise WrongEvent(DURABLE_STATE, node.id, Deed(f"starts with commit index {index}, which is beyond its log"))
     if index > cluster.committed.last and not cluster.is_bootstrap(node.log.take_prefix(min(index, node.log.last))):
-        reason = f"it starts with commit index {index}, which no leader has reached"
+        reason = Deed(f"starts with commit index {index}, which no leader has reached")
         raise WrongEvent(COMMIT_QUORUM, node.id, reason, evidence=(cluster.cite_last_commit(),))
     if index > node.commit:
         _learn_commit(cluster, node, index)
@@ -293,7 +293,7 @@ def recover_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
 def _learn_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
     committed = cluster.committed.take_prefix(min(index, cluster.committed.last))
     if not node.narrow_logs(lambda log: index <= log.last and log.has_prefix(committed)) and index > node.log.last:
-        raise WrongEvent(COMMIT_QUORUM, node.id, f"it commits entry {index}, which it does not have")
+        raise WrongEvent(COMMIT_QUORUM, node.id, Deed(f"commits entry {index}, which it does not have"))
     rules.commit(cluster, node, index, node.term)
 
 

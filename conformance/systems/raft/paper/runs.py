@@ -38,7 +38,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
 from kubeproof.conformance.systems.raft.trace.sent_messages import fingerprint
 from kubeproof.conformance.systems.raft.trace.shown_state import get_required_field
 from kubeproof.conformance.systems.raft.trace.starts import explain_unknown_entries
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, WrongEvent
 
 
 class RunChecker:
@@ -134,7 +134,7 @@ def _list_surviving_logs(node: RunServer, last: int) -> list[Log]:
         log.take_prefix(last) for log in (*node.list_possible_logs(), *reversed(node.taken)) if last <= log.last
     )
     if not prefixes:
-        raise WrongEvent(LOG_MATCHING, node.id, "it restarts with entries that it has never received")
+        raise WrongEvent(LOG_MATCHING, node.id, Deed("restarts with entries that it has never received"))
     logs = [log for log in prefixes if log.has_prefix(node.durable.log)]
     if not logs:
         raise node.durable.explain_lost_entries(min(last, node.durable.log.last - 1))
@@ -202,7 +202,7 @@ def _adopt_term(cluster: RunCluster, node: RunServer, term: int) -> None:
     """Without an event of its own, a term rises only to that of a received message."""
     if term > max(node.term, node.heard_term):
         raise WrongEvent(
-            MONOTONE_TERM, node.id, f"it is in term {term}, of which it has not heard", evidence=(node.cite_last_term(),)
+            MONOTONE_TERM, node.id, Deed(f"is in term {term}, of which it has not heard"), evidence=(node.cite_last_term(),)
         )
     rules.enter_term(cluster, node, term)
 
@@ -221,7 +221,7 @@ def _become_follower(cluster: RunCluster, node: RunServer, event: events.BecomeF
 
 def _leave_role(cluster: RunCluster, node: RunServer, state: events.State | None) -> None:
     if node.starting:
-        reason = "it campaigns before it has loaded what it stored"
+        reason = Deed("campaigns before it has loaded what it stored")
         raise WrongEvent(DURABLE_STATE, node.id, reason, "action", "become_follower", "a campaign")
     if node.role == "StateLeader":
         run_steps.append_announced(cluster, node, None if state is None else state.last_index)
@@ -344,7 +344,7 @@ def _receive(cluster: RunCluster, node: RunServer, event: events.Receive) -> Non
 def _apply(cluster: RunCluster, node: RunServer, event: events.Apply) -> None:
     index = event.args.index
     if not index:
-        raise WrongEvent(STATE_MACHINE_SAFETY, node.id, "it applies an entry before the first")
+        raise WrongEvent(STATE_MACHINE_SAFETY, node.id, Deed("applies an entry before the first"))
     if node.role == "StateLeader" and index > node.log.last:
         run_steps.append_announced(cluster, node, None)
     try:

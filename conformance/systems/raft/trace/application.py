@@ -19,21 +19,23 @@ from kubeproof.conformance.systems.raft.trace.ledger import PendingRead
 from kubeproof.conformance.systems.raft.trace.node import Node
 from kubeproof.conformance.systems.raft.trace.properties import CONFIG_CHANGE, READS_ARE_LINEARIZABLE, STATE_MACHINE_SAFETY
 from kubeproof.conformance.systems.raft.trace.raft_events import ApplyArgs
-from kubeproof.conformance.systems.raft.trace.violation import WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import Deed, WrongEvent
 
 
 def apply_entry(cluster: Cluster, node: Node, entry: ApplyArgs) -> None:
     """Check that an applied entry is committed, is the next one after the last entry or snapshot, and matches the log."""
     index = entry.index
     if not index:
-        raise WrongEvent(STATE_MACHINE_SAFETY, node.id, "it applies an entry before the first", "args.index", "at least 1", index)
+        raise WrongEvent(
+            STATE_MACHINE_SAFETY, node.id, Deed("applies an entry before the first"), "args.index", "at least 1", index
+        )
     if index > node.commit:
         raise safety.explain_early_apply(node, index)
     if node.applied is not None and index not in (node.applied + 1, max(node.applied, node.snapshot_index) + 1):
         raise safety.explain_apply_out_of_order(node, index, {node.applied, max(node.applied, node.snapshot_index)})
     own = safety.require_own_entry(node, index, entry.term, entry.payload)
     if own.find_last_change() == index and index not in node.applied_changes:
-        reason = "it passes over a membership change that it should apply"
+        reason = Deed("passes over a membership change that it should apply")
         expected = f"the change of entry {index} applied"
         got = f"that of entry {max(node.applied_changes)}"
         raise WrongEvent(CONFIG_CHANGE, node.id, reason, "args.index", expected, got)

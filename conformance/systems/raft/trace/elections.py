@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     VOTE_UP_TO_DATE,
 )
 from kubeproof.conformance.systems.raft.trace.raft_events import Message
-from kubeproof.conformance.systems.raft.trace.violation import Evidence, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import Deed, Evidence, WrongEvent
 
 
 def become_follower(node: Node, term: int) -> None:
@@ -52,7 +52,7 @@ def become_leader(cluster: Cluster, node: Node) -> None:
     """Check that the node is the only leader of its term, has a quorum of votes, and has all committed entries."""
     safety.require_no_other_leader(cluster, node, node.term)
     if node.role != "StateCandidate":
-        reason = "it becomes leader without an election"
+        reason = Deed("becomes leader without an election")
         raise WrongEvent(ELECTION_QUORUM, node.id, reason, "state.role", "StateCandidate", node.role, guard=IS_CANDIDATE)
     if broken_guard := node.find_missing_quorum(node.votes, VOTES):
         votes = [Evidence(line, f"node {node.id} receives the vote of node {voter}") for voter, line in node.votes.items()]
@@ -70,7 +70,7 @@ def send_vote_request(cluster: Cluster, node: Node, message: Message) -> None:
     expected = f"entry {node.log.last} of term {last_term}"
     got = f"entry {message.index} of term {message.log_term}"
     if expected != got:
-        reason = "it requests votes with another last entry than its own"
+        reason = Deed("requests votes with another last entry than its own")
         field = "message.log_term/index"
         raise WrongEvent(VOTE_UP_TO_DATE, node.id, reason, field, expected, got, guard=REQUEST_TELLS_OWN_LAST)
     cluster.vote_requests.add((node.id, message.term, message.index, message.log_term))
@@ -85,7 +85,7 @@ def send_vote(cluster: Cluster, node: Node, message: Message) -> None:
         return
     request = node.handling
     if request is None or request.type != "MsgVote" or request.from_ != message.to or request.term != message.term:
-        reason = "it grants a vote that no candidate has requested"
+        reason = Deed("grants a vote that no candidate has requested")
         expected = "a vote request at hand, with the same term, from the node that gets the vote"
         was_requested = any((candidate, term) == (message.to, message.term) for candidate, term, _, _ in cluster.vote_requests)
         guard = None if was_requested else VOTE_REQUESTED

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.raft.trace.log_trie import Log, Segment, create_empty_log, measure_common_prefix, new_tuple
 from kubeproof.conformance.systems.raft.trace.node import Replica, Voters
 from kubeproof.conformance.systems.raft.trace.properties import LEADER_COMPLETENESS, STATE_MACHINE_SAFETY
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, Evidence, WrongEvent
 
 
 class Membership(NamedTuple):
@@ -177,7 +177,7 @@ class Ledger:
     def _explain_different_entries(self, node: Replica, log: Log, field: str) -> WrongEvent:
         index = min(log.last, self.committed.last)
         expected, got = (f"entry {index} of term {side.take_prefix(index).get_last_term()}" for side in (self.committed, log))
-        reason = "it takes entries for committed that differ from those committed elsewhere"
+        reason = Deed("takes entries for committed that differ from those committed elsewhere")
         return WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, field, expected, got, (self.cite_last_commit(),))
 
 

@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.raft.trace.log_trie import Change
 from kubeproof.conformance.systems.raft.trace.node import Node, Voters, format_voters
 from kubeproof.conformance.systems.raft.trace.properties import CONFIG_CHANGE, DURABLE_STATE, ONE_CHANGE_AT_A_TIME
 from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChange, ChangeConfArgs
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, WrongEvent
 
 # Each change whose effect no event has revealed multiplies the number of possible memberships.
 _MOST_POSSIBLE_MEMBERSHIPS = 1 << 10
@@ -116,7 +116,7 @@ def _list_possible_outgoing(voters: Voters, outgoing: Voters) -> tuple[Voters, .
 def _explain_unexpected_change(node: Node, voters: Voters, changes: list[tuple[int, Change]]) -> WrongEvent:
     if changes:
         index, change = changes[0]
-        reason = f"it applies another change than the next committed one, entry {index}"
+        reason = Deed(f"applies another change than the next committed one, entry {index}")
         return WrongEvent(
             CONFIG_CHANGE,
             node.id,
@@ -127,7 +127,7 @@ def _explain_unexpected_change(node: Node, voters: Voters, changes: list[tuple[i
         )
     later = node.log.list_changes_after(node.applied_changes[0])
     where = f"the next one is entry {later[0][0]}, beyond commit index {node.commit}" if later else "its log has no further one"
-    reason = f"it applies a membership change that no committed entry gives ({where})"
+    reason = Deed(f"applies a membership change that no committed entry gives ({where})")
     expected = f"no change of {format_voters(node.voters)}"
     got = format_voters(voters)
     guard = APPLIES_COMMITTED if later and are_same_voters(voters, apply_to_voters(node.voters, later[0][1])) else None
@@ -141,7 +141,7 @@ def settle_outgoing(cluster: Cluster, node: Node, outgoing: Voters) -> None:
     positions = tuple(dict.fromkeys(position for position, option in options if are_same_voters(outgoing, option)))
     if not positions:
         expected = " or ".join(format_voters(node.voters, option) for option in dict.fromkeys(option for _, option in options))
-        reason = "it is in a joint configuration that no committed change gives"
+        reason = Deed("is in a joint configuration that no committed change gives")
         raise WrongEvent(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, format_voters(node.voters, outgoing))
     node.outgoing = outgoing
     node.applied_changes = positions
@@ -225,7 +225,7 @@ def start_bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> Non
         return
     length = event.state.last_index
     if length != (cluster.peer_count or length):
-        reason = "it starts with another list of peers than the others"
+        reason = Deed("starts with another list of peers than the others")
         raise WrongEvent(CONFIG_CHANGE, node.id, reason, "state.last_index", cluster.peer_count, length)
     if length > _MOST_PEERS:
         raise CannotBeJudged(f"state.last_index: expected a bootstrap of at most {_MOST_PEERS} peers, got {length}")
@@ -244,7 +244,7 @@ def bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
     added = [voter for voter in voters if voter not in node.voters]
     expected = cluster.peers[at : at + 1] if at < len(cluster.peers) else added[:1]
     if added != expected or len(voters) != at + 1:
-        reason = "it starts with another list of peers than the others"
+        reason = Deed("starts with another list of peers than the others")
         raise WrongEvent(
             CONFIG_CHANGE, node.id, reason, "args.voters", format_voters((*node.voters, *expected)), format_voters(voters)
         )
@@ -283,7 +283,7 @@ def _match_stored_membership(cluster: Cluster, node: Node, voters: Voters, posit
         fitting += [(position, ()) for position in positions if 0 < position < len(cluster.peers)]
     if not fitting:
         expected = " or ".join(format_voters(*members) for _, members in possible)
-        reason = "it starts with a membership that no committed change gives"
+        reason = Deed("starts with a membership that no committed change gives")
         guard = RESTART_IS_COMMITTED if node.starting and node.storage.begun else None
         raise WrongEvent(CONFIG_CHANGE, node.id, reason, "args.voters", expected, format_voters(voters), guard=guard)
     return fitting
@@ -295,11 +295,11 @@ def _match_stored_membership(cluster: Cluster, node: Node, voters: Voters, posit
 def require_may_campaign(node: Node) -> None:
     """A node campaigns as a voter, and not before it has applied all membership changes that it knows to be committed."""
     if node.starting:
-        reason = "it campaigns before it has loaded what it stored"
+        reason = Deed("campaigns before it has loaded what it stored")
         expected = "become_follower with the stored term, vote and commit index"
         raise WrongEvent(DURABLE_STATE, node.id, reason, "action", expected, "a campaign")
     if node.id not in node.voters and node.id not in node.outgoing:
-        reason = "it campaigns without being a voter"
+        reason = Deed("campaigns without being a voter")
         raise WrongEvent(
             CONFIG_CHANGE,
             node.id,
@@ -310,7 +310,7 @@ def require_may_campaign(node: Node) -> None:
         )
     last = node.log.take_prefix(node.commit).find_last_certain_change()
     if last > max(node.applied_changes):
-        reason = "it campaigns with a committed membership change that it has not applied"
+        reason = Deed("campaigns with a committed membership change that it has not applied")
         expected = f"entry {last} applied"
         got = f"the membership of entry {max(node.applied_changes)}"
         raise WrongEvent(CONFIG_CHANGE, node.id, reason, "state.voters", expected, got, guard=NO_UNAPPLIED_CHANGE)
@@ -329,7 +329,7 @@ def require_one_at_a_time(cluster: Cluster, node: Node, guard: Guard) -> None:
         return
     last = node.log.find_last_change()
     if last > max(node.applied_changes):
-        reason = "it takes a membership change while another one is not applied"
+        reason = Deed("takes a membership change while another one is not applied")
         expected = f"entry {last} applied first"
         got = "a further change"
         raise WrongEvent(ONE_CHANGE_AT_A_TIME, node.id, reason, "args.changes", expected, got, guard=guard)

@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE, L
 from kubeproof.conformance.systems.raft.trace.raft_events import Message
 from kubeproof.conformance.systems.raft.trace.sent_messages import fingerprint
 from kubeproof.conformance.systems.raft.trace.stable_storage import Restart
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, Evidence, WrongEvent
 
 _FROM_LEADER = frozenset({"MsgApp", "MsgHeartbeat", "MsgSnap"})
 # These leave after the write that they promise.
@@ -50,10 +50,10 @@ def send(cluster: Cluster, node: Node, message: Message) -> None:
     if kind not in _EXCHANGED:
         return
     if message.from_ != node.id:
-        raise WrongEvent(MESSAGE_ORIGIN, node.id, "it sends in another node's name", "message.from", node.id, message.from_)
+        raise WrongEvent(MESSAGE_ORIGIN, node.id, Deed("sends in another node's name"), "message.from", node.id, message.from_)
     if message.term != node.term and kind in _OF_OWN_TERM:
         broken = LEADER_ONLY if kind in _FROM_LEADER else MONOTONE_TERM
-        reason = "it sends in another term than its own"
+        reason = Deed("sends in another term than its own")
         guard = None if message.reject else IN_OWN_TERM.get(kind)
         raise WrongEvent(broken, node.id, reason, "message.term", node.term, message.term, guard=guard)
     rule = _ON_SEND.get(kind)
@@ -75,7 +75,7 @@ def receive(cluster: Cluster, node: Node, message: Message) -> None:
         return
     cluster.has_delivery = True
     if message.to != node.id:
-        reason = "it receives a message that is addressed to another node"
+        reason = Deed("receives a message that is addressed to another node")
         raise WrongEvent(MESSAGE_ORIGIN, node.id, reason, "message.to", node.id, message.to, guard=IS_ADDRESSED.get(kind))
     ready = cluster.sent.get(fingerprint(message))
     if ready is None and not replication.is_newer_snapshot(cluster, message):
@@ -117,7 +117,7 @@ def _explain_never_sent(cluster: Cluster, node: Node, message: Message) -> Wrong
             f"message.from: node {node.id} receives a {message.type} from node {message.from_}, which has no event before; "
             "expected the events of all nodes, in order (kubeproof check --merge joins the files of several nodes)"
         )
-    reason = f"it receives a {message.type} from node {message.from_} that was not sent before"
+    reason = Deed(f"receives a {message.type} from node {message.from_} that was not sent before")
     guard = _find_unsent_guard(cluster, message)
     if (last := cluster.last_sent.get((message.type, message.from_, message.to))) is None:
         expected = "none, since none of this kind was sent"

@@ -47,7 +47,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     STATE_MACHINE_SAFETY,
 )
 from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChange, ChangeConfArgs, Event, Message
-from kubeproof.conformance.systems.raft.trace.violation import Evidence, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import Deed, Evidence, WrongEvent
 
 # ---- the leader's log
 
@@ -110,7 +110,7 @@ def send_append(cluster: Cluster, node: Node, message: Message) -> None:
     safety.require_leader(cluster, node, "sends an append", LEADER_SENDS_APPEND)
     last = compute_last_index(message)
     if last > node.log.last:
-        reason = "it sends entries that it does not have"
+        reason = Deed("sends entries that it does not have")
         guard = APPEND_HAS_ENTRIES if last > message.index else APPEND_HAS_PREVIOUS
         raise WrongEvent(LOG_MATCHING, node.id, reason, "message.entries", f"up to {node.log.last}", last, guard=guard)
     previous = node.log.take_prefix(message.index)
@@ -119,12 +119,12 @@ def send_append(cluster: Cluster, node: Node, message: Message) -> None:
         cluster.assumptions += 1
         previous.segment.learn_term(message.index, message.log_term)
     elif term != message.log_term:
-        reason = "it names a false previous term"
+        reason = Deed("names a false previous term")
         raise WrongEvent(LOG_MATCHING, node.id, reason, "message.log_term", term, message.log_term, guard=APPEND_HAS_PREVIOUS)
     if message.entries:
         require_own_entries(node, node.log, message)
     if message.commit > node.commit:
-        reason = "it sends a commit index beyond its own commit index"
+        reason = Deed("sends a commit index beyond its own commit index")
         expected = f"at most {node.commit}"
         raise WrongEvent(COMMIT_QUORUM, node.id, reason, "message.commit", expected, message.commit, guard=APPEND_TELLS_COMMIT)
 
@@ -139,7 +139,7 @@ def require_own_entries(node: Replica, log: Log, message: Message) -> None:
     for index, entry in enumerate(message.entries, message.index + 1):
         own = log.take_prefix(index)
         if own.get_last_term() not in (None, entry.term) or not own.segment.match_payload(index, entry.payload):
-            reason = "it sends an entry that differs from its own"
+            reason = Deed("sends an entry that differs from its own")
             expected = safety.describe_entry(index, own.get_last_term(), own.segment.get_payload(index))
             field = f"message.entries, index {index}"
             got = safety.describe_entry(index, entry.term, entry.payload)
@@ -281,22 +281,22 @@ def send_append_response(cluster: Cluster, node: Node, message: Message) -> None
     if message.index == 0:
         return
     if message.to != node.id and message.term not in cluster.reigns:
-        reason = "it acknowledges entries in a term without a leader"
+        reason = Deed("acknowledges entries in a term without a leader")
         evidence = (_cite_request(node),)
         expected = "a term with a leader"
         raise WrongEvent(LOG_MATCHING, node.id, reason, "message.term", expected, message.term, evidence, ACKNOWLEDGES_APPEND)
     leader_log = node.log if message.to == node.id else cluster.get_leader_log(message.term)
     index = message.index
     if index > node.log.last or index > leader_log.last:
-        reason = "it acknowledges entries that no leader sent"
+        reason = Deed("acknowledges entries that no leader sent")
         guard = ACKNOWLEDGES_APPEND
         if index > node.log.last:
-            reason = "it acknowledges entries that it does not have"
+            reason = Deed("acknowledges entries that it does not have")
             guard = ACKNOWLEDGES_OWN_ENTRY
         expected = f"at most {min(node.log.last, leader_log.last)}"
         raise WrongEvent(LOG_MATCHING, node.id, reason, "message.index", expected, index, (_cite_request(node),), guard)
     if node.log.take_prefix(index) != leader_log.take_prefix(index):
-        reason = "it acknowledges entries that differ from the leader's"
+        reason = Deed("acknowledges entries that differ from the leader's")
         expected = f"the leader's entry {index} of term {leader_log.take_prefix(index).get_last_term()}"
         got = f"its own of term {node.log.take_prefix(index).get_last_term()}"
         evidence = (_cite_request(node),)
@@ -307,7 +307,7 @@ def _require_own_hint(cluster: Cluster, node: Node, message: Message) -> None:
     hint = message.reject_hint
     term = message.log_term
     if hint > node.log.last:
-        reason = "it names an entry that it does not have"
+        reason = Deed("names an entry that it does not have")
         raise WrongEvent(
             LOG_MATCHING, node.id, reason, "message.reject_hint", f"at most {node.log.last}", hint, (_cite_request(node),)
         )
@@ -315,7 +315,7 @@ def _require_own_hint(cluster: Cluster, node: Node, message: Message) -> None:
     if own.get_last_term() is None:
         cluster.assumptions += 1
     elif term not in (0, own.get_last_term()):
-        reason = f"it names a false term of its entry {hint}"
+        reason = Deed(f"names a false term of its entry {hint}")
         raise WrongEvent(LOG_MATCHING, node.id, reason, "message.log_term", own.get_last_term(), term, (_cite_request(node),))
 
 

@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     STATE_MACHINE_SAFETY,
     VOTE_UP_TO_DATE,
 )
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, Evidence, WrongEvent
 
 # ---- terms and votes
 
@@ -37,7 +37,7 @@ from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, E
 def require_term_not_older(node: Replica, term: int, since: Evidence | None = None) -> None:
     """Require that a node's term does not decrease."""
     if term < node.term:
-        reason = "it becomes follower of an older term"
+        reason = Deed("becomes follower of an older term")
         expected = f"at least {node.term}"
         raise WrongEvent(MONOTONE_TERM, node.id, reason, "state.term", expected, term, (since,), guards.NEWER_TERM)
 
@@ -45,7 +45,7 @@ def require_term_not_older(node: Replica, term: int, since: Evidence | None = No
 def require_newer_term(node: Replica, term: int) -> None:
     """Require that a campaign starts a new term."""
     if term <= node.term:
-        reason = "it campaigns in a term that is not newer"
+        reason = Deed("campaigns in a term that is not newer")
         expected = node.term + 1
         raise WrongEvent(MONOTONE_TERM, node.id, reason, "state.term", expected, term, guard=guards.CAMPAIGN_IN_NEWER_TERM)
 
@@ -54,7 +54,7 @@ def require_no_other_vote(node: Replica, candidate: str) -> None:
     """Require that a node neither changes nor withdraws its vote within a term."""
     if node.vote not in ("", candidate):
         action = f"votes for node {candidate}" if candidate else "withdraws its vote"
-        reason = f"it {action} in term {node.term} after it has voted for node {node.vote}"
+        reason = Deed(f"{action} in term {node.term} after it has voted for node {node.vote}")
         evidence = (node.cite_last_vote(),)
         guard = guards.VOTED_FOR_NO_OTHER
         raise WrongEvent(ONE_VOTE_PER_TERM, node.id, reason, "message.to", node.vote, candidate or "none", evidence, guard)
@@ -64,7 +64,7 @@ def count_vote(ledger: Ledger, term: int, voter: str, candidate: str, where: Evi
     """Record a vote permanently, so that a second one in the same term is found even after the voter has restarted."""
     first, other = ledger.votes.setdefault((term, voter), (candidate, where))
     if first != candidate:
-        reason = f"it has voted for two candidates in term {term}: node {first} and node {candidate}"
+        reason = Deed(f"has voted for two candidates in term {term}: node {first} and node {candidate}")
         raise WrongEvent(ONE_VOTE_PER_TERM, voter, reason, "message.to", first, candidate, (other,), guards.VOTED_FOR_NO_OTHER)
 
 
@@ -76,7 +76,7 @@ def is_up_to_date(last_term: int, last_index: int, log: Log) -> bool:
 
 def explain_outdated_candidate(node: Replica, last_term: int, last_index: int, request: Evidence) -> WrongEvent:
     """Return the violation for a vote for a candidate with this last entry, which is not up to date."""
-    reason = "it votes for a candidate whose log is behind its own"
+    reason = Deed("votes for a candidate whose log is behind its own")
     expected = f"at least entry {node.log.last} of term {node.log.get_last_term()}"
     got = f"entry {last_index} of term {last_term}"
     field = "last term/index of the candidate"
@@ -100,7 +100,7 @@ def explain_too_few_votes(
     node: Replica, members: Membership, voters: tuple[str, ...], votes: Iterable[Evidence], guard: Guard | None = None
 ) -> WrongEvent:
     """Return the violation for a leader whose voters are no quorum of the members."""
-    reason = "it becomes leader without a quorum of votes"
+    reason = Deed("becomes leader without a quorum of votes")
     expected = f"votes of {format_quorum(*members)}"
     return WrongEvent(ELECTION_QUORUM, node.id, reason, "votes", expected, format_voters(voters), votes, guard)
 
@@ -118,7 +118,7 @@ def start_leadership(ledger: Ledger, node: Replica) -> None:
 def require_leader(ledger: Ledger, node: Replica, what: str, guard: Guard | None) -> None:
     """Require that the node is leader. `what` describes its action for the message."""
     if node.role != "StateLeader":
-        reason = f"it {what} without being leader"
+        reason = Deed(f"{what} without being leader")
         reign = ledger.reigns.get(node.term)
         was_elected = reign is not None and reign.leader == node.id  # for models/raft.py it is leader until the term ends
         raise WrongEvent(
@@ -137,7 +137,7 @@ def cite_acknowledgements(node: Replica) -> list[Evidence]:
 def require_entry_of_own_term(node: Replica, index: int, evidence: Iterable[Evidence]) -> None:
     """Require that a leader commits by counting replicas only an entry of its own term (Raft paper, figure 8)."""
     if index > node.log.last:
-        reason = "it commits entries that it does not have"
+        reason = Deed("commits entries that it does not have")
         expected = f"at most {node.log.last}"
         raise WrongEvent(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guards.COMMITS_OWN_ENTRY)
     if node.log.take_prefix(index).get_last_term() != node.term:
@@ -163,9 +163,9 @@ def explain_too_few_holders(
     """Return the violation for the commit of an entry that no quorum of the members has."""
     stored = f"{'node' if len(holders) == 1 else 'nodes'} {', '.join(sorted(holders))}" if holders else "no node"
     voters = f"{'both ' if members.outgoing else ''}the voters {format_voters(*members)}"
-    reason = f"it commits entry {index}, which is held by {stored}, and not by a majority of {voters}"
+    reason = Deed(f"commits entry {index}, which is held by {stored}, and not by a majority of {voters}")
     for other in sorted(set(holders).difference(*members)):
-        reason += f"; node {other} is not a voter"
+        reason = Deed(f"{reason.predicate}; node {other} is not a voter")
     return WrongEvent(COMMIT_QUORUM, node.id, reason, "state.commit", node.commit, index, evidence, guard)
 
 
@@ -174,14 +174,14 @@ def explain_too_few_holders(
 
 def explain_early_apply(node: Replica, index: int, since: Evidence | None = None) -> WrongEvent:
     """Return the violation for an entry that is applied before it is committed."""
-    reason = "it applies an entry that it does not know to be committed"
+    reason = Deed("applies an entry that it does not know to be committed")
     expected = f"at most {node.commit}"
     return WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guards.APPLIES_COMMITTED)
 
 
 def explain_apply_out_of_order(node: Replica, index: int, after: Collection[int], since: Evidence | None = None) -> WrongEvent:
     """Return the violation for an applied entry that follows none of the indexes in `after`."""
-    reason = "it does not apply entries in order"
+    reason = Deed("does not apply entries in order")
     expected = " or ".join(str(previous + 1) for previous in sorted(after))
     guard = guards.APPLIES_FORWARD if index < min(after) else None
     return WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guard)
@@ -198,7 +198,7 @@ def require_own_entry(node: Replica, index: int, term: int | None, payload: str 
     """Require that an applied entry is the one in the node's log. Return the log up to it."""
     own = node.log.take_prefix(index)
     if (term is not None and own.get_last_term() not in (None, term)) or not own.segment.match_payload(index, payload):
-        reason = "it applies another entry than its log has"
+        reason = Deed("applies another entry than its log has")
         expected = describe_entry(index, own.get_last_term(), own.segment.get_payload(index))
         got = describe_entry(index, term, payload)
         guard = guards.APPLIES_COMMITTED
@@ -238,5 +238,5 @@ def explain_stale_read(node: Replica, read: str, request: PendingRead, index: in
 
 def explain_panic(node: Replica, reason: str) -> WrongEvent:
     """Return the violation for a node that has panicked."""
-    what = f"it panics: {reason}" if reason else "it panics"
+    what = Deed(f"panics: {reason}") if reason else Deed("panics")
     return WrongEvent(NO_PANIC, node.id, what, "action", "no panic", reason or "a panic")

@@ -14,10 +14,10 @@ from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE
 from kubeproof.conformance.systems.raft.trace.raft_events import Start, State
 from kubeproof.conformance.systems.raft.trace.shown_state import compare, get_required_field
 from kubeproof.conformance.systems.raft.trace.stable_storage import StableStorage, Survivor
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, Evidence, WrongEvent
 
-LOST = "it has restarted without a term, vote or entry that it had confirmed as stored"
-NEVER_WRITTEN = "it has restarted with a term, vote and log that a crash cannot have left on its disk"
+LOST = Deed("has restarted without a term, vote or entry that it had confirmed as stored")
+NEVER_WRITTEN = Deed("has restarted with a term, vote and log that a crash cannot have left on its disk")
 
 
 def start(cluster: Cluster, event: Start) -> None:
@@ -141,7 +141,7 @@ def _explain_lost_vote(node: Node, term: int, vote: str | None) -> WrongEvent:
     return _explain_restart(node, NEVER_WRITTEN, "state.term/vote", expected, got)
 
 
-def _explain_restart(node: Node, reason: str, field: str, expected: str, got: object) -> WrongEvent:
+def _explain_restart(node: Node, reason: Deed, field: str, expected: str, got: object) -> WrongEvent:
     what = f"node {node.id} confirms that its state is on disk: a response arrives that it may only send after the write"
     proof = Evidence(node.storage.proof, what) if node.storage.proof else None
     return WrongEvent(DURABLE_STATE, node.id, reason, field, expected, got, (proof,))

@@ -14,11 +14,11 @@ from msgspec import UNSET
 
 from kubeproof.conformance.run.details import evidence as reported
 from kubeproof.conformance.run.format import CannotBeJudged, Rejected, TraceFinding
-from kubeproof.conformance.run.verdict import shortened
+from kubeproof.conformance.run.verdict import LONGEST_TEXT, shortened
 from kubeproof.conformance.systems.raft.trace.guards import VOTED_FOR_NO_OTHER, Guard
 from kubeproof.conformance.systems.raft.trace.properties import NO_PANIC, Property
 
-__all__ = ["CannotBeJudged", "Evidence", "WrongEvent", "shortened"]
+__all__ = ["CannotBeJudged", "Deed", "Evidence", "WrongEvent", "shortened"]
 
 FIELD_WORDS = {
     "actor": "the leader",
@@ -58,6 +58,12 @@ class Evidence(NamedTuple):
     what: str
 
 
+class Deed(NamedTuple):
+    """What a node does wrong, as a sentence without its subject: "votes twice"."""
+
+    predicate: str
+
+
 class WrongEvent(Rejected):
     """Raised when the current event breaks a property.
 
@@ -72,16 +78,22 @@ class WrongEvent(Rejected):
         self,
         broken: Property,
         node: str,
-        reason: str,
+        reason: Deed | str,
         field: str = "",
         expected: object = "",
         seen: object = "",
         evidence: Iterable[Evidence | None] = (),
         guard: Guard | None = None,
     ) -> None:
-        super().__init__(broken.id, reason)
         self.node = shortened(node)
-        self.reason = shortened(reason)
+        if isinstance(reason, Deed):
+            predicate = shortened(reason.predicate, LONGEST_TEXT - len("it "))
+            self.reason = f"it {predicate}"
+            self._news = f"node {self.node} {predicate}"
+        else:
+            self.reason = shortened(reason)
+            self._news = f"node {self.node}: {self.reason}"
+        super().__init__(broken.id, self.reason)
         self.field = field
         self.expected = shortened(str(expected))
         self.seen = shortened(str(seen))
@@ -98,14 +110,10 @@ class WrongEvent(Rejected):
 
     def make_finding(self) -> TraceFinding:
         """Return the violation, with the wrong value as its cause."""
-        return TraceFinding(self.property, self.message, sentence=self._state_news() + self.proviso, cause=self._contrast())
+        return TraceFinding(self.property, self.message, sentence=self._news + self.proviso, cause=self._contrast())
 
     def _describe_difference(self) -> str:
-        return "; ".join(filter(None, (self._state_news(), self._contrast())))
-
-    def _state_news(self) -> str:
-        who = f"node {self.node}"
-        return who + self.reason[2:] if self.reason.startswith("it ") else f"{who}: {self.reason}"
+        return "; ".join(filter(None, (self._news, self._contrast())))
 
     def _contrast(self) -> str:
         # The reasons of a second vote name both votes.
