@@ -39,6 +39,14 @@ class Clause(NamedTuple):
     object: str
     detail: str = ""
     rejection: str = ""
+    gist: str | None = None
+    """The detail up to its remark in parentheses, if it has one."""
+    part: str = ""
+    """The part of the object that the clause is about: a subresource such as `status`, or `finalizers`."""
+    new_image: str = ""
+    """The new image of a container, if the detail tells only that."""
+    status_reason: str = ""
+    """The `status.reason` of a pod that the write ends."""
 
 
 def compose_sentence(actor: str, writes: Iterable[Clause]) -> str:
@@ -46,8 +54,8 @@ def compose_sentence(actor: str, writes: Iterable[Clause]) -> str:
     clauses = []
     for (verb, noun, detail, rejection), alike in groupby(writes, _omit_name):
         names = [*dict.fromkeys(write.object.rpartition(" ")[2] for write in alike)]
-        what = _join_words(_pluralize(noun) if noun and len(names) > 1 else noun, join_with_and(names), detail)
-        clauses.append(f"tries to {verb} {what}, which is rejected: {rejection}" if rejection else f"{_pluralize(verb)} {what}")
+        what = _join_words(pluralize(noun) if noun and len(names) > 1 else noun, join_with_and(names), detail)
+        clauses.append(f"tries to {verb} {what}, which is rejected: {rejection}" if rejection else f"{pluralize(verb)} {what}")
     separator = "; " if any("," in clause for clause in clauses) else ", "
     return f"{actor} {separator.join(clauses) or 'writes nothing'}"
 
@@ -71,7 +79,7 @@ def describe_write_request(request: Request, response: Response | None = None, b
     )
     target = format_object_name(kind, name or _get_name(stored) or _get_name(sent), namespace)
     if request.method == "DELETE" and not name:
-        clause = Clause("delete", f"all {_pluralize(kind) if kind != resource.plural else kind}", namespace and f"in {namespace}")
+        clause = Clause("delete", f"all {pluralize(kind) if kind != resource.plural else kind}", namespace and f"in {namespace}")
     elif subresource == "binding":
         clause = Clause("bind", target, f"to {_get_field(sent, 'target', 'name')}")
     elif subresource == "eviction":
@@ -81,7 +89,7 @@ def describe_write_request(request: Request, response: Response | None = None, b
     elif before and stored and request.method in ("PUT", "PATCH") and subresource != "scale":
         clause = describe_object_change(before, stored, kind)
     else:
-        clause = Clause(_VERBS[request.method], f"the {subresource} of {target}" if subresource else target)
+        clause = Clause(_VERBS[request.method], f"the {subresource} of {target}" if subresource else target, part=subresource)
     return clause._replace(rejection=_explain_rejection(response)) if response and is_rejected else clause
 
 
@@ -104,17 +112,34 @@ def describe_object_change(
     changes = [*_diff(concealer.conceal(before, kind=kind), concealer.conceal(after, kind=kind), "")]
     for write, explained in _find_idioms(kind, target, before, after):
         others = [change for change in changes if not change[0].startswith(explained)]
-        return write._replace(detail=_join_words(write.detail, _format_changes(others)))
+        return _add_changes(write, others)
     if changes and all(path.partition(".")[0] == "status" for path, _, _ in changes):
         status_changes = [(path.removeprefix("status."), old, new) for path, old, new in changes]
-        return Clause("update", f"the status of {target}", _format_changes(status_changes))
-    return Clause("update", target, _format_changes(changes))
+        return _add_changes(Clause("update", f"the status of {target}", part="status"), status_changes)
+    return _add_changes(Clause("update", target), changes)
+
+
+def _add_changes(write: Clause, changes: list[tuple[str, Any, Any]]) -> Clause:
+    """Return a clause with the changed fields as a remark."""
+    if not changes:
+        return write
+    path, _, new = changes[0]
+    if len(changes) == 1 and path.endswith(".image") and not write.detail:
+        write = write._replace(new_image=_format_value(new))
+    if write.gist is None:
+        write = write._replace(gist=write.detail)
+    return write._replace(detail=_join_words(write.detail, _format_changes(changes)))
 
 
 def format_object_name(kind: str, name: str, namespace: str = "") -> str:
     """Format a kind and a name as Kubernetes' documentation does: "pod web-1". The namespace `default` is omitted."""
     noun = "pod" if kind == "Pod" else kind
-    return f"{noun} {name}" if namespace in ("", "default") else f"{noun} {namespace}/{name}"
+    return f"{noun} {qualify_name(name, namespace)}"
+
+
+def qualify_name(name: str, namespace: str) -> str:
+    """Return a name with its namespace, unless that is `default`."""
+    return name if namespace in ("", "default") else f"{namespace}/{name}"
 
 
 def format_kind_and_name(value: Object) -> str:
@@ -135,7 +160,7 @@ def number_sentences(sentences: Iterable[str]) -> list[str]:
 
 def format_count(count: int, noun: str) -> str:
     """Return a number with its noun: "1 pod", "2 pods"."""
-    return f"{count:,} {noun if count == 1 else _pluralize(noun)}"
+    return f"{count:,} {noun if count == 1 else pluralize(noun)}"
 
 
 def join_with_and(texts: Iterable[str]) -> str:
@@ -163,10 +188,11 @@ def _find_idioms(kind: str, target: str, before: Object, after: Object) -> Itera
     if kind == "Node" and bool(old) != bool(new):
         yield Clause("cordon" if new else "uncordon", target), ("spec.unschedulable",)
     old, new = (_format_taints(before), _format_taints(after)) if kind == "Node" else ([], [])
-    yield from _find_list_idioms(old, new, Clause("taint", target, "with {}"), Clause("untaint", target, "({})"), "spec.taints")
+    untainted = Clause("untaint", target, "({})", gist="")
+    yield from _find_list_idioms(old, new, Clause("taint", target, "with {}"), untainted, "spec.taints")
     old, new = (finalizers or [] for finalizers in get_both("metadata", "finalizers"))
-    added = Clause("add", "finalizer {}", f"to {target}")
-    removed = Clause("remove", "finalizer {}", f"from {target}")
+    added = Clause("add", "finalizer {}", f"to {target}", part="finalizers")
+    removed = Clause("remove", "finalizer {}", f"from {target}", part="finalizers")
     yield from _find_list_idioms(old, new, added, removed, "metadata.finalizers")
     old, new = (
         [format_object_name(owner["kind"], owner["name"]) for owner in owners or ()]
@@ -195,7 +221,7 @@ def _find_list_idioms(
     lost = [member for member in old if member not in new]
     if bool(gained) != bool(lost):
         write, members = (added, join_with_and(gained)) if gained else (removed, join_with_and(lost))
-        yield Clause(*[part.replace("{}", members) for part in write]), (field,)
+        yield write._replace(object=write.object.replace("{}", members), detail=write.detail.replace("{}", members)), (field,)
 
 
 def _format_taints(node: Object) -> list[str]:
@@ -237,7 +263,7 @@ def _index_members(value: Any) -> dict[str, Any] | None:
 def _format_changes(changes: list[Any]) -> str:
     shown = [f"{path}: {_format_value(old)} -> {_format_value(new)}" for path, old, new in changes[:FIELDS_SHOWN]]
     more = [f"{len(changes) - len(shown)} more"] if len(changes) > len(shown) else []
-    return f"({', '.join(shown + more)})" if shown else ""
+    return f"({', '.join(shown + more)})"
 
 
 def _format_value(value: Any) -> str:
@@ -268,7 +294,7 @@ def _omit_name(write: Clause) -> tuple[str, str, str, str]:
     return write.verb, write.object.rpartition(" ")[0], write.detail, write.rejection
 
 
-def _pluralize(word: str) -> str:
+def pluralize(word: str) -> str:
     """Return the plural of a noun, which is also how English forms the third person of a verb."""
     if word.endswith("y") and word[-2:-1] not in "aeiou":
         return f"{word[:-1]}ies"

@@ -6,7 +6,7 @@ result. They share a headline, and each has a few words on how it differs. `narr
 
 from __future__ import annotations
 
-import re
+import json
 from collections.abc import Iterator, Sequence
 from functools import cache
 
@@ -19,9 +19,9 @@ from kubeproof.conformance.systems.kubernetes.model.failover.names import TAKEOV
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import (
     COLLECTIONS,
     FORCE_DELETE,
+    describe_move,
     list_clauses,
     name_role,
-    narrate_move,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.server import rebuild_request
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, FORMER, NETWORK, REPLICA, Delay, State
@@ -34,11 +34,11 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import (
     describe_write_request,
     format_count,
 )
+from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.controllers.job import is_finished
 
 WRITES_LENGTH = 80
 """The writes of a step are abridged if they take more characters."""
-_NEW_IMAGE = re.compile(r"\(\S+\.image: \S+ -> (\S+)\)")
 _MAJOR_VERBS = ("create", "delete", "remove", "evict", "bind", "scale", "start", "stop", "observe", "reject", "declare")
 
 
@@ -58,11 +58,7 @@ def label_moves(names: Names, state: State, moves: Sequence[Move]) -> Iterator[L
 
 def _label_move(names: Names, state: State, move: Move) -> Label:
     label = _word_fault(names, move) if _strikes_control_plane(move) else _word_step(names, move)
-    if label is None:  # The sentence has the stable names already. Replacing them again would swap nodes.
-        narrated = narrate_move(names, state, move)
-        actor, headline, variant = Label(narrated.actor, narrated.sentence.partition(";")[0])
-    else:
-        actor, headline, variant = label._replace(headline=names.replace_tokens(label.headline))
+    actor, headline, variant = label or Label(*describe_move(names, state, move))
     variants = [variant] if variant else []
     if move.observed:
         variants.append(f"and then observes only {format_count(move.observed, 'new pod')}")
@@ -70,7 +66,7 @@ def _label_move(names: Names, state: State, move: Move) -> Label:
         variants.append(f"but {_describe_miss(names, move, move.begun)}")
     if move.after.past.idle and not state.past.idle:
         variants.append(f"and no event requeues {move.after.past.idle.name}")
-    return Label(actor, headline, names.replace_tokens(", ".join(variants)))
+    return Label(actor, names.replace_tokens(headline), names.replace_tokens(", ".join(variants)))
 
 
 def _strikes_control_plane(move: Move) -> bool:
@@ -146,27 +142,32 @@ def _describe_lost_response(names: Names, move: Move) -> str:
     lost = next((exchange for exchange in exchanges if exchange.served.code == NO_RESPONSE.code), None)
     if lost is None:
         return ""
-    write = describe_write_request(rebuild_request(lost.request))
-    assert write is not None
+    write = _format_write(rebuild_request(lost.request), names.workload)
     earlier = sum(exchange.has_changed for exchange in exchanges[: exchanges.index(lost)])
     request = ("request", "second request", "third request")[earlier] if earlier < 3 else f"request {earlier + 1}"
     fate = "applied" if lost.has_changed else "lost"
     if move.begun is not None and move.begun.is_in_flight:
         fate = "still in flight"
-    return f"and {name_role(move.task)}'s {request} to {_format_write(write, names.workload)} times out ({fate})"
+    return f"and {name_role(move.task)}'s {request} to {write} times out ({fate})"
 
 
 def describe_requests(names: Names, delay: Delay) -> list[str]:
     """Return what each write of a delayed sync would do, as in "bind pod pod-0 to node-1"."""
-    writes = filter(None, map(describe_write_request, map(rebuild_request, delay.items)))
-    return [_format_write(write, names.workload) for write in writes]
+    writes = [_format_write(rebuild_request(item), names.workload) for item in delay.items]
+    return [*filter(None, writes)]
 
 
-def _format_write(write: Clause, workload: str) -> str:
+def _format_write(request: Request, workload: str) -> str:
+    """Return what a request would do, or nothing if it only reads."""
+    write = describe_write_request(request)
+    if write is None:
+        return ""
     what = write.object
-    if what.endswith("-*"):  # The API server generates the name.
-        owner = what.removeprefix("pod ").removesuffix("-*")
-        what = "a pod" if owner == workload else f"a pod of {owner}"
+    if request.method == "POST" and request.path.endswith("/pods"):
+        metadata = json.loads(request.body)["metadata"]
+        if not metadata.get("name"):  # The API server generates the name.
+            owner = metadata["generateName"].removesuffix("-")
+            what = "a pod" if owner == workload else f"a pod of {owner}"
     return f"{write.verb} {what} {write.detail}".strip()
 
 
@@ -207,7 +208,7 @@ def _abridge(kind: str, effect: Effect) -> str:
         return f"cleans up after pod {containers.name}"
     if len(text := _compose(clauses)) <= WRITES_LENGTH:
         return text
-    kept = [clause._replace(detail=clause.detail.partition("(")[0].strip()) for clause in clauses]
+    kept = [clause if clause.gist is None else clause._replace(detail=clause.gist) for clause in clauses]
     while len(kept) > 1 and len(_compose(kept)) > WRITES_LENGTH:
         kept.remove(min(reversed(kept), key=_rank))
     return _compose(kept) if len(kept) == len(clauses) else f"{_compose(kept)}, ..."
@@ -229,16 +230,16 @@ def _compose(clauses: Sequence[Clause]) -> str:
 
 def _rank(clause: Clause) -> int:
     """Return how much a write matters: most if an object or a container comes, goes or moves, and least if it is a status."""
-    if clause.verb == "mark" or clause.object.startswith("the status"):
+    if clause.verb == "mark" or clause.part == "status":
         return 0
-    return 2 if clause.verb in _MAJOR_VERBS and not clause.object.startswith("finalizer") else 1
+    return 2 if clause.verb in _MAJOR_VERBS and clause.part != "finalizers" else 1
 
 
 def _shorten_clause(clause: Clause) -> Clause:
     if clause.rejection:
         return Clause("fail", f"to {clause.verb} {clause.object}", clause.detail)
-    if clause.detail.startswith("failed (OutOf"):
+    if clause.status_reason.startswith("OutOf"):  # The kubelet appends the resource.
         return Clause("reject", clause.object, "for lack of capacity")
-    if new_image := _NEW_IMAGE.fullmatch(clause.detail):
-        return Clause(clause.verb, f"the image of {clause.object}", f"to {new_image[1]}")
+    if clause.new_image:
+        return Clause(clause.verb, f"the image of {clause.object}", f"to {clause.new_image}")
     return clause

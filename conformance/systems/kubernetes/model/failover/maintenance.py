@@ -69,7 +69,7 @@ def _make_move(state: State, change: Change, roster: Roster) -> Move:
 
 
 def describe_change(names: Names, state: State, move: Move) -> tuple[str, str]:
-    """Return the actor of a move of maintenance, and its sentence. The consequences follow a semicolon."""
+    """Return the actor of a move of maintenance, and its sentence."""
     change = move.change
     after = move.after.past.roster
     assert change
@@ -78,18 +78,21 @@ def describe_change(names: Names, state: State, move: Move) -> tuple[str, str]:
     member = f"etcd-{number}"
     machine = f"cp-{number}" if after.is_stacked else member
     before = state.past.roster or after
-    consequences = _list_consequences(names, before, after)
     if change.action is Action.LOSE:
-        return MACHINES, "; ".join([f"{machine} is lost", *consequences])
+        return MACHINES, f"{machine} is lost"
     if change.action is Action.START and before.machines[change.position].status == "running":
         machine = member
     sentence = f"an administrator {_PREDICATES[change.action].format(machine=machine, member=member)}"
     if change.refusal:
         sentence += f", which fails ({change.refusal})"
-    return ADMINISTRATOR, "; ".join([sentence, *consequences])
+    return ADMINISTRATOR, sentence
 
 
-def _list_consequences(names: Names, before: Roster, after: Roster) -> Iterator[str]:
+def list_consequences(names: Names, state: State, move: Move) -> Iterator[str]:
+    """Yield what a move of maintenance means for etcd and the API servers."""
+    after = move.after.past.roster
+    assert after
+    before = state.past.roster or after
     if after.leader is not None and after.leader != before.leader:
         yield f"etcd-{names.number_machine(after.leader)} becomes leader"
     voting = sum(machine.votes for machine in after.machines)

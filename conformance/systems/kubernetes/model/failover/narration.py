@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.controllers import 
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Change, Effect, Exchange
 from kubeproof.conformance.systems.kubernetes.model.failover.history import BUDGET_EXCEEDED, count_healthy_pods
 from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS, Items
-from kubeproof.conformance.systems.kubernetes.model.failover.maintenance import describe_change
+from kubeproof.conformance.systems.kubernetes.model.failover.maintenance import describe_change, list_consequences
 from kubeproof.conformance.systems.kubernetes.model.failover.names import TAKEOVERS, Names
 from kubeproof.conformance.systems.kubernetes.model.failover.server import EVICTION_PATH, rebuild_request
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, NETWORK, REPLICA, Delay, State
@@ -119,7 +119,11 @@ def _shorten_move(names: Names, state: State, move: Move) -> str:
 def narrate_move(names: Names, state: State, move: Move) -> Narrated:
     """Describe one move, given the names in the state before it."""
     during = names.include(state, move)
-    actor, text = _describe_move(during, state, move)
+    actor, text = describe_move(during, state, move)
+    if move.change:
+        text = "; ".join([text, *list_consequences(during, state, move)])
+    if move.name == FORCE_DELETE:
+        text += "; its containers may run on"
     if BUDGET_EXCEEDED in move.after.marks:
         text += f"; {_explain_eviction(state)}"
     if move.observed:
@@ -141,8 +145,8 @@ def describe(state: State) -> str:
     return "pods: " + (", ".join(f"{number} {phase}" for phase, number in sorted(phases.items())) or "none")
 
 
-def _describe_move(names: Names, state: State, move: Move) -> tuple[str, str]:
-    """Return the actor of a move, and its sentence."""
+def describe_move(names: Names, state: State, move: Move) -> tuple[str, str]:
+    """Return the actor of a move, and the main part of its sentence."""
     if move.change:
         return describe_change(names, state, move)
     assert move.effect is not None
@@ -182,7 +186,7 @@ def _describe_move(names: Names, state: State, move: Move) -> tuple[str, str]:
         case name if name == FORCE_DELETE:
             (exchange,) = move.effect.exchanges
             assert exchange.before is not None
-            return process, f"a user deletes pod {exchange.before.name} with --force; its containers may run on"
+            return process, f"a user deletes pod {exchange.before.name} with --force"
         case name if name in TAKEOVERS:
             text = (f"{action}; then " if writes else "") + _describe_takeover(names, move)
             if move.begun is not None:
@@ -301,9 +305,9 @@ def _describe_writes(exchanges: Iterable[Exchange]) -> Iterator[Clause | None]:
             assert write is not None
             detail = f"{write.detail} without getting a response".strip()
             if exchange.has_changed:
-                yield write._replace(detail=detail)
+                yield write._replace(detail=detail, new_image="")
             else:
-                yield write._replace(verb="try", object=f"to {write.verb} {write.object}", detail=detail)
+                yield Clause("try", f"to {write.verb} {write.object}", detail)
         elif request.path.endswith(EVICTION_PATH):
             yield sentences.describe_write_request(request)
         elif exchange.has_changed:
@@ -314,10 +318,11 @@ def _describe_writes(exchanges: Iterable[Exchange]) -> Iterator[Clause | None]:
 
 def _describe_change(before: Object | None, after: Object | None) -> Clause:
     if before and after and after["kind"] == "Pod" and has_ended(after) and not has_ended(before):
-        reason = after["status"].get("reason")
-        return Clause(
-            "mark", sentences.format_kind_and_name(after), after["status"]["phase"].lower() + (f" ({reason})" if reason else "")
-        )
+        pod = sentences.format_kind_and_name(after)
+        phase = after["status"]["phase"].lower()
+        if reason := after["status"].get("reason"):
+            return Clause("mark", pod, f"{phase} ({reason})", gist=phase, status_reason=reason)
+        return Clause("mark", pod, phase)
     if before and after and is_deleted(after) and not is_deleted(before):
         for finalizer in after["metadata"].get("finalizers", ()):
             if finalizer in _CASCADES:
