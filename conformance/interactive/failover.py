@@ -17,6 +17,7 @@ from kubeproof.conformance.interactive.views.failover import make_failover_view
 from kubeproof.conformance.interactive.views.parts import View
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.by_hand import UnboundedModel
+from kubeproof.conformance.systems.kubernetes.invariants.invariant import InvalidInvariant
 from kubeproof.conformance.systems.kubernetes.model.failover.conditions import compile_condition
 from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.model.failover.labels import label_moves
@@ -87,8 +88,8 @@ class FailoverPresenter(Presenter):
             raise InvalidInput(CONDITION, None, problem)
         try:
             holds = compile_condition(expression, CONDITION, workload)
-        except InvalidInput as error:
-            problem = str(error).replace(f"{CONDITION}: ", "")
+        except InvalidInvariant as error:
+            problem = error.complaint  # "undeclared" is the word of CEL's compiler.
             hint = f"; a condition reads objects(KIND), as in {self.make_example()}" if "undeclared" in problem else ""
             raise InvalidInput(CONDITION, None, problem + hint) from None
         return lambda state: holds(_get_state(state))

@@ -21,7 +21,7 @@ def require_accepted(ref: Ref, error: NotReplaced, accepted: Sequence[Acceptance
     if not any(entry.covers(OBJECTS_ACCEPTED, "", [ref]) for entry in accepted):
         advice = advise_acceptance(OBJECTS_ACCEPTED, ref, "If you replace it by hand before the release")
         raise NotReplaced(file, line, f"{problem}. {advice}", source=error.source)
-    return make_fact(OBJECTS_ACCEPTED, ref, Location(file, line or 1), problem.removeprefix(f"{ref}: "), "replaced")
+    return make_fact(OBJECTS_ACCEPTED, ref, Location(file, line or 1), error.complaint, "replaced")
 
 
 def replace_by_hand(old: AppVersion, new: AppVersion, refs: Collection[Ref]) -> list[Found]:

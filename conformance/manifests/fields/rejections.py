@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.defects import Defect, diag
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
-from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest, get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest, get_mapping, state_problem
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.argo import SYNC_OPTIONS
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied, is_hook
 from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation
@@ -66,11 +66,12 @@ def _report_defects(server: Alone, decoder: Decoder, ref: Ref, manifest: Manifes
     if defects and not decoder.is_release_known:
         certain = _list_defects(admission.start_server(SUPPORTED[0]), decoder, ref, manifest)
     for defect in defects:
-        file, line, problem = defect.error.args
+        file, line, _ = defect.error.args
+        problem = state_problem(defect.error, manifest)
         fix = "remove that field, or correct its name or indentation" if defect.is_unknown else ""
         if ref.kind == "Secret":
             problem, fix = explain_rejected_secret(manifest.value, defect)
-        text = f"it cannot be applied: {problem.removeprefix(f'{manifest}: ')}"
+        text = f"it cannot be applied: {problem}"
         location = Location(file, line or 1)
         if any(defect.cause == other.cause for other in certain):
             yield make_fact(OBJECTS_ACCEPTED, ref, location, text, defect.cause, fix=fix)

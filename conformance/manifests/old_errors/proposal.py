@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import Applica
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
 from kubeproof.conformance.systems.kubernetes.inputs.fields import identify_field
-from kubeproof.conformance.systems.kubernetes.inputs.files import InvalidField
+from kubeproof.conformance.systems.kubernetes.inputs.files import InvalidField, state_problem
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import FailedBuild
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
@@ -47,9 +47,7 @@ class Proposal:
         for entry in self.accepted:
             if entry.name and entry.covers(property_, "", [ref]):
                 if property_ == OBJECTS_ACCEPTED:
-                    self.facts.append(
-                        make_fact(property_, ref, Location(where, line or 1), problem.removeprefix(f"{ref}: "), "invalid")
-                    )
+                    self.facts.append(make_fact(property_, ref, Location(where, line or 1), state_problem(error, ref), "invalid"))
                 return f"which is accepted ({entry.reason})"
         advice = advise_acceptance(property_, ref, "To pass without checking it")
         raise InvalidInput(where, line, f"{problem.rstrip('.')}. {advice}", source=error.source)

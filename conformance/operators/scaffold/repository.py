@@ -94,7 +94,7 @@ class Repository:
             try:
                 manifests = [manifest for path in paths for manifest in render_installation(str(self.root / path), namespace)]
             except InvalidInput as error:
-                notes.append(f"{paths[0]} is not used ({re.split('; |, or ', error.args[2])[0]})")
+                notes.append(f"{paths[0]} is not used ({error.gist})")
                 continue
             if not (list_containers(manifests) and any(map(_suggests_controller, manifests))):
                 continue

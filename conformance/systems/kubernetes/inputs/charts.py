@@ -80,7 +80,7 @@ class ChartStore:
             folder = shlex.quote(self._folders[0] if self._folders else str(_find_cache("repository")))
             command = f"mkdir -p {folder} && {wanted.pull_command} -d {folder}"
         title = f"{wanted.name} {wanted.version}".strip()
-        raise Unavailable(file, line, f"the chart {title} is not on this machine; run `{command}` first")
+        raise Unavailable(file, line, f"the chart {title} is not on this machine", advice=f"run `{command}` first")
 
     @cached_property
     def _charts(self) -> dict[tuple[str, str], Path]:

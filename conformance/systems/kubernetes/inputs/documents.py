@@ -21,7 +21,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import measure_nesting, read_text
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.verdict import LONGEST_TEXT, InvalidInput, shortened
 from kubeproof.conformance.systems.kubernetes.inputs.helm_output import strip_helm_output
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_documents
 
@@ -107,12 +107,14 @@ class Origin:
 
     def make_error(self, problem: str, *keys: Key) -> InvalidInput:
         """Return an error at the line of a field."""
-        source = f" (from {self.foreign_source})" if self.foreign_source else ""
         if self.owner:
             problem = f"{self.owner}, read as {problem}"
-        return InvalidInput(
-            self.file, self.find_line(*keys), f"{shortened(' '.join(problem.splitlines()))}{source}", source=self.foreign_source
-        )
+        return InvalidInput(self.file, self.find_line(*keys), self.format_problem(problem), source=self.foreign_source)
+
+    def format_problem(self, problem: str, length_max: int = LONGEST_TEXT) -> str:
+        """Return a problem in one line, with the template in which it is."""
+        source = f" (from {self.foreign_source})" if self.foreign_source else ""
+        return shortened(" ".join(problem.splitlines()), length_max) + source
 
     def __str__(self) -> str:
         return f"{self.file}:{self.line}{f' ({self.foreign_source})' if self.foreign_source else ''}"

@@ -17,9 +17,10 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.outputs import is_output, walk_input_folders
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.verdict import LONGEST_TEXT, InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Key, Location, Origin, Printed, read_documents
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -39,6 +40,15 @@ class InvalidField(InvalidInput):
 
     manifest: Manifest
     keys: tuple[Key, ...]
+    complaint: str
+    """The problem without the name of the object."""
+
+
+def state_problem(error: InvalidInput, subject: Manifest | Ref) -> str:
+    """Return the problem of an error for a sentence that has named its `subject` already."""
+    if isinstance(error, InvalidField) and str(error.manifest) == str(subject) and not error.manifest.origin.owner:
+        return error.complaint
+    return str(error.args[2])
 
 
 class Manifest(NamedTuple):
@@ -60,10 +70,12 @@ class Manifest(NamedTuple):
 
     def invalid(self, problem: str, *keys: Key) -> InvalidField:
         """Return an error about this object, at the line of a field."""
-        located = self.origin.make_error(f"{self}: {problem}", *keys)
+        title = f"{self}: "
+        located = self.origin.make_error(title + problem, *keys)
         error = InvalidField(*located.args, source=located.source)
         error.manifest = self
         error.keys = keys
+        error.complaint = self.origin.format_problem(problem, max(0, LONGEST_TEXT - len(title)))
         return error
 
     def rewrite(self, value: Object) -> Manifest:

@@ -50,7 +50,7 @@ class Overlay:
         self.emptied = {Path(os.path.realpath(name)) for name in emptied}
         self.folder = Path(os.path.realpath(folder))
         self.parts = read_parts(folder, edited)
-        self._problems: dict[Path, str] = {}
+        self._problems: dict[Path, tuple[str, str]] = {}
         self.has_plugins = False
         self._kustomizations = {} if edited is None else {self.folder: edited}
         self._secrets: dict[Path, list[Json]] = {}
@@ -64,9 +64,9 @@ class Overlay:
         """All that is omitted, with the first reason. Any file but a local resource may bear on it."""
         if not self._problems:
             return None
-        folder, problem = next(iter(self._problems.items()))
+        folder, (problem, advice) = next(iter(self._problems.items()))
         local = {Path(os.path.relpath(file)) for file in self.parts.resources}
-        error = Unavailable(os.path.relpath(find_kustomization(folder) or folder), None, problem)
+        error = Unavailable(os.path.relpath(find_kustomization(folder) or folder), None, problem, advice=advice)
         return Omission(error, [file for file in self.parts.list_files() if file not in local])
 
     def write_mirror(self, scratch: Path) -> Path:
@@ -106,13 +106,13 @@ class Overlay:
             self._kustomizations[folder] = value
             for field in "resources", "bases":
                 for url in filter(REMOTE.match, list_texts(value, field)):
-                    self._omit(folder, field, url, explain_remote(url))
+                    self._omit(folder, field, url, explain_remote(url), ADVICE)
             for chart, entry in find_charts(folder, value):
                 if entry.get("repo") and not os.path.isdir(chart):
                     wanted = ChartName(chart.name, str(entry.get("version") or ""), str(entry["repo"]))
                     command = f"{wanted.pull_command} --untar --untardir {shlex.quote(os.path.relpath(chart.parent))}"
                     self._omit(
-                        folder, "helmCharts", entry, f"the chart {wanted.name} is not on this machine; run `{command}` first"
+                        folder, "helmCharts", entry, f"the chart {wanted.name} is not on this machine", f"run `{command}` first"
                     )
             for generator in list_texts(value, "generators"):
                 self._replace_generator(folder, generator)
@@ -122,9 +122,9 @@ class Overlay:
                     _make_patches_optional(folder, value)
                     _make_replicas_optional(value)
 
-    def _omit(self, folder: Path, field: str, entry: object, problem: str) -> None:
+    def _omit(self, folder: Path, field: str, entry: object, problem: str, advice: str) -> None:
         self._remove(folder, field, entry)
-        self._problems.setdefault(folder, problem)
+        self._problems.setdefault(folder, (problem, advice))
 
     def _remove(self, folder: Path, field: str, entry: object) -> None:
         value = self._kustomizations[folder]
@@ -142,14 +142,14 @@ class Overlay:
                 for secret in _list_encrypted(folder, plugin):
                     self._add_secret(folder, secret)
             else:
-                self._problems.setdefault(folder, f"the plugin {plugin.get('kind')} is not run; {ADVICE}")
+                self._problems.setdefault(folder, (f"the plugin {plugin.get('kind')} is not run", ADVICE))
 
     def _add_secret(self, folder: Path, secret: Json) -> None:
         value = self._kustomizations[folder]
         metadata = get_mapping(secret, "metadata")
         identity = [secret.get("apiVersion"), secret.get("kind"), metadata.get("name"), metadata.get("namespace")]
         if "ENC[" in str(identity) or secret.get("kind") not in ("Secret", "ConfigMap"):
-            self._problems.setdefault(folder, f"ksops has encrypted more than the data of Secrets; {ADVICE}")
+            self._problems.setdefault(folder, ("ksops has encrypted more than the data of Secrets", ADVICE))
         elif get_mapping(metadata, "annotations").get(BEHAVIOR) in ("merge", "replace"):
             value["patches"] = [_make_optional_patch(secret), *get_list(value, "patches")]
         else:
@@ -160,7 +160,7 @@ class Overlay:
 
 def explain_remote(url: str) -> str:
     """Return why a kustomization that loads a URL is not rendered."""
-    return f"it needs {url}, and kubeproof downloads nothing; {ADVICE}"
+    return f"it needs {url}, and kubeproof downloads nothing"
 
 
 def format_json(value: Any) -> str:

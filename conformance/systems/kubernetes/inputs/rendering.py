@@ -197,7 +197,7 @@ def _run_helm(chart: Chart, whole: Path, scratch: Path, limits: Limits) -> bytes
     """Render a chart, of which `whole` is a copy with all dependencies."""
     file, line = chart.location or (str(Path(chart.folder, CHART)), None)
     if not shutil.which("helm"):
-        raise Incomplete(file, line, "cannot be rendered: install helm on the PATH, or give the output of `helm template`")
+        raise _make_missing_error(file, line, "helm", "give the output of `helm template`")
     files = [*chart.values]
     for number, text in enumerate(chart.inline):
         files.append(str(scratch / f"values-{number}.yaml"))
@@ -212,11 +212,18 @@ def _run_helm(chart: Chart, whole: Path, scratch: Path, limits: Limits) -> bytes
         advice = "give the values that it needs with --values, or as `values` in kubeproof.toml"
         if chart.inline:
             advice = "correct the chart, or the values with which it is deployed"
-        failure = FailedBuild(file, line, f"helm cannot render it: {_shorten(error.args[2])}; {advice}")
+        failure = FailedBuild(file, line, f"helm cannot render it: {_shorten(error.args[2])}", advice=advice)
         templates = [Path(chart.folder, name) for name in TEMPLATE.findall(error.args[2])[:1]]
         failure.files = tuple(str(path) for path in templates if os.path.isfile(path) and not path.name.startswith("_"))
         failure.causes = frozenset([_read_complaint(error.args[2])])
         raise failure from None
+
+
+def _make_missing_error(file: str, line: int | None, program: str, alternative: str) -> Incomplete:
+    gist = f"cannot be rendered: install {program} on the PATH"
+    error = Incomplete(file, line, f"{gist}, or {alternative}")
+    error.gist = gist
+    return error
 
 
 def _read_complaint(text: str) -> frozenset[Hashable]:
@@ -269,17 +276,18 @@ def _run_kustomize(
     folder: str, parts: Parts, options: Sequence[str], file: str, line: int | None, limits: Limits, mirror: str = ""
 ) -> Printed:
     if parts.remote:
-        raise Unavailable(file, line, explain_remote(parts.remote[0]))
+        raise Unavailable(file, line, explain_remote(parts.remote[0]), advice=ADVICE)
     if not (program := _find_kustomize()):
-        raise Incomplete(file, line, f"cannot be rendered: install kustomize or kubectl on the PATH, or {ADVICE}")
+        raise _make_missing_error(file, line, "kustomize or kubectl", ADVICE)
     arguments = [*program, _format_path_argument(folder), *options]
     command = shlex.join(arguments).replace(mirror, "")
     try:
         return Printed(command, run_program(arguments, limits, ISOLATED | LAZY_GC))
     except InvalidInput as error:
         if NEEDS_PLUGIN in error.args[2]:
-            raise Unavailable(file, line, f"it needs a plugin of kustomize; {ADVICE}") from error
-        failure = FailedBuild(file, line, _explain_failure(error.args[2].replace(mirror, ""), command))
+            raise Unavailable(file, line, "it needs a plugin of kustomize", advice=ADVICE) from error
+        problem, advice = _explain_failure(error.args[2].replace(mirror, ""), command)
+        failure = FailedBuild(file, line, problem, advice=advice)
         absent = [path for path in parts.others if not os.path.exists(path) and str(path) in error.args[2]]
         names = {os.path.relpath(str(path).removeprefix(mirror)): str(path) for path in (*parts.resources, *absent)}
         causes = [(name, cause) for name, path in names.items() for cause in salvage_file(path, limits).errors]
@@ -298,17 +306,17 @@ def _locate_objects(printed: Printed, parts: Parts, default: Location) -> Printe
     return printed._replace(locate=lambda kind, name, namespace, _: written.locate(kind, name, namespace) or default, trace=trace)
 
 
-def _explain_failure(problem: str, command: str) -> str:
+def _explain_failure(problem: str, command: str) -> tuple[str, str]:
     """Return why kustomize has failed, and what to do about it."""
     for complaint, (reason, option) in WITHHELD.items():
         if complaint in problem:
-            return (
-                f"{reason}; if you trust it, run `{command} {option} | kubeproof manifests -`, "
+            return reason, (
+                f"if you trust it, run `{command} {option} | kubeproof manifests -`, "
                 "or give that build as a `command` in kubeproof.toml"
             )
     # It first tries each folder as a file, and reports that failure, too.
     problem = problem.rpartition("accumulating resources: ")[2].rpartition("is a directory': ")[2].replace(f"{Path.cwd()}/", "")
-    return f"kustomize cannot build it: {_shorten(problem)}; correct that, or {ADVICE}"
+    return f"kustomize cannot build it: {_shorten(problem)}", f"correct that, or {ADVICE}"
 
 
 def _shorten(problem: str) -> str:

@@ -14,6 +14,7 @@ from typing import Any
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, Found
+from kubeproof.conformance.systems.kubernetes.inputs.files import state_problem
 from kubeproof.conformance.systems.kubernetes.inputs.merging import merge
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.apiserver.alone import Alone
@@ -42,6 +43,9 @@ REPLACEMENTS = {
 
 class NotReplaced(InvalidInput):
     """The API server rejects the update from the deployed version of an object."""
+
+    complaint: str
+    """The problem without the name of the object."""
 
 
 def require_update(deployed: Found, new: Found, classes: Iterable[Found], release: Release) -> None:
@@ -72,13 +76,22 @@ def require_update(deployed: Found, new: Found, classes: Iterable[Found], releas
     error = admission.make_rejection_error(new, response, prefix)
     fields = [*_find_rejected(server, path, live, value, response)]
     if not fields or not _can_be_created(server, new, value):
-        raise NotReplaced(*error.args, source=error.source)
+        raise _make_error(error, new)
     if len(fields) > FIELDS_SHOWN:
         fields[FIELDS_SHOWN:] = [format_count(len(fields) - FIELDS_SHOWN, "other field")]
     replacement = REPLACEMENTS.get(new.kind.name, f"first delete the {new.kind.name}")
-    where, line, problem = error.args
     advice = f"The versions differ in {join_with_and(fields)}: keep what is deployed, or {replacement}"
-    raise NotReplaced(where, line, f"{problem.rstrip('.')}. {advice}", source=error.source)
+    raise _make_error(error, new, advice)
+
+
+def _make_error(rejection: InvalidInput, new: Found, advice: str = "") -> NotReplaced:
+    def add_advice(text: str) -> str:
+        return f"{text.rstrip('.')}. {advice}" if advice else text
+
+    where, line, problem = rejection.args
+    error = NotReplaced(where, line, add_advice(problem), source=rejection.source)
+    error.complaint = add_advice(state_problem(rejection, new.ref))
+    return error
 
 
 def has_annotation(value: Object, parts: dict[str, str]) -> bool:

@@ -214,7 +214,17 @@ class Invariant:
 
     def make_error(self, problem: str) -> InvalidInput:
         """Return an error that points to where the expression is written."""
-        return InvalidInput(self.file, self.line, f"{self.field or self.name}: {shortened(problem)}")
+        complaint = shortened(problem)
+        error = InvalidInvariant(self.file, self.line, f"{self.field or self.name}: {complaint}")
+        error.complaint = complaint
+        return error
+
+
+class InvalidInvariant(InvalidInput):
+    """An error in an invariant."""
+
+    complaint: str
+    """The problem without the name of the invariant."""
 
 
 def explain_failure(error: EvaluationError) -> str:

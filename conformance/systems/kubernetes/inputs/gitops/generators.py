@@ -193,7 +193,7 @@ def _fill(build: Build, template: Any, parameters: Json) -> Any:
     try:
         return fill_go(template, parameters, build.repository.limits)
     except InvalidInput as error:  # Argo CD has a few functions that Helm lacks.
-        raise build.make_unavailable(f"its template is not evaluated: {error.args[2].partition('; ')[0]}") from None
+        raise build.make_unavailable(f"its template is not evaluated: {error.gist}") from None
 
 
 def _parse(build: Build, text: str) -> Any:
