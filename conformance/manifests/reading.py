@@ -121,6 +121,8 @@ class Inputs:
     has_invented_nodes: bool = False
     cluster_assumption: str = ""
     """The one of `assumptions` that counts the invented nodes."""
+    label_assumptions: tuple[str, ...] = ()
+    """Those that tell the labels of the invented nodes."""
     node_size: str | None = None
     has_workloads: bool = True
     changed: Collection[Ref] = ()
@@ -248,8 +250,9 @@ def read_inputs(
     left_out += find_unmodelled(old_decoder)
     limits.check()
     sentences: list[str] = []
+    about_labels: list[str] = []
     if has_workloads and not has_nodes:
-        machines, sentences = generate_nodes(nodes, [*find_demanding(old, new)])
+        machines, sentences, about_labels = generate_nodes(nodes, [*find_demanding(old, new)])
         shared = [*machines, *shared]
         assumptions = [*sentences, *assumptions]
     objects = [
@@ -292,6 +295,7 @@ def read_inputs(
         },
         has_invented_nodes=not has_nodes,
         cluster_assumption=sentences[0] if sentences else "",
+        label_assumptions=tuple(about_labels),
         node_size=nodes.size,
         has_workloads=has_workloads,
         changed=changed,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, pluralize
 
 SIZES = {
     "masters": ("control-plane node", "control-plane nodes"),
@@ -106,7 +106,7 @@ def format_amounts(texts: Sequence[str], *, has_sizes: bool = True) -> Iterator[
     nouns = dict(BOUNDS)
     if len(tried) == 1:
         noun = FAULT_NOUNS[tried[0]]
-        nouns["faults"] = noun, format_count(2, noun).removeprefix("2 ")
+        nouns["faults"] = noun, pluralize(noun)
     elif tried:
         yield f"faults tried: {', '.join(FAULT_NOUNS[kind] for kind in tried)}"
     if "node" in tried:

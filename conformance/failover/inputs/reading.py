@@ -375,5 +375,5 @@ def copy_node(model: Json, host: Host) -> Json:
 
 def _restate_nodes(inputs: Inputs, given: Description) -> list[str]:
     """Return the assumptions, with one about all nodes in place of those about the generated one."""
-    others = [text for text in inputs.assumptions[1:] if "nodes have the labels" not in text]
+    others = [text for text in inputs.assumptions[1:] if text not in inputs.label_assumptions]
     return [f"each node has {given.node_size or 'capacity for all pods'}, and the labels that they select", *others]

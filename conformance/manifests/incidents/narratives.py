@@ -121,17 +121,17 @@ def _describe_action(write: Write) -> sentences.Clause | None:
         "healthy": ("find", "complete" if write.target.kind == "Job" else "healthy"),
         "bind": ("bind", f"to {write.node}"),
         "nominate": ("nominate", f"for {write.node}"),
-        "clear_nomination": ("clear the nomination of", ""),
         "preempt": ("preempt", f"{on_node} for {write.detail}"),
         "reject_pod": ("reject", f"{on_node} {remark}"),
         "evict": ("evict", f"from {write.node}"),
         "taint": ("taint", "as unreachable, and marks its pods as not ready"),
     }
+    if write.verb == "clear_nomination":
+        return sentences.Clause("clear", f"the nomination of {target}")
     if write.verb not in forms:
         return None
     verb, detail = forms[write.verb]
-    verb, _, particle = verb.partition(" ")
-    return sentences.Clause(verb, f"{particle} {target}".strip(), detail.strip())
+    return sentences.Clause(verb, target, detail.strip())
 
 
 def _describe_happenings(writes: Sequence[Write]) -> Iterator[str]:
@@ -233,7 +233,7 @@ def describe_ending(counterexample: Counterexample) -> Iterator[str]:
 def _index_pods(placement: Placement) -> dict[str, PodState]:
     pods = {}
     for pod in placement.pods:
-        name = sentences.format_object_name("Pod", pod.name, pod.workload.namespace).removeprefix("pod ")
+        name = sentences.qualify_name(pod.name, pod.workload.namespace)
         message = sentences.shorten_scheduler_message(pod.message)
         pods[name] = PodState(format_ref(pod.workload), pod.node, pod.phase, pod.revision, message)
     return pods

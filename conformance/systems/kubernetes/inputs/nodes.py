@@ -60,8 +60,8 @@ class _Demand(NamedTuple):
     replicas: int | None
 
 
-def generate_nodes(wanted: Nodes, objects: Sequence[Found]) -> tuple[list[Found], list[str]]:
-    """Return nodes for some objects, and the assumptions about them as sentences. Raises InvalidInput."""
+def generate_nodes(wanted: Nodes, objects: Sequence[Found]) -> tuple[list[Found], list[str], list[str]]:
+    """Return nodes for some objects, the assumptions about them, and those of these about labels. Raises InvalidInput."""
     demands = [*_list_demands(objects)]
     of_volumes = _find_selections([*_list_volume_requirements(objects)])
     host_keys = [*dict.fromkeys([HOSTNAME, *[key for selection in of_volumes for key in selection if _is_host(key)]])]
@@ -91,16 +91,18 @@ def generate_nodes(wanted: Nodes, objects: Sequence[Found]) -> tuple[list[Found]
     spare = "" if wanted.number else f" ({'each zone has a spare one' if zones > 1 else 'one node is spare'})"
     capacity = wanted.size or "capacity for all pods"
     assumptions = [f"the cluster has {format_count(count, 'node')} in {format_count(zones, 'zone')}{spare}, each with {capacity}"]
+    about_labels = []
     for number, pool in enumerate(pools):
         if labels := ", ".join(f"{key}={value}" for key, value in pool.items() if USUAL.get(key) != value and key not in ROLES):
             noun = "more nodes" if number > 0 else "nodes"
             assumptions.append(f"{count} {noun} have the labels {labels}")
+            about_labels.append(assumptions[-1])
         if roles := ", ".join(f"{key}={pool[key]}" for key in ROLES if key in pool):
             assumptions.append(f"the control plane has {format_count(min(count, CONTROL_PLANE_NODES), 'node')}, with {roles}")
     topology_keys = {key for demand in demands for key in _list_topology_keys(demand.pod)}
     if unknown := sorted(topology_keys - nodes[0].value["metadata"]["labels"].keys()):
         assumptions.append(f"no node has the topologyKey {join_with_and(unknown)}: if yours do, add them to the input")
-    return nodes, assumptions
+    return nodes, assumptions, about_labels
 
 
 def complete_node(node: Found) -> Found:

@@ -57,7 +57,9 @@ def draw_beliefs(
         if previous is not None and previous.is_given_up and previous.last.time < first.time:
             gap = f"at least {format_time_span(first.time - previous.last.time)} without a leader"
             what += f", after {gap}"
-            timeline.add(f"no holder of {lease}", Band(previous.last.time, first.time, "gap", gap, (first.log.path, first.line)))
+            timeline.add_vacancy(
+                f"no holder of {lease}", Band(previous.last.time, first.time, "gap", gap, (first.log.path, first.line))
+            )
         elif previous is not None and previous.last.time <= first.time and previous.name != name:
             what += ", whose log does not say when it gave the Lease up"
         if first.kind is Kind.ACQUIRES:
@@ -136,7 +138,7 @@ def draw_tenures(tenures: Sequence[Tenure], timeline: Timeline, place: Callable[
             what = f"{name} acquires Lease {lease} from {_strip_uuid(previous.holder)}, after {gap}"
             severity = Severity.FAILOVER
         weight = Weight.LEADER if severity is Severity.FAILOVER else Weight.HINT
-        timeline.add(lane, Band(previous.last.time, first.time, "gap", gap, place(previous.last.place)))
+        timeline.add_vacancy(lane, Band(previous.last.time, first.time, "gap", gap, place(previous.last.place)))
         timeline.add(name, mark._replace(weight=weight, what=what, severity=severity))
 
 

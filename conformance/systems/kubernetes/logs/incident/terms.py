@@ -193,7 +193,7 @@ def _draw_election(
     seconds = witness.entry.time - lost.time if lost else 0.0
     if lost is not None and seconds >= 0.005:
         gap = f"at least {format_time_span(seconds)} without a leader"
-        timeline.add("no Raft leader", Band(lost.time, witness.entry.time, "gap", gap, (lost.log.path, lost.line)))
+        timeline.add_vacancy("no Raft leader", Band(lost.time, witness.entry.time, "gap", gap, (lost.log.path, lost.line)))
         what += f", after {gap}"
     stall = ""
     if previous is not None and (stall := _describe_stall(cluster, previous, witness, index)):

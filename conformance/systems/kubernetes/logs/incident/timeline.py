@@ -103,6 +103,7 @@ class Timeline:
 
     def __init__(self) -> None:
         self._lanes: dict[str, list[Mark | Band]] = defaultdict(list)
+        self._vacancies: set[str] = set()
         self.failovers: dict[str, list[float]] = defaultdict(list)
         """The times of the changes of leader, by their subject."""
 
@@ -115,6 +116,11 @@ class Timeline:
             if isinstance(item, Mark) and item.severity is Severity.FAILOVER:
                 self.failovers[item.subject].append(item.time)
 
+    def add_vacancy(self, lane: str, band: Band) -> None:
+        """Add a period without a leader to a lane such as "no Raft leader". These lanes come last."""
+        self._vacancies.add(lane)
+        self.add(lane, band)
+
     def build_incident(self, files: Sequence[str] = ()) -> Incident:
         """Return the field `incident` of a result. `files` are its audit logs and watches."""
         lanes = []
@@ -123,8 +129,7 @@ class Timeline:
         chosen = _choose_marks(sorted(with_sentence))
         times = [item.time if isinstance(item, Mark) else item.end for items in self._lanes.values() for item in items]
         last = max(filter(isfinite, times), default=0.0)
-        # The lanes of gaps, such as "no Raft leader", come last.
-        for name, items in sorted(self._lanes.items(), key=lambda lane: (lane[0].startswith("no "), lane[0])):
+        for name, items in sorted(self._lanes.items(), key=lambda lane: (lane[0] in self._vacancies, lane[0])):
             lane_marks = sorted(item for item in items if isinstance(item, Mark))
             bands = sorted(item._replace(end=min(item.end, max(last, item.begin))) for item in items if isinstance(item, Band))
             kept = [mark for mark in lane_marks[:-MAX_PER_LANE] if mark in chosen] + lane_marks[-MAX_PER_LANE:]
