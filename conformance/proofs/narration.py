@@ -17,6 +17,7 @@ from msgspec import Meta, Struct, to_builtins
 from kubeproof.conformance.run.details.proof import ProofDetails, SpecificationState
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.run import SPECIFICATION, Event, Header, write_run
+from kubeproof.conformance.run.story import Remark, Story, number_steps
 from kubeproof.conformance.run.verdict import format_step_count
 from kubeproof.models.logic.counterexamples import Counterexample
 from kubeproof.models.logic.formulas import Variable, name_of
@@ -59,10 +60,15 @@ def summarize_lasso(theorem: Theorem, lasso: Lasso) -> str:
 
 
 def narrate_run(spec: Specification, run: Run) -> list[str]:
+    """Return the story of a run as lines with numbered steps."""
+    return number_steps(tell_run(spec, run))
+
+
+def tell_run(spec: Specification, run: Run) -> Story:
     """Describe the first state, each step with its changes, and the last state."""
-    lines = ["initially:", *_describe_state(spec, run.initial)]
-    lines += [f"{number}. {sentence}" for number, sentence in enumerate(_describe_steps(spec, run), start=1)]
-    return [*lines, "in the end:", *_describe_state(spec, run.states[-1])] if run.steps else lines
+    first = ["initially:", *_describe_state(spec, run.initial)]
+    last = ["in the end:", *_describe_state(spec, run.states[-1])] if run.steps else []
+    return [*map(Remark, first), *_describe_steps(spec, run), *map(Remark, last)]
 
 
 def narrate_induction(spec: Specification, found: Counterexample) -> list[str]:

@@ -22,6 +22,7 @@ from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.run import Event, RunReader
+from kubeproof.conformance.run.story import Remark, Story, join_remarks, number_steps
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.models.logic.deadline import limit_time
 from kubeproof.models.logic.evaluator import after, enabled, evaluate
@@ -54,12 +55,14 @@ def replay_specification(path: str, reader: RunReader[Event], file: str | None, 
     try:
         with limit_time(limits.check_time), import_specification(file) as imported:
             replay = _Replay(imported.spec, options, limits)
-            message, lines = replay.explain_violation(replay.take_steps(events))
+            message, story = replay.explain_violation(replay.take_steps(events))
     except TimeoutError:
         raise LimitReached("the solver has timed out", limit=None) from None
-    evidence = [Evidence(None, None, line) for line in lines]
+    evidence = [Evidence(None, None, line) for line in number_steps(story)]
     violation = PropertyViolation(options.property, message, [])
-    return ReplayDetails(events=len(events), steps=len(events) - 1, evidence=evidence, reproduced=violation)
+    return ReplayDetails(
+        events=len(events), steps=len(events) - 1, evidence=evidence, sentences=join_remarks(story), reproduced=violation
+    )
 
 
 class _Replay:
@@ -88,18 +91,18 @@ class _Replay:
             self._compare(event, state)
         return Run(initial, tuple(steps))
 
-    def explain_violation(self, run: Run) -> tuple[str, list[str]]:
+    def explain_violation(self, run: Run) -> tuple[str, Story]:
         """Return the message and the narration that `kubeproof prove` has for the run."""
         spec = self._spec
         name = self._options.property
         stem = self._options.stem
         if name in spec.properties and (violation := find_violation(spec, run, spec.properties[name])):
-            return narration.summarize(violation), narration.narrate_run(spec, run)
+            return narration.summarize(violation), narration.tell_run(spec, run)
         if name in spec.theorems and stem is not None and stem <= len(run.steps):
             theorem = spec.theorems[name]
             lasso = Lasso(run, stem, self._read_values(theorem.variables, self._options.values))
             if is_counterexample(spec, theorem, lasso, self._options.sizes, LOOP_S):
-                return narration.summarize_lasso(theorem, lasso), describe_lasso(spec, theorem, lasso)
+                return narration.summarize_lasso(theorem, lasso), [*map(Remark, describe_lasso(spec, theorem, lasso))]
         raise ReplayMismatch(self._line, "property", f"a violation of {name} after this step", "none")
 
     def _take_step(self, event: Event, state: Structure) -> Step:

@@ -49,6 +49,7 @@ def check_counterexample(path: str, header: Header, limits: Limits, model: str |
 
     account = Account(gaps=[*result.gaps])
     details.evidence = replayed.evidence
+    details.sentences = replayed.sentences
     if violation := replayed.reproduced:
         account.findings.append(Finding(violation.property, violation.message))
         details.violations = [structs.replace(violation, evidence=replayed.evidence or [], advice=violation.advice or ADVICE)]

@@ -52,6 +52,7 @@ from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.story import join_remarks, number_steps
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, format_step_count
 from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
@@ -387,7 +388,9 @@ def _report_hazards(name: str, scenario: Scenario, exploration: Search, limits: 
 
 def _attach_run(hazard: ExploredHazard, name: str, scenario: Scenario, model: Model, way: Way, path: Path) -> None:
     """Mark a hazard as reached by these steps, whose Run is at `path`."""
-    hazard.steps = recorded.describe_steps(model, way)
+    story = recorded.describe_steps(model, way)
+    hazard.steps = number_steps(story)
+    hazard.sentences = join_remarks(story)
     hazard.summary = _summarize_path(model, way)
     hazard.run = str(path)
     hazard.replay = _format_replay_command(name, scenario, path)
@@ -618,10 +621,11 @@ def save_counterexample(name: str, scenario: Scenario, model: Model, violation: 
         assert checked.verdict is expected, (
             f"the trace checker says {checked.verdict} of the counterexample {path}: {checked.message}"
         )
-    steps = recorded.describe_steps(model, way)
+    story = recorded.describe_steps(model, way)
+    steps = number_steps(story)
     prevention = model.preventions.get(violation.property)
     summary = _summarize_path(model, violation.way)
-    explored = ExploredViolation(violation.property, violation.sentence, steps, summary, prevention)
+    explored = ExploredViolation(violation.property, violation.sentence, steps, summary, prevention, join_remarks(story))
     return ExplorationDetails(
         steps=len(violation.way),
         loop=len(violation.loop) or UNSET,
@@ -632,6 +636,7 @@ def save_counterexample(name: str, scenario: Scenario, model: Model, violation: 
         at=_locate_last_step(model, violation.way) or UNSET,
         prevention=prevention or UNSET,
         violation=UNSET if violation.property == NOT_REFINED else explored,
+        sentences=explored.sentences if violation.property == NOT_REFINED else UNSET,
     )
 
 

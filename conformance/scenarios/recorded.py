@@ -22,6 +22,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.run import Event, Header, LineSink, write_run
+from kubeproof.conformance.run.story import Remark, Story
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.own_model import OwnModel, is_own
 from kubeproof.conformance.scenarios.own_system import CheckedSystem
@@ -186,14 +187,14 @@ def _make_event(model: Model, action: Action, state: GlobalState) -> Event:
     )
 
 
-def describe_steps(model: Model, way: Way, *, marks_loop: bool = True) -> list[str]:
-    """Describe each step for people, numbered, with the changed states. A line may mark where a final loop begins."""
+def describe_steps(model: Model, way: Way, *, marks_loop: bool = True) -> Story:
+    """Describe each step for people, with the changed states. A remark may mark where a final loop begins."""
     states = [make_initial_state(model), *(state for _, state in way)]
     texts = [step.sentence for step in narrate_path(model, way)]
     texts = texts or [describe_action(model, action, before, after) for (action, after), before in zip(way, states, strict=False)]
-    lines = [f"{number}. {text}" for number, text in enumerate(texts, 1)]
+    lines: list[str | Remark] = [*texts]
     if marks_loop and states.index(states[-1]) < len(way):
-        lines.insert(states.index(states[-1]), LOOP)
+        lines.insert(states.index(states[-1]), Remark(LOOP))
     return lines
 
 

@@ -113,6 +113,7 @@ def check_bug_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
         refused_by=refused_by,
         violation=on.message,
         story=[step.what for step in with_bug.evidence or ()],
+        sentences=(with_bug.violation or with_bug).sentences,
         replay=with_bug.replay or None,
         effect=(scenario.bug and scenario.bug.effect) or UNSET,
         description=" ".join(load_known_bugs()[name].sentence for name in scenario.bugs if name in load_known_bugs()) or UNSET,

@@ -13,7 +13,6 @@ from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, mak
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter, count_passed
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.report.steps import strip_numbers
 from kubeproof.conformance.run.details.evidence import Evidence, Place
 from kubeproof.conformance.run.details.exploration import BugDetails
 from kubeproof.conformance.run.verdict import Verdict, format_step_count
@@ -73,7 +72,7 @@ class BugPresenter(Presenter[BugDetails]):
             ids=(result.property,) if result.property else (),
             places=() if is_found else (Place("", self.counterexample or result.subject, None),),
             why=(self._explain(),),
-            all_steps=strip_numbers(self.details.story),
+            all_steps=tuple(self.details.sentences or self.details.story),
             fixes=() if is_found else make_fixes(AFTER_FAILURE),
             replay=self.replay or "",
         )

@@ -12,7 +12,6 @@ from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import list_steps, make_fixes
 from kubeproof.conformance.report.screen import PLACES_MAX
-from kubeproof.conformance.report.steps import strip_numbers
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Place, PropertyViolation
 from kubeproof.conformance.run.details.manifests import ManifestViolation
@@ -34,7 +33,7 @@ def describe_finding(heading: Heading, violation: PropertyViolation, result: Res
     cited = [item for item in violation.evidence if item.file]
     steps = list_steps(item for item in violation.evidence if not item.file)
     if details.format == "run" and not any(item.line for item in cited):  # These are the steps of a counterexample.
-        steps = strip_numbers(item.what for item in violation.evidence)
+        steps = tuple(details.sentences or [item.what for item in violation.evidence])
         cited = []
     elif details.rules:  # The checkers of Raft cite their lines in the order of the trace.
         cited = [*cited[-1:], *cited[:-1]]

@@ -10,7 +10,7 @@ from kubeproof.conformance.commands.explore.failover_claims import CAUSES, HARMS
 from kubeproof.conformance.report.diagnosis import Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.report.steps import merge_repeated_steps, strip_numbers
+from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.exploration import ExploredHazard
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
@@ -63,7 +63,7 @@ def describe_cause(group: Sequence[Reached], heading: Heading) -> Problem:
     """Return the problem of hazards that have the same faults. It has the steps to the last one."""
     main = group[-1]
     hazard = main.hazard
-    steps = strip_numbers(hazard.steps or ())
+    steps = tuple(hazard.sentences or ())
     key_steps = hazard.summary.key_steps if hazard.summary and main.has_words else ()
     sentence = hazard.sentence.removesuffix(".")
     why = []

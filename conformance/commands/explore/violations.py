@@ -15,7 +15,7 @@ from kubeproof.conformance.report.diagnosis import Problem
 from kubeproof.conformance.report.fields import get_evidence
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.report.steps import merge_repeated_steps, strip_numbers
+from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation
 from kubeproof.conformance.run.properties import list_violated
@@ -43,7 +43,12 @@ def _describe_violation(result: Result, details: ExplorationDetails, violation: 
     places = _locate(result, details, id_)
     if violation.prevention:
         hazard = ExploredHazard(
-            id_, violation.sentence, violation.steps, prevention=violation.prevention, summary=violation.summary
+            id_,
+            violation.sentence,
+            violation.steps,
+            prevention=violation.prevention,
+            summary=violation.summary,
+            sentences=violation.sentences,
         )
         return describe_cause([Reached(hazard, places, is_built_in(details))], Heading.FAILING_HAZARD)
     claim = violation.sentence.removesuffix(".")
@@ -58,7 +63,7 @@ def _describe_violation(result: Result, details: ExplorationDetails, violation: 
         why.append(violation.summary.conflict)
     if id_ == result.property:
         why += _explain_run(details)
-    steps = strip_numbers(violation.steps)
+    steps = tuple(violation.sentences or ())
     return Problem(
         Heading.VIOLATED,
         sentence,
@@ -103,7 +108,7 @@ def _describe_message(result: Result, details: ExplorationDetails) -> Problem:
         ids=(id_,) if id_ else (),
         places=_locate(result, details, id_),
         why=tuple(why),
-        steps=strip_numbers(evidence) if has_path else (),
+        steps=tuple(details.sentences or ()) if has_path else (),
         fixes=make_fixes(choose_next_step(result, id_)),
         replay=(details.replay or "") if has_path else "",
     )

@@ -14,7 +14,6 @@ from kubeproof.conformance.report.fields import get_evidence, get_line
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.report.steps import strip_numbers
 from kubeproof.conformance.run.details.evidence import Evidence, Place, PropertyViolation
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.difference import WHOLE_EVENT
@@ -73,7 +72,8 @@ class ReplayPresenter(Presenter[ReplayDetails]):
 
     def describe_violations(self) -> Iterator[Problem]:
         for problem in super().describe_violations():
-            yield structs.replace(problem, places=problem.places or self._locate(), steps=strip_numbers(problem.steps))
+            steps = tuple(self.details.sentences or problem.steps)
+            yield structs.replace(problem, places=problem.places or self._locate(), steps=steps)
 
     def _describe_difference(self) -> Problem:
         details = self.details
@@ -87,21 +87,23 @@ class ReplayPresenter(Presenter[ReplayDetails]):
             why = f"the file expects {details.expected}, but the replay gives {details.seen}"
             fix = AFTER_MISMATCH
         ids = (self.result.property,) if self.result.property else ()
-        steps = strip_numbers(item.what for item in get_evidence(self.result))
+        steps = self._list_sentences()
         return Problem(Heading.DIFFERS, sentence, ids, self._locate(), (why,), all_steps=steps, fixes=make_fixes(fix))
 
     def _describe_recurrence(self, found: PropertyViolation) -> Problem:
         noun = "hazard" if is_hazard(self.result, found.property) else "violation"
-        evidence = found.evidence or get_evidence(self.result)
         return Problem(
             Heading.REPRODUCED,
             f"the saved run was repeated, and its {noun} occurs again",
             ids=(found.property,),
             places=self._locate(),
             why=tuple(filter(None, ((self.result.message or found.message).removesuffix("."), found.cause or ""))),
-            all_steps=strip_numbers(item.what for item in evidence),
+            all_steps=self._list_sentences(),
             fixes=make_fixes(found.advice or ""),
         )
+
+    def _list_sentences(self) -> tuple[str, ...]:
+        return tuple(self.details.sentences or [item.what for item in get_evidence(self.result)])
 
     def _locate(self) -> tuple[Place, ...]:
         return (Place("", self.result.subject, get_line(self.result)),)

@@ -15,7 +15,6 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import list_amounts, point_to_help
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.report.steps import strip_numbers
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.properties import list_checked
@@ -140,7 +139,7 @@ class SimulationPresenter(Presenter[SimulationDetails]):
                 if self.run
                 else problem.places,
                 why=tuple(why),
-                steps=strip_numbers(step for step in steps if step != sentence),
+                steps=tuple(step for step in steps if step != sentence),
             )
 
     def list_passed(self) -> Iterator[str]:

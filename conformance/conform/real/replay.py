@@ -27,6 +27,7 @@ from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
+from kubeproof.conformance.run.story import number_steps
 from kubeproof.conformance.run.verdict import Result, shortened
 from kubeproof.conformance.scenarios.replay import REPLAY
 
@@ -101,7 +102,8 @@ class RealCluster:
 
 def _note_steps(path: str, sentences: Sequence[str], details: ReplayDetails) -> None:
     details.steps = len(sentences)
-    details.evidence = [Evidence(path, None, f"{number}. {sentence}") for number, sentence in enumerate(sentences, 1)]
+    details.evidence = [Evidence(path, None, line) for line in number_steps(sentences)]
+    details.sentences = [*sentences]
 
 
 def _find_violation(counterexample: Counterexample, observed: Observation) -> str | None:

@@ -201,6 +201,8 @@ class CheckDetails(RejectionDetails):
     """The number of events that were checked."""
     assumptions: int | UnsetType = UNSET
     """The number of facts that the trace leaves open, and that the checker has assumed."""
+    sentences: list[str] | UnsetType = UNSET
+    """The steps of a counterexample, without their numbers."""
     recordings: int | UnsetType = UNSET
     """In `verify`, the number of shipped traces that this result sums up."""
     recorded_files: list[str] | UnsetType = UNSET

@@ -71,6 +71,8 @@ class ExploredViolation(Struct):
     """What explains them."""
     prevention: str | None
     """What prevents a hazard; null for a property."""
+    sentences: list[str] | UnsetType = UNSET
+    """The steps without their numbers."""
 
 
 class ExploredHazard(Struct):
@@ -96,6 +98,8 @@ class ExploredHazard(Struct):
     """What prevents it; null if that is not known."""
     summary: PathSummary | UnsetType = UNSET
     """What explains its steps."""
+    sentences: list[str] | UnsetType = UNSET
+    """Its steps without their numbers."""
 
 
 class ExploredScenario(Struct):
@@ -196,6 +200,8 @@ class ExplorationDetails(EvidenceDetails):
     """What prevents the violation, if it is a forbidden hazard."""
     violation: ExploredViolation | UnsetType = UNSET
     """The violated property with its path."""
+    sentences: list[str] | UnsetType = UNSET
+    """The steps of a counterexample without their numbers, unless `violation` has them."""
     invariants: dict[str, Place] | UnsetType = UNSET
     """With files, where the user's invariants are written."""
     walks: int | UnsetType = UNSET
@@ -287,6 +293,8 @@ class BugDetails(Details):
     """The command that replays them."""
     effect: str | UnsetType = UNSET
     """What happens at their end."""
+    sentences: list[str] | UnsetType = UNSET
+    """The steps without their numbers."""
     description: str | UnsetType = UNSET
     """What the injected bug does wrong."""
     release: str | UnsetType = UNSET

@@ -19,6 +19,8 @@ class ReplayDetails(EvidenceDetails):
     """The number of events that were reproduced."""
     steps: int | UnsetType | None = UNSET
     """The length of the counterexample; null for any other Run."""
+    sentences: list[str] | UnsetType = UNSET
+    """The steps of a counterexample, without their numbers."""
     reproduced: PropertyViolation | UnsetType = UNSET
     """For a Run of `explore`, `simulate` or `prove`, the violation that has occurred again."""
     violations: list[ManifestViolation] | UnsetType = UNSET

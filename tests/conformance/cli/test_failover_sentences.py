@@ -7,8 +7,9 @@ from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.explore.failover_bounds import FAULT_NOUNS, format_amounts, format_untried, summarize_bounds
 from kubeproof.conformance.commands.explore.failover_claims import CAUSES, GUARANTEES, HARMS, state_guarantees
 from kubeproof.conformance.failover.search.result import ALL_HAZARDS
-from kubeproof.conformance.report.steps import merge_repeated_steps, strip_numbers
+from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
+from kubeproof.conformance.run.story import Remark, join_remarks, number_steps
 from kubeproof.conformance.systems.coordinated.properties import LEADER_RETURNS, ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, properties
 
@@ -63,7 +64,9 @@ def test_a_guarantee_names_the_hazard_that_limits_it(reached, opening):
 
 
 def test_repeated_steps_are_one_line_and_a_loop_keeps_its_start():
-    steps = strip_numbers(["1. a", "2. b", "3. b", "4. b", "again:", "5. b", "6. c", "7. c"])
+    story = ["a", "b", "b", "b", Remark("again:"), "b", "c", "c"]
+    assert number_steps(story) == ["1. a", "2. b", "3. b", "4. b", "again:", "5. b", "6. c", "7. c"]
+    steps = join_remarks(story)
     assert merge_repeated_steps(steps) == ("a", "b (3 times)", "again: b", "c", "c")
 
 

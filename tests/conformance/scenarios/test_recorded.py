@@ -13,6 +13,7 @@ from kubeproof.conformance.explore.plain import GlobalState, generate_successors
 from kubeproof.conformance.explore.system import Action, Event, Local, Message, Model, Step
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Header
+from kubeproof.conformance.run.story import number_steps
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
@@ -67,7 +68,7 @@ class Lamp:
 
 def test_a_way_that_goes_round_says_from_where() -> None:
     model = Model(Lamp(), ("lamp",))
-    assert recorded.describe_steps(model, random_way(model, 1, steps=3)) == [
+    assert number_steps(recorded.describe_steps(model, random_way(model, 1, steps=3))) == [
         "1. lamp: switch -> on",
         "From here on the same again and again:",
         "2. lamp: switch -> off",

@@ -11,6 +11,7 @@ from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Event, Model, Network, Step
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.story import number_steps
 from kubeproof.conformance.scenarios.recorded import describe_steps
 from kubeproof.conformance.systems.examples import register, two_phase_commit
 from tests.timing import expire_after
@@ -76,7 +77,7 @@ def test_two_servers_lose_a_write() -> None:
         ("receive", "server 1"),
         ("receive", "client 0"),
     ]
-    assert describe_steps(model, steps)[3] == "4. server 1 answers the read of client 0 with nothing"
+    assert number_steps(describe_steps(model, steps))[3] == "4. server 1 answers the read of client 0 with nothing"
 
 
 def test_with_lost_requests_clients_wait_for_ever() -> None:

@@ -24,6 +24,7 @@ from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.interactive.documented import list_hazards
 from kubeproof.conformance.interactive.stepper import Stepper
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.story import number_steps
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.recorded import describe_steps
@@ -219,7 +220,7 @@ def test_a_step_names_the_removal_that_follows_it() -> None:
         way.append(next(each for each in generate_successors(made, state) if each[0].name == name))
         state = way[-1][1]
     removal = "; then the kubelet on node-0 stops the containers of pod web-1"
-    assert describe_steps(made, way)[-1].startswith(f"4. a user deletes pod web-1{removal}")
+    assert number_steps(describe_steps(made, way))[-1].startswith(f"4. a user deletes pod web-1{removal}")
 
 
 @pytest.mark.parametrize(
