@@ -6,34 +6,47 @@ A violation gets the conflicting operations with their lines in the file. A hist
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
+from typing import NamedTuple
 
 from kubeproof.conformance.histories.contradictable import is_contradictable
 from kubeproof.conformance.histories.explain import Explanation, describe_operation
 from kubeproof.conformance.histories.history import NEVER, History, Operation
 from kubeproof.conformance.histories.judge import LINEARIZABLE, judge
-from kubeproof.conformance.histories.model import Model
+from kubeproof.conformance.histories.model import Model, format_edn
+from kubeproof.conformance.histories.origins import find_unwritten, find_writer
 from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation
+from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation, WrongResponse
 from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import shortened
 
+ASK_FOR_LINEARIZABLE = "make the clients ask for linearizable reads, as others may be stale"
+LOG_AS_INFO = "log :info in place of :fail if the outcome is unknown, as after a timeout"
+LOG_ALL_WRITES = "start with an empty store, and log the writes of all clients"
+CORRECT_LOGGING = "correct the clients, if they have logged a request or a response wrongly"
+REPORT = "report this to the makers of the store"
 
-def check_history_file(path: str, model: Model, history: History, limits: Limits) -> CheckedTrace:
-    """Check the history that was read from `path`."""
+
+class HistoryFile(NamedTuple):
+    """What a file has besides its history. Only a violation needs that, so it is computed on demand."""
+
+    path: str
+    find_completion: Callable[[Operation], int | None]
+    """Returns the line of an operation's response or failure."""
+    list_failed: Callable[[], History]
+    """Returns the operations that the history omits because they have failed."""
+
+
+def check_history_file(file: HistoryFile, model: Model, history: History, limits: Limits) -> CheckedTrace:
+    """Check the history that was read from a file."""
     found = judge(model, history, limits)
     account = found.make_account()
     details = CheckDetails(contents=describe_operations(len(history), {operation.process for operation in history}))
     if explanation := found.explanation:
-        reason = shortened(explanation.format_reason(model))
-        account.findings[0] = account.findings[0]._replace(
-            message=reason,
-            evidence=_collect_evidence(path, model, explanation),
-            sentence=explanation.state_news(model),
-            cause=shortened(explanation.state_cause(model)),
-        )
+        account.findings[0], details.wrong_response = _explain_finding(account.findings[0], file, model, history, explanation)
         details.legal_prefix = [describe_operation(model, operation) for operation in explanation.prefix]
         details.core = [_report_operation(model, operation) for operation in explanation.core]
     elif account.checked and not is_contradictable(model, found.orders):
@@ -56,9 +69,45 @@ def _report_operation(model: Model, operation: Operation) -> ClientOperation:
     return ClientOperation(str(process), text, call, None if end == NEVER else end, line)
 
 
-def _collect_evidence(path: str, model: Model, explanation: Explanation) -> list[Evidence]:
+def _explain_finding(
+    finding: AnyFinding, file: HistoryFile, model: Model, history: History, explanation: Explanation
+) -> tuple[AnyFinding, WrongResponse]:
+    """Return the finding with its texts, and the responses that show it."""
+
+    def cite(operation: Operation) -> Evidence:
+        return Evidence(file.path, file.find_completion(operation), shortened(describe_operation(model, operation)))
+
+    stuck = explanation.stuck
+    conflict = _list_conflict(explanation)
+    finding = finding._replace(
+        message=shortened(explanation.format_reason(model)),
+        evidence=[Evidence(file.path, each.line, shortened(describe_operation(model, each))) for each in conflict],
+    )
+    item = find_unwritten(model, history, stuck)
+    if item is None:
+        advice = [CORRECT_LOGGING, REPORT]
+        if any(model.is_read(each.request, each.answer) for each in conflict):
+            advice.insert(0, ASK_FOR_LINEARIZABLE)
+        finding = finding._replace(sentence=explanation.state_news(model), cause=shortened(explanation.state_cause(model)))
+        return finding, WrongResponse([*map(cite, conflict)], advice)
+
+    of_key = "" if item.key is None else f" from key {format_edn(item.key)}"
+    reads = f"process {stuck.process} reads {shortened(format_edn(item.value))}{of_key}"
+    writer = find_writer(model, file.list_failed(), item, stuck)
+    if writer is None:
+        finding = finding._replace(sentence=f"{reads}, which no operation has written there")
+        return finding, WrongResponse([cite(stuck)], [LOG_ALL_WRITES, CORRECT_LOGGING, REPORT])
+    finding = finding._replace(
+        sentence=f"{reads}, which only a failed operation has written",
+        cause=":fail means that an operation has had no effect, so this is an aborted read (G1a)",
+    )
+    failure = Evidence(file.path, file.find_completion(writer), f"the write by process {writer.process} is logged as failed")
+    return finding, WrongResponse([cite(stuck), failure], [LOG_AS_INFO, f"{REPORT}, if it has rejected that write"])
+
+
+def _list_conflict(explanation: Explanation) -> list[Operation]:
     """List the operation that cannot be linearized, and then those that exclude it, in the order of the file."""
     others = sorted((op for op in explanation.core if op != explanation.stuck), key=lambda op: op.call)
     if explanation.last_update:
         others.append(explanation.last_update)
-    return [Evidence(path, op.line, shortened(describe_operation(model, op))) for op in (explanation.stuck, *others)]
+    return [explanation.stuck, *others]

@@ -15,14 +15,12 @@ FOR_OWN_SERVER = "this trace is of kubeproof's own API server: unless the file w
 FOR_COMPONENTS = "look for the bug in the component that has made this write"
 FOR_RAFT = "correct the Raft library or its storage, unless lines are lost or reordered"
 FOR_STORES = "report this to the makers of the store, unless the clients have logged a request or a response wrongly"
-FOR_HISTORIES = f"check that the clients ask for linearizable reads, as others may be stale; if they do, {FOR_STORES}"
 FOR_ANSWERS = (
     "the recording differs from what kubeproof expects of Kubernetes: make sure that the program is of this release, and report "
     "it to its makers"
 )
 BY_FORMAT = {
     **dict.fromkeys(("etcd-raft", "raft-facts"), FOR_RAFT),
-    **dict.fromkeys(("porcupine-etcd", "porcupine-kv", "jepsen-edn", "jepsen-json", "jepsen-store"), FOR_HISTORIES),
     "etcd-report": FOR_STORES,
     "etcdctl": "take a second sample; if that confirms it, back up each member before you replace one",
     "etcd-answers": "the store responds differently from etcd: report this to its makers",

@@ -32,7 +32,11 @@ def describe_finding(heading: Heading, violation: PropertyViolation, result: Res
     sentence = violation.sentence or violation.message
     cited = [item for item in violation.evidence if item.file]
     steps = list_steps(item for item in violation.evidence if not item.file)
-    if details.format == "run" and not any(item.line for item in cited):  # These are the steps of a counterexample.
+    advice = [violation.advice or ""]
+    if details.wrong_response:
+        cited = details.wrong_response.evidence
+        advice = details.wrong_response.advice
+    elif details.format == "run" and not any(item.line for item in cited):  # These are the steps of a counterexample.
         steps = tuple(details.sentences or [item.what for item in violation.evidence])
         cited = []
     elif details.rules:  # The checkers of Raft cite their lines in the order of the trace.
@@ -53,7 +57,7 @@ def describe_finding(heading: Heading, violation: PropertyViolation, result: Res
         places=tuple(places) or (Place("", result.subject, details.line or None),),
         why=(violation.cause,) if violation.cause else (),
         steps=steps,
-        fixes=make_fixes(violation.advice or ""),
+        fixes=make_fixes(*advice),
     )
 
 

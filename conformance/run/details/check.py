@@ -10,6 +10,15 @@ from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolati
 from kubeproof.conformance.run.details.proof import SpecificationState
 
 
+class WrongResponse(Struct):
+    """Where a client history is wrong, and what to do about it."""
+
+    evidence: list[Evidence]
+    """The lines of the wrong response and of those that contradict it."""
+    advice: list[str]
+    """Alternatives, the most likely first."""
+
+
 class ClientOperation(Struct):
     """An operation in a client history. Only the order of the times matters."""
 
@@ -113,6 +122,8 @@ class Incident(Struct):
     """The audit logs and watches, from which a report reads the cited writes."""
     summary: list[str] = []
     """In a report, three sentences: what happened, to what, and the cause that the logs state."""
+    limit: str | UnsetType = UNSET
+    """The limit that has kept a report from reading the cited writes and the failed requests."""
 
 
 class WriteCounts(Struct):
@@ -223,6 +234,10 @@ class CheckDetails(RejectionDetails):
     """The parts of the message that say what follows a specification."""
     remarks: list[str] | UnsetType = UNSET
     """The parts of the message that say what was assumed or not checked, apart from the reasons for `unknown`."""
+    wrong_response: WrongResponse | UnsetType = UNSET
+    """In a history of Jepsen or porcupine, the completions of the violation. `line` and `evidence` have the invocations."""
+    partly_screened: list[str] | UnsetType = UNSET
+    """The long inputs of which only the start was searched for misspelt keys."""
     skipped_files: list[str] | UnsetType = UNSET
     """The files, subfolders and sections of a bundle in which nothing was recognised."""
     core: list[ClientOperation] | UnsetType = UNSET

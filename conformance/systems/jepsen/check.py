@@ -7,9 +7,10 @@ operations (entries.py), and runs the checker of conformance/histories.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import partial
 from pathlib import Path
 
-from kubeproof.conformance.histories.judged import check_history_file
+from kubeproof.conformance.histories.judged import HistoryFile, check_history_file
 from kubeproof.conformance.histories.known import MODELS
 from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -18,7 +19,15 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.unread import get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.jepsen.entries import Entry, choose_model, decode_text, pair_operations, read_edn_entries
+from kubeproof.conformance.systems.jepsen.entries import (
+    Entry,
+    choose_model,
+    decode_text,
+    find_completion,
+    list_failed,
+    pair_operations,
+    read_edn_entries,
+)
 from kubeproof.conformance.systems.jepsen.json_entries import read_json_entries
 from kubeproof.conformance.systems.jepsen.store import find_histories
 from kubeproof.conformance.systems.jepsen.versions import extract_versions, is_versioned
@@ -33,9 +42,8 @@ def check_entries(path: str, entries: Iterable[Entry], model: Model | None, limi
         model = MODELS["versioned-register"]
     has_versions = model is MODELS["versioned-register"]
     is_custom = model is not None and model not in MODELS.values()
-    history = pair_operations(
-        path, extract_versions(path, all_entries) if has_versions else all_entries, is_custom=is_custom, has_versions=has_versions
-    )
+    unpacked = extract_versions(path, all_entries) if has_versions else all_entries
+    history = pair_operations(path, unpacked, is_custom=is_custom, has_versions=has_versions)
     if not history:
         raise InvalidInput(path, None, "expected an operation of a client that did not fail (:fail), found none")
     if model is None:
@@ -46,7 +54,9 @@ def check_entries(path: str, entries: Iterable[Entry], model: Model | None, limi
                 raise InvalidInput(
                     path, operation.line, f"expected an operation of the model, got {all_entries[int(operation.call)]}"
                 )
-    result = check_history_file(path, model, history, limits)
+    failed = partial(list_failed, path, unpacked, history, has_versions=has_versions)
+    file = HistoryFile(path, partial(find_completion, all_entries), failed)
+    result = check_history_file(file, model, history, limits)
     result.account.gaps += get_unread_keys().list_gaps("value")
     if model is not MODELS["transactions"] or result.account.outside:
         return result

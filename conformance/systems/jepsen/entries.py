@@ -160,6 +160,23 @@ def pair_operations(
     return operations + [_make_operation(path, invocation, is_keyed, called) for invocation, called in pending.values()]
 
 
+def list_failed(path: str, entries: Sequence[Entry], history: History, *, has_versions: bool) -> History:
+    """Return the operations that the history of these entries omits, as if their outcomes were unknown."""
+    undecided = [entry._replace(type="info") if entry.type == "fail" else entry for entry in entries]
+    try:
+        operations = pair_operations(path, undecided, has_versions=has_versions)
+    except InvalidInput:  # The form of a failed request must not change the verdict.
+        return []
+    kept = {operation.call for operation in history}
+    return [operation for operation in operations if operation.call not in kept]
+
+
+def find_completion(entries: Sequence[Entry], operation: Operation) -> int | None:
+    """Return the line that completes an operation, which is the next one of its process."""
+    later = entries[int(operation.call) + 1 :]
+    return next((entry.line for entry in later if entry.process == operation.process), None)
+
+
 def _make_value_exact(entry: Entry) -> Entry:
     """Return the entry with a value that is compared as in EDN. The functions within a transaction stay names."""
     if entry.function == "txn" and isinstance(entry.value, tuple):

@@ -116,8 +116,8 @@ def test_a_stale_read_without_a_small_conflict_is_told_with_the_last_update(tmp_
     (tmp_path / "history.json").write_text("\n".join(map(json.dumps, entries)))
     text = kubeproof.check(tmp_path / "history.json").text
     assert "the last update that had returned before it began is write(2) by process 0" in text
-    assert "history.json:3: write(2) by process 0" in text
-    assert "check that the clients ask for linearizable reads" in text
+    assert "history.json:4: write(2) by process 0" in text
+    assert "make the clients ask for linearizable reads" in text
 
 
 def explain_in_sequence(model, *steps):
