@@ -13,7 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, TERMINAL, Lease, Node, Object, Pod
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.rules.ledger import Ledger
+from kubeproof.conformance.systems.kubernetes.logs.rules.ledger import Claim, Ledger
 from kubeproof.conformance.systems.kubernetes.logs.rules.rivals import Placement, cite_rival
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, format_amount, parse_amounts, take_maxima
@@ -118,7 +118,7 @@ class Capacity(Rule):
                 version.life,
                 f"pod {version.life.name} overcommits {node}: "
                 f"its pods request {format_amount(total)} {resource} of {format_amount(limits[resource])}",
-                *ledger.cite_users(resource, lambda claim: f"{claim.version.life.name} is on {node}"),
+                *ledger.cite_users(resource, partial(_describe_claim, node, resource)),
                 is_proven=lambda: proven() > limits[resource],  # noqa: B023 - the loop ends here
                 lacks="recorded watch of pods",
                 cite_hazard=partial(self._cite_rivals, own, others, total - limits[resource]),
@@ -155,6 +155,13 @@ class Capacity(Rule):
             ),
             lacks="recorded watch of nodes",
         )
+
+
+def _describe_claim(node: str, resource: str, claim: Claim) -> str:
+    placement = f"{claim.version.life.name} is on {node}"
+    if resource == "pods":
+        return placement
+    return f"{placement} and requests {format_amount(claim.amounts[resource])} {resource}"
 
 
 def _sum_requests(pod: Pod) -> Amounts:
