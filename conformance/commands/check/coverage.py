@@ -88,6 +88,8 @@ def state_gap(gap: Gap, result: Result) -> str:
     if gap.kind is not GapKind.STOPPED or line is None:
         return gap.reason
     total = count_lines(result.subject)
+    if line == total:
+        return "stopped at this violation, so other properties are not checked"
     position = f"{line} of {total}" if total else f"{line}"
     return f"stopped at line {position}, so other properties are not checked"
 
