@@ -277,6 +277,8 @@ def check_input(
     unread = UnreadKeys()
     with unread.collect():
         result = _reach_verdict(subject, format_, detect, limits, all_violations=all_violations)
+    if unread.partly_screened:
+        result = replace(result, details=result.details | CheckDetails(partly_screened=sorted(unread.partly_screened)))
     if warnings := unread.list_warnings():
         warnings += result.get_details(CheckDetails).warnings or ()
         return replace(result, details=result.details | CheckDetails(warnings=warnings))

@@ -83,6 +83,8 @@ class UnreadKeys:
         self._keys: dict[tuple[str, str], UnreadKey] = {}
         self._dismissed: set[str] = set()
         self._omissions: dict[str, Evidence] = {}
+        self.partly_screened: set[str] = set()
+        """The inputs of which only the start was searched."""
 
     def note(self, file: str, line: int | None, record: Mapping[Any, Any], shape: Shape) -> None:
         """Note the unknown keys of a record. Records within it need calls of their own."""

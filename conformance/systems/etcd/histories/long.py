@@ -81,6 +81,7 @@ def check_long_report(folder: Path, limits: Limits, least: int = LEAST_BYTES) ->
     excerpt = build_excerpt(found, [str(path) for paths in files for path in paths], unique, limits)
     if excerpt is None:
         return None
+    get_unread_keys().partly_screened.add(str(folder))
     return check_guarantees(*excerpt, coverage, limits)._replace(events=counts.operations + counts.stale_reads + counts.responses)
 
 

@@ -72,6 +72,8 @@ class Screen:
                 continue
             if any(sign in line for sign in _OF_SERVERS):
                 self._left -= len(line)
+                if self._left <= 0 and self._reader is AuditReader:
+                    get_unread_keys().partly_screened.add(self._locate(place)[0])
             with suppress(*DECODING_ERRORS):  # The reader reports such a line.
                 value = msgspec.json.decode(line)
                 note_slips(self._locate(place), value, self._reader)
