@@ -127,6 +127,13 @@ class Limits:
             return self
         return Limits(self._time_limit_s, self._memory_limit_mb, clock=self._clock)
 
+    def resume(self, spent_s: float) -> Limits:
+        """Return the limits for further work on an input that has already taken some of its time."""
+        limits = self.restart()
+        if limits._deadline is not None and not self._is_for_all:
+            limits._deadline -= spent_s
+        return limits
+
     def share(self, fraction: float) -> Limits:
         """Return the limits for a part of the work, which may use this fraction of the time that remains."""
         if self._deadline is None or (remaining_s := self._deadline - self._clock()) <= 0:

@@ -53,6 +53,7 @@ def make_jobs(options: CheckOptions, execution: Execution, *, has_replay: bool =
         all_violations=options.all,
         has_custom_spec=_names_python(options.spec),
         invariants=invariants,
+        limits=execution.limits(),
     )
     present = prefer(own, CheckDetails)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import count_newlines, is_regular_file, read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -12,11 +13,14 @@ COUNTED_BYTES_MAX = 1 << 20
 OBJECT_LINES_MAX = 4000
 
 
-def read_lines(path: str, wanted: set[int]) -> Iterator[tuple[int, str]]:
-    """Yield the wanted lines of a file. Standard input and pipes cannot be read again, nor can a line that is a whole export."""
+def read_lines(path: str, wanted: set[int], limits: Limits) -> Iterator[tuple[int, str]]:
+    """Yield the wanted lines of a file, until the time is up.
+
+    Standard input and pipes cannot be read again, nor can a line that is a whole export.
+    """
     if is_regular_file(path):
-        with suppress(InvalidInput):
-            for number, text in _select_lines(read_blocks(path), wanted):
+        with suppress(InvalidInput, LimitReached):
+            for number, text in _select_lines(read_blocks(path), wanted, limits):
                 yield number, text.decode(errors="replace").strip()
 
 
@@ -35,7 +39,7 @@ def count_lines(path: str) -> int | None:
     return count_newlines(text.rstrip()) + 1
 
 
-def _select_lines(blocks: Iterable[bytes], wanted: set[int]) -> Iterator[tuple[int, bytes]]:
+def _select_lines(blocks: Iterable[bytes], wanted: set[int], limits: Limits) -> Iterator[tuple[int, bytes]]:
     """Yield the wanted lines with their numbers. A line that opens an indented JSON object comes with the rest of it."""
     first = 1
     last = max(wanted)
@@ -47,6 +51,7 @@ def _select_lines(blocks: Iterable[bytes], wanted: set[int]) -> Iterator[tuple[i
                 yield number, _complete_object(*lines[number - first : number - first + OBJECT_LINES_MAX])
         if end > last:
             return
+        limits.check_time()
         first = end
 
 

@@ -6,7 +6,7 @@ timeline.py and time_axis.py load the readers of logs, so only incidents import 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -25,6 +25,7 @@ from kubeproof.conformance.run.details.check import CheckDetails, TimelineLane
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, Place, PropertyViolation
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import JOINED, join_names
 from kubeproof.conformance.run.properties import list_checked, list_violated
 from kubeproof.conformance.run.run import peek_header
@@ -43,6 +44,8 @@ class CheckPresenter(Presenter[CheckDetails]):
     """A user's specification may have the names of one that ships, but other guards."""
     invariants: Sequence[str] = ()
     """The names of the user's invariants."""
+    limits: Limits = field(default_factory=Limits)
+    """Those of the check. The input is read again only in the time that it has left."""
 
     template = "commands/check/section.html"
     hidden_figures = ("contents",)
@@ -82,7 +85,8 @@ class CheckPresenter(Presenter[CheckDetails]):
         # A Run of manifests may name any file as its source.
         if not self.details.format or any(isinstance(violation, ManifestViolation) for violation in self.violations):
             return diagnosis
-        quotes = quote_lines([place for problem in diagnosis.problems for place in problem.places], self.details.format)
+        places = [place for problem in diagnosis.problems for place in problem.places]
+        quotes = quote_lines(places, self.details.format, self._resume_limits())
 
         def quote(place: Place) -> Place:
             text = quotes.get((place.file, place.line))
@@ -99,7 +103,10 @@ class CheckPresenter(Presenter[CheckDetails]):
     def _completed(self) -> Result:
         from kubeproof.conformance.commands.check.time_axis import complete_incident
 
-        return complete_incident(self.result)
+        return complete_incident(self.result, self._resume_limits())
+
+    def _resume_limits(self) -> Limits:
+        return self.limits.resume(self.result.seconds)
 
     def _has_gap(self, kind: GapKind) -> bool:
         return any(gap.kind is kind for gap in self.result.gaps)
@@ -178,6 +185,9 @@ class CheckPresenter(Presenter[CheckDetails]):
         details = self.details
         if isinstance(lag_s := details.cache_lag_s, int | float):
             yield Note("assumptions", (f"caches lag by at most {lag_s:g} s, or longer after a disturbance (--cache-lag)",))
+        if details.partly_screened:
+            inputs = join_names(details.partly_screened)
+            yield Note("assumptions", (f"only the start of {inputs} was searched for misspelt keys",))
         yield writes.note_writes(details)
         yield from super().list_notes()
         if self.result.verdict is Verdict.VIOLATED:
@@ -241,7 +251,7 @@ class CheckPresenter(Presenter[CheckDetails]):
             return None
         from kubeproof.conformance.commands.check.time_axis import build_time_axis
 
-        return build_time_axis(self.result)
+        return build_time_axis(self.result, self._resume_limits())
 
     def format_legend(self) -> str:
         """Explain that picture."""

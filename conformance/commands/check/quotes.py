@@ -15,15 +15,19 @@ from typing import Any
 
 from kubeproof.conformance.commands.check.lines import read_lines
 from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects import credentials
 from kubeproof.conformance.systems.kubernetes.objects.confidential import NAMED_VALUES, OMITTED, conceal
+from kubeproof.conformance.systems.kubernetes.objects.cutting import CREDENTIAL_WORD, cut_at_object, cut_at_value
 
 QUOTE_MAX = 160
 VALUE_MAX = 32
 """A longer string in a trace may be an encoded object, such as the payload of an entry of etcd."""
 TEXT_MAX = 4000
 """Longer text is not searched for credentials, and so is not quoted."""
-QUOTED_WHOLE = frozenset({"raft-facts", "specification", "porcupine-etcd", "porcupine-kv", "jepsen-edn", "jepsen-json"})
+QUOTED_WHOLE = frozenset(
+    {"raft-facts", "specification", "porcupine-etcd", "porcupine-kv", "jepsen-edn", "jepsen-json", "jepsen-store"}
+)
 _OF_OBJECT = ("kind", "metadata.name", "metadata.resourceVersion", "spec.nodeName", "spec.holderIdentity")
 IDENTIFYING = (
     *("verb", "objectRef.resource", "objectRef.subresource", "objectRef.namespace", "objectRef.name", "responseStatus.code"),
@@ -41,45 +45,26 @@ _KLOG = re.compile(r"\b[IWEF]\d{4} (\d\d:\d\d:\d\d)\.\d+ +\d+ [\w.-]+:\d+\] (.*)
 _TIMESTAMP = re.compile(r"(?:raft)?(?:\d{4}[-/]\d\d[-/]\d\d[T ]|[A-Z][a-z]{2} [ \d]\d )\d\d:\d\d:\d\d")
 _EVENT = re.compile(r"""["'](?:fact|node|action|process)["']|:(?:invoke|ok|fail|info)\b""")
 _PART_OF_OBJECT = re.compile(rf"\b(?:apiVersion|metadata|stringData|Secret|{'|'.join(NAMED_VALUES)})\b")
-_CREDENTIAL_WORD = r"(?i:pass(?:word|wd|phrase)|secret|token|credentials?|cookie|\b(?:auth|pwd)\b)"
-_CREDENTIAL_KEY = re.compile(_CREDENTIAL_WORD)
-_BEFORE_VALUE = re.compile(
-    "|".join(
-        (
-            rf"{_CREDENTIAL_WORD}(?:=|: ?)(?![\\\"']*<hidden)",
-            rf"--[\w-]{{0,40}}{_CREDENTIAL_WORD} ",
-            r"\b(?i:sig|signature)=",  # a signed URL
-            r":(?=[^\s:]*@(?:tcp|unix)\()",  # the address of a MySQL database
-            r'\bvalue:(?=\\*")',  # a request of etcd
-            r"\bSlow SQL\b",  # kine, whose statement follows with its arguments
-        )
-    )
-)
+_CREDENTIAL_KEY = re.compile(CREDENTIAL_WORD)
 _ENCODED = re.compile(rf"[\w+/=-]{{{VALUE_MAX + 1},}}")
 
 
-def quote_lines(places: Iterable[Place], format_: str) -> dict[tuple[str, int | None], str]:
+def quote_lines(places: Iterable[Place], format_: str, limits: Limits) -> dict[tuple[str, int | None], str]:
     """Return the quotes by file and line. Each file is read once, up to its last cited line."""
     wanted: dict[str, set[int]] = defaultdict(set)
     for place in places:
         if place.line:
             wanted[place.file].add(place.line)
-    return {(path, line): quote_line(text, format_) for path in wanted for line, text in read_lines(path, wanted[path])}
+    return {(path, line): quote_line(text, format_) for path in wanted for line, text in read_lines(path, wanted[path], limits)}
 
 
-def quote_line(line: str, format_: str) -> str:
+def quote_line(line: str, format_: str, length_max: int = QUOTE_MAX) -> str:
     """Return what may be shown of a line, which may be nothing."""
     try:
         text = _quote_whole(line) if format_ in QUOTED_WHOLE else _identify(line)
     except RecursionError:
         return ""
-    return text if len(text) <= QUOTE_MAX else f"{text[:QUOTE_MAX]}..."
-
-
-def cut_at_value(text: str) -> str:
-    """Hide the rest of a concealed text from where a value may start whose end cannot be found."""
-    start = _BEFORE_VALUE.search(text)
-    return f"{text[: start.end()]}..." if start else text
+    return text if len(text) <= length_max else f"{text[:length_max]}..."
 
 
 def _conceal_text(text: str) -> str:
@@ -128,8 +113,7 @@ def _hide_values(value: Any, key: str = "") -> Any:
 
 
 def _identify(line: str) -> str:
-    # A message may go on with an object in any notation.
-    start = re.split(r"\{|\bmap\[", line, maxsplit=1)[0]
+    start = cut_at_object(line)
     if len(start) > TEXT_MAX:
         return ""
     rest = "" if start == line else "..."
@@ -159,5 +143,5 @@ def _select_identifying(event: dict[str, Any]) -> dict[str, Any]:
         if isinstance(value, int):
             fields[key] = value
         elif isinstance(value, str) and 0 < len(value) <= TEXT_MAX:
-            fields[key] = _conceal_text(value.partition("{")[0])
+            fields[key] = _conceal_text(cut_at_object(value))
     return fields

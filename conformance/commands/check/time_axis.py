@@ -2,7 +2,7 @@
 
 The checker of a control plane's logs puts that timeline into its result: a lane for each component, with bands for periods such
 as a leadership, and marks for events such as a crash. This module has the writes added that the result cites, and the opening
-sentences. It reads ordinary lines again, so that a click on the page can show the original text.
+sentences. It reads ordinary lines again, so that a click on the page can quote them.
 """
 
 from __future__ import annotations
@@ -16,18 +16,16 @@ import msgspec
 from msgspec import structs
 
 from kubeproof.conformance.commands.check.lines import read_lines
-from kubeproof.conformance.commands.check.quotes import cut_at_value
+from kubeproof.conformance.commands.check.quotes import TEXT_MAX, quote_line
 from kubeproof.conformance.commands.check.writes import format_write_diff, index_unexplained
 from kubeproof.conformance.run.details.check import CheckDetails, Incident
 from kubeproof.conformance.run.details.evidence import PropertyViolation
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.requests import Citation, add_requests
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import summarize_incident
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity
-from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values, conceal
 
-LONGEST_TEXT = 4000
-"""So many characters of a line are put into a page."""
 _LEGEND = {
     ("bands", "leader"): "Orange bands are leaders.",
     ("bands", "former"): "Violet bands are stale leaders: replaced without knowing it.",
@@ -41,19 +39,24 @@ _LEGEND = {
 }
 
 
-def complete_incident(result: Result) -> Result:
+def complete_incident(result: Result, limits: Limits) -> Result:
     """Return a result whose incident has the cited writes and a summary. This reads the logs again, unless it has them."""
     incident = get_incident(result)
     if incident is None or incident.summary:
         return result
-    incident = add_requests(incident, [*_cite_lines(result.get_details(CheckDetails))])
-    incident.summary = summarize_incident(incident, result.message if result.verdict is Verdict.VIOLATED else "")
+    try:
+        incident = add_requests(incident, [*_cite_lines(result.get_details(CheckDetails))], limits)
+    except LimitReached as reached:
+        incident = structs.replace(incident, limit=str(reached), summary=["The timeline is incomplete, so it has no summary."])
+    else:
+        incident.summary = summarize_incident(incident, result.message if result.verdict is Verdict.VIOLATED else "")
     return replace(result, details=structs.replace(result.details, incident=incident))
 
 
-def build_time_axis(result: Result) -> Mapping[str, Any] | None:
+def build_time_axis(result: Result, limits: Limits | None = None) -> Mapping[str, Any] | None:
     """Return the incident as JSON for time_axis.js, with the `texts` of the log lines that have no diff, by file and line."""
-    incident = get_incident(complete_incident(result))
+    limits = limits or Limits()
+    incident = get_incident(complete_incident(result, limits))
     if incident is None or not any(lane.bands or lane.marks for lane in incident.lanes):
         return None
     with_diff = {(mark.file, mark.line) for lane in incident.lanes for mark in lane.marks if mark.diff}
@@ -62,7 +65,7 @@ def build_time_axis(result: Result) -> Mapping[str, Any] | None:
         for item in lane.bands + lane.marks:
             if (item.file, item.line) not in with_diff:
                 wanted[item.file].add(item.line)
-    return {**msgspec.to_builtins(incident), "texts": {path: _read_texts(path, lines) for path, lines in wanted.items()}}
+    return {**msgspec.to_builtins(incident), "texts": {path: _read_texts(path, lines, limits) for path, lines in wanted.items()}}
 
 
 def format_legend(result: Result) -> str:
@@ -108,19 +111,8 @@ def _cite_violations(violations: Sequence[PropertyViolation], severity: Severity
                 yield Citation(place, evidence.what, Severity.NONE)
 
 
-def _read_texts(path: str, wanted: set[int]) -> dict[int, str]:
-    return {number: cut_at_value(_conceal_line(text)[:LONGEST_TEXT]) for number, text in read_lines(path, wanted)}
-
-
-def _conceal_line(line: str) -> str:
-    """Return a line of a log without confidential values. It may end with an event in JSON."""
-    prefix, brace, rest = line.partition("{")
-    try:
-        event = msgspec.json.decode(brace + rest.removesuffix(","))
-    except (ValueError, RecursionError):
-        return str(conceal(line))
-    concealed = Concealer(known=collect_values([event])).conceal([prefix, event])
-    return line if concealed == [prefix, event] else f"{concealed[0]}{msgspec.json.encode(concealed[1]).decode()}"
+def _read_texts(path: str, wanted: set[int], limits: Limits) -> dict[int, str]:
+    return {number: quote_line(text, "kubernetes", TEXT_MAX) for number, text in read_lines(path, wanted, limits)}
 
 
 def get_incident(result: Result) -> Incident | None:

@@ -45,7 +45,10 @@ def add_incident(diagnosis: Diagnosis, incident: Incident, *, is_violated: bool)
     # The sentences about a violation without a time say nothing that its problem does not.
     has_summary = not is_violated or (main is not None and main.severity == Severity.VIOLATION)
     note = Note("incident", (" ".join(incident.summary),) if has_summary else (), whole)
-    return structs.replace(diagnosis, problems=tuple(problems), tables=(table,), notes=(note, *diagnosis.notes))
+    scope = diagnosis.scope
+    if incident.limit:
+        scope += (f"the timeline lacks the cited writes and the failed requests: {incident.limit}",)
+    return structs.replace(diagnosis, problems=tuple(problems), scope=scope, tables=(table,), notes=(note, *diagnosis.notes))
 
 
 def _list_cited(problems: Sequence[Problem]) -> Collection[tuple[str, int | None]]:

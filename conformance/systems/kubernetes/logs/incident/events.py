@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader imp
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import open_source
 
 _NO_BODY = Raw(b"{}")
+_LINES_PER_CHECK = 256
 _UNREADABLE = (ValueError, OverflowError, RecursionError)
 
 
@@ -135,9 +136,11 @@ class _Line(Struct, rename="camel"):
     object: Raw = _NO_BODY
 
 
-def read_events(path: str, is_wanted: Callable[[int, bytes], object], last_line: float = float("inf")) -> Iterator[Event]:
-    """Yield the events of a file that are wanted, given their line numbers and their JSON."""
-    for line, text in _read_lines(path):
+def read_events(
+    path: str, is_wanted: Callable[[int, bytes], object], limits: Limits, last_line: float = float("inf")
+) -> Iterator[Event]:
+    """Yield the events of a file that are wanted, given their line numbers and their JSON. Raises LimitReached."""
+    for line, text in _read_lines(path, limits):
         if line > last_line:
             return
         if is_wanted(line, text):
@@ -153,17 +156,18 @@ def decode_body(body: bytes) -> dict[str, Any]:
     return {}
 
 
-def _read_lines(path: str) -> Iterator[tuple[int, bytes]]:
+def _read_lines(path: str, limits: Limits) -> Iterator[tuple[int, bytes]]:
     """Yield the events without their prefixes and envelopes, each with its line in the file."""
     if not is_regular_file(path):
         return
-    limits = Limits()
     with suppress(InvalidInput, Incomplete):
         source = open_source(path, read_chunks(path, limits), ComponentLogs(), limits)
         if source is None:
             return
         texts = (text for block in source.blocks if block for text in block.removesuffix(b"\n").split(b"\n"))
         for number, text in enumerate(texts, 1):
+            if number % _LINES_PER_CHECK == 1:
+                limits.check()
             yield source.export.lines[number] if source.export else number, text
 
 

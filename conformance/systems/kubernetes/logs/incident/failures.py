@@ -12,6 +12,7 @@ from collections.abc import Iterable, Sequence
 from http import HTTPStatus
 from typing import NamedTuple
 
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.logs.incident.events import Event, Target, read_events
 from kubeproof.conformance.systems.kubernetes.logs.incident.starts import START_S
 
@@ -58,23 +59,23 @@ class FailedRequests:
         else:
             _merge(failure, self._others)
 
-    def split(self, paths: Sequence[str]) -> tuple[list[Failures], list[Failures]]:
+    def split(self, paths: Sequence[str], limits: Limits) -> tuple[list[Failures], list[Failures]]:
         """Return the failures of starts and the others, each with the most frequent first."""
         of_starts: dict[tuple[Sender, int], Failures] = {}
         others = dict(self._others)
-        for access, grants in self._read_grants(paths).items():
+        for access, grants in self._read_grants(paths, limits).items():
             for run in self._denials[access]:
                 _merge(run, of_starts if _is_of_start(run, grants) else others)
         return _rank(of_starts.values()), _rank(others.values())
 
-    def _read_grants(self, paths: Sequence[str]) -> dict[Access, list[float]]:
+    def _read_grants(self, paths: Sequence[str], limits: Limits) -> dict[Access, list[float]]:
         """Return the times at which each denied access was granted."""
         if not self._denials:
             return {}
         grants: dict[Access, list[float]] = {access: [] for access in self._denials}
         resources = {f'"{target.resource}"'.encode(errors="replace") for _, _, target, _ in grants}
         for path in paths:
-            for event in read_events(path, lambda _, text: any(map(text.__contains__, resources))):
+            for event in read_events(path, lambda _, text: any(map(text.__contains__, resources)), limits):
                 if event.code and not _has_failed(event) and (access := _get_access(event)) in grants:
                     grants[access].append(event.time)
         return {access: sorted(times) for access, times in grants.items()}

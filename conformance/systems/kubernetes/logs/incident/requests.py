@@ -16,6 +16,7 @@ from typing import NamedTuple
 from msgspec import structs
 
 from kubeproof.conformance.run.details.check import Incident, TimelineLane, TimelineMark
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object, name_kind
 from kubeproof.conformance.systems.kubernetes.logs.incident.events import Event, decode_body, read_events
 from kubeproof.conformance.systems.kubernetes.logs.incident.failures import FailedRequests, Failures
@@ -51,21 +52,21 @@ class Citation(NamedTuple):
     is_missing: bool = False
 
 
-def add_requests(incident: Incident, citations: Sequence[Citation]) -> Incident:
-    """Return the incident with the cited lines, their workloads, and the failed requests."""
+def add_requests(incident: Incident, citations: Sequence[Citation], limits: Limits) -> Incident:
+    """Return the incident with the cited lines, their workloads, and the failed requests. Raises LimitReached."""
     marked = {(mark.file, mark.line) for lane in incident.lanes for mark in lane.marks}
-    events = dict(_read_places(incident.files, marked | {citation.place for citation in citations}))
+    events = dict(_read_places(incident.files, marked | {citation.place for citation in citations}, limits))
     workloads = Workloads(events.values())
     failures = FailedRequests()
     for path in incident.files:
-        for event in read_events(path, lambda _, text: _FAILED.search(text) or workloads.may_need(text)):
+        for event in read_events(path, lambda _, text: _FAILED.search(text) or workloads.may_need(text), limits):
             workloads.add(event)
             failures.add(event)
     drawing = _Drawing(incident, events, workloads)
     for citation in sorted(citations, key=lambda citation: -citation.severity):
         if citation.place in events:
             drawing.draw_citation(citation, events[citation.place])
-    of_starts, others = failures.split(incident.files)
+    of_starts, others = failures.split(incident.files, limits)
     for group in of_starts[:MAX_FAILURES]:
         drawing.draw_failures(group, is_of_start=True)
     for group in others[:MAX_FAILURES]:
@@ -73,16 +74,16 @@ def add_requests(incident: Incident, citations: Sequence[Citation]) -> Incident:
     return drawing.finish()
 
 
-def _read_places(paths: Sequence[str], places: Collection[Place]) -> Iterator[tuple[Place, Event]]:
+def _read_places(paths: Sequence[str], places: Collection[Place], limits: Limits) -> Iterator[tuple[Place, Event]]:
     """Yield the event at each place, unless that line has several, as an export without line breaks does."""
     for path in paths:
         if lines := {line for file, line in places if file == path}:
-            yield from _read_single_events(path, lines)
+            yield from _read_single_events(path, lines, limits)
 
 
-def _read_single_events(path: str, lines: Collection[int]) -> Iterator[tuple[Place, Event]]:
+def _read_single_events(path: str, lines: Collection[int], limits: Limits) -> Iterator[tuple[Place, Event]]:
     found: dict[Place, Event | None] = {}
-    for event in read_events(path, lambda line, _: line in lines, max(lines)):
+    for event in read_events(path, lambda line, _: line in lines, limits, max(lines)):
         found[event.place] = None if event.place in found else event
     return ((place, event) for place, event in found.items() if event)
 

@@ -13,6 +13,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
+from kubeproof.conformance.systems.kubernetes.objects.cutting import cut_at_object, cut_at_value
 
 MAX_QUOTED = 300
 """A longer error loses its middle, since its innermost cause stands at the end."""
@@ -128,11 +129,20 @@ def quote_known_error(text: str) -> str:
 @lru_cache(maxsize=1024)
 def shorten_error(error: str) -> str:
     """Return an error in at most MAX_QUOTED characters, without confidential values."""
-    error = conceal(error)
+    error = _cut_values(conceal(error))
     if len(error) <= MAX_QUOTED:
         return error
     start = f"{error[: MAX_QUOTED // 3]} ... "
     return start + error[len(start) - MAX_QUOTED :]
+
+
+def _cut_values(error: str) -> str:
+    """Cut an error as the quote of its line is cut. Of the rest, only the keyword of a known cause stays."""
+    start = cut_at_object(error)
+    shown = cut_at_value(error if start == error else f"{start}...")
+    if shown != error and (known := classify_error(error)) and known.keyword not in shown:
+        return f"{shown} {known.keyword}"
+    return shown
 
 
 def _cut_fields(text: str) -> str:
