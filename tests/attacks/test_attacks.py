@@ -125,7 +125,7 @@ def ignore_gaps():
 
     def run_carelessly(job, limits):
         result = run_job(job, limits)
-        return replace(result, verdict=Verdict.HOLDS, gaps=()) if result.gaps else result
+        return replace(result, verdict=Verdict.HOLDS, gaps=()) if result.verdict is Verdict.UNKNOWN else result
 
     output.Job.run = run_carelessly
 
