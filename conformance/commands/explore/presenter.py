@@ -17,6 +17,7 @@ from kubeproof.conformance.commands.explore.causes import describe_hazards
 from kubeproof.conformance.commands.explore.failover_bounds import (
     advise_on_limit,
     format_bounds,
+    format_untried,
     is_failover,
     list_settings,
     summarize_bounds,
@@ -148,6 +149,8 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         if not details.counterexample:
             if bounds := summarize_bounds(list_settings(details), has_sizes=not details.searches):
                 yield bounds
+            if details.observable and not self.hazards:  # Other faults may well reach them.
+                yield from format_untried(details)
             yield from format_sizes(details)
             return
         if details.needs_all_steps and details.bounds:

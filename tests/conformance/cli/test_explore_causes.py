@@ -60,3 +60,9 @@ def test_a_violation_without_steps_says_so(tmp_path):
 def test_the_property_of_an_operator_is_its_function(tmp_path):
     done = commands.run(["explore", "--model", str(TUTORIAL / "databases.py"), "--jobs", "1", "--out", str(tmp_path)])
     assert done.stdout.splitlines()[1].endswith(" | def one_primary(objects):")
+
+
+def test_a_search_without_a_hazard_names_the_faults_that_it_has_not_tried():
+    diagnosis = present(explore("failover", ["deletions=0"], Limits())).diagnose()
+    assert diagnosis.problems == ()
+    assert "faults not tried: leader pause" in "\n".join(diagnosis.scope)
