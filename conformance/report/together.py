@@ -16,12 +16,15 @@ from kubeproof.conformance.report.presenter import AnyPresenter, count_passed
 from kubeproof.conformance.report.screen import format_screen
 
 
-def diagnose_all(presenters: Sequence[AnyPresenter]) -> Diagnosis:
-    """Return the diagnosis of any results. Those with the same kind of presenter may share causes and tables."""
+def diagnose_all(presenters: Sequence[AnyPresenter], *, is_named: bool = False) -> Diagnosis:
+    """Return the diagnosis of any results. Those with the same kind of presenter may share causes and tables.
+
+    Each part names its input if there are several, or if `is_named`.
+    """
     groups: dict[type[AnyPresenter], list[AnyPresenter]] = {}
     for presenter in presenters:
         groups.setdefault(type(presenter), []).append(presenter)
-    is_named = len({presenter.result.subject for presenter in presenters}) > 1
+    is_named |= len({presenter.result.subject for presenter in presenters}) > 1
     parts = [
         _set_kind(type_.diagnose_together(group, is_named=is_named), group[0].result.kind) for type_, group in groups.items()
     ]

@@ -30,6 +30,7 @@ from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.summary import write_summary
+from kubeproof.conformance.report.diagnosis import Diagnosis
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.report.together import diagnose_all
 from kubeproof.conformance.run.files import write_atomically
@@ -91,7 +92,7 @@ def verify(
     report = replace(report, time_limit=verification.time_limit, memory_limit=verification.memory_limit)
     # Requirements are applied when a result is taken, so also to one that an interrupted run has left.
     report = replace(report, required=verification.make_requirements(report.required.properties))
-    code = _end(report, _run_jobs(report, verification.generate_jobs(), verification.limits), diagnose_all, file)
+    code = _end(report, _run_jobs(report, verification.generate_jobs(), verification.limits), _diagnose_repository, file)
     verification.end(code)
     return code
 
@@ -118,6 +119,11 @@ def _run_jobs(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits])
     for number, job in enumerate(jobs, 1):
         show_position(f"check {number:,}")
         yield report.take(job.run(limits()), job.present)
+
+
+def _diagnose_repository(presenters: Sequence[AnyPresenter]) -> Diagnosis:
+    """Name even a single input, since the command line does not. The results of manifests name their objects instead."""
+    return diagnose_all(presenters, is_named=any(presenter.result.kind != "manifests" for presenter in presenters))
 
 
 def _end(report: Report, taken: Iterable[AnyPresenter], diagnose: Diagnose, summary: BinaryIO | None) -> int:

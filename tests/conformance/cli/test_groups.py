@@ -105,3 +105,10 @@ def test_help_is_also_a_command(command):
 def test_one_recording_is_counted_in_the_singular():
     results = [Result("traces", "check", Verdict.HOLDS, details=CheckDetails(recordings=count)) for count in (1, 2)]
     assert [[*list_amounts(result, has_statistics=False)] for result in results] == [["1 recording"], ["2 recordings"]]
+
+
+def test_the_only_trace_of_a_repository_is_named(tmp_path):
+    facts = '{"node":"a","fact":"start","voters":["a"]}', '{"node":"a","fact":"vote","term":1,"vote":"a"}'
+    (tmp_path / "votes.ndjson").write_text("\n".join(facts))
+    (tmp_path / "kubeproof.toml").write_text('traces = ["votes.ndjson"]')
+    assert commands.run(["verify"], tmp_path).stdout.startswith("HOLDS  votes.ndjson: ")
