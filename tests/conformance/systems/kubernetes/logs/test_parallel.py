@@ -21,7 +21,7 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs import check
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes as Actors
-from kubeproof.conformance.systems.kubernetes.logs.readers import exports, parallel, pieces
+from kubeproof.conformance.systems.kubernetes.logs.readers import exports, parallel, pieces, slips
 from kubeproof.conformance.systems.kubernetes.logs.readers.servers import Journal, Servers
 from kubeproof.conformance.workers.processes import Processes, make_local_executor
 from tests.conformance.systems.kubernetes.logs.test_exports import ENVELOPES, election, lines, without_bodies
@@ -50,6 +50,7 @@ def adopted(monkeypatch):
     monkeypatch.setattr(check, "FEW_EVENTS", 0)
     monkeypatch.setattr(pieces, "PIECE_BYTES", 3000)
     monkeypatch.setattr(ndjson, "BLOCK_BYTES", 2000)
+    monkeypatch.setattr(slips, "SCREENED_BYTES", 100)  # It must stay within the first block.
     monkeypatch.setattr(exports, "EVENTS_PER_BLOCK", 2)
     return counts
 
