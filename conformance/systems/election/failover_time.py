@@ -35,9 +35,12 @@ class Timing:
 
     def __post_init__(self) -> None:
         if self.lease_duration <= self.renew_deadline:
-            raise ValueError("lease duration must be greater than renew deadline")
+            values = f"{float(self.lease_duration):g}s and {float(self.renew_deadline):g}s"
+            raise ValueError(f"lease duration must be greater than renew deadline, got {values}")
         if self.renew_deadline <= self.retry_period * JITTER_FACTOR:
-            raise ValueError(f"renew deadline must be greater than retry period * jitter factor ({float(JITTER_FACTOR):g})")
+            values = f"{float(self.renew_deadline):g}s and {float(self.retry_period):g}s"
+            least = f"retry period * jitter factor ({float(JITTER_FACTOR):g})"
+            raise ValueError(f"renew deadline must be greater than {least}, got {values}")
         if self.lease_duration < 1:
             raise ValueError("lease duration must be at least 1s: the API server rejects a Lease of 0 seconds")
 
