@@ -22,9 +22,16 @@ from kubeproof.conformance.failover.advice.caveats import (
     name_some,
     state_main_assumption,
 )
-from kubeproof.conformance.failover.advice.concerns import describe_disruption, list_defects, list_slips, list_unread
+from kubeproof.conformance.failover.advice.changes import Change
+from kubeproof.conformance.failover.advice.concerns import (
+    describe_disruption,
+    list_defects,
+    list_slips,
+    list_stranded_nodes,
+    list_unread,
+)
 from kubeproof.conformance.failover.advice.election_hazards import list_election_hazards
-from kubeproof.conformance.failover.advice.fixes import advise, exceeds, find_fix, find_lower_latency
+from kubeproof.conformance.failover.advice.fixes import Advice, advise, exceeds, find_fix, find_latency_fix
 from kubeproof.conformance.failover.advice.locating import locate_failure
 from kubeproof.conformance.failover.advice.overlaps import list_unsafe_timers
 from kubeproof.conformance.failover.advice.walkthrough import find_blockade, list_outliving, unblock, walk_through
@@ -148,6 +155,7 @@ class Checker:
         self._limits = limits
         self._observations: dict[tuple[Schedule, Goal, int], Observation] = {}
         self._bounds: dict[tuple[str, Schedule], dict[str, OutageBound]] = {}
+        self._advised: dict[str, list[Change]] = {name: [] for name in (API_WRITES, *spec.limits)}
         self._defects = [*list_defects(spec)]
         self._unsafe_timers = [*list_unsafe_timers(spec)]
         self._concerns = [*self._defects, *list_skew_concerns(spec), *list_unread(spec), *self._unsafe_timers, *list_slips(spec)]
@@ -230,7 +238,7 @@ class Checker:
             forces_election=any(Bounds(spec.plane, outages[API_WRITES].schedule).list_disruptions()),
             degraded=[text for defect in self._defects for text in defect.reasons] + [each.message for each in versions.findings],
             unsafe_timers=["; ".join([each.sentence, *each.reasons, each.fix]) for each in self._unsafe_timers],
-            concerns=[*self._concerns],
+            concerns=[*self._concerns, *list_stranded_nodes(spec, outages[API_WRITES])],
             clause=failure.clause,
             main_assumption=state_main_assumption(spec.plane),
             accepted=spec.accepted.get(failure.name) if any(finding.excuse for finding in account.findings) else None,
@@ -347,10 +355,19 @@ class Checker:
         reason = "; later ".join(dict.fromkeys(causes))
         fix = None
         if failure.name not in spec.accepted and (is_certain or is_understood):
-            fix = find_lower_latency(spec, failure, longest.limit) or find_fix(spec, failure, group, self._limits)
+            fix = find_latency_fix(spec, failure, longest.limit, self._limits) or self._find_fix(failure, group)
         gap = None if is_certain else GapKind.UNSETTLED
         headline = f"{_state_lack(longest.limit, names, is_certain=is_certain)} {brief}"
         return Objection(longest.limit, gap, names, f"{lack} {extent}", reason, fix, headline, doubt)
+
+    def _find_fix(self, failure: Failure, group: Sequence[OutageBound]) -> Advice | None:
+        """Prefer the changes that this limit or API writes need anyway, so that one cause has one fix."""
+        own = self._advised[group[0].limit]
+        advised = [*dict.fromkeys([*self._advised[API_WRITES], *own])]
+        fix = find_fix(self._spec, failure, group, self._limits, advised)
+        if fix:
+            own.extend(fix.applied)
+        return fix
 
     def _describe_witness(self, observed: float, limit: float) -> str:
         """Return whether a simulation has confirmed what the timers allow."""
@@ -367,7 +384,7 @@ class Checker:
         spec = self._spec
         names = [outage.name]
         limit = spec.limits[outage.limit]
-        fix = find_lower_latency(spec, failure, outage.limit)
+        fix = find_latency_fix(spec, failure, outage.limit, self._limits)
         if limit < observed < inf and not (spec.unmodelled or spec.unresolved):
             extent = f"for {format_seconds(observed)} in a simulation (your limit is {format_seconds(limit)})"
             effect = f"{_describe_lack(outage.limit, names)} {extent}"
@@ -434,6 +451,8 @@ def _describe_decision(decision: Decision, details: FailoverDetails) -> str:
         reason = decision.gaps[0].reason
     elif details.excesses:
         reason = f"accepted: {details.excesses[0].cause}"
+    elif effects := [concern.sentence for concern in details.concerns if concern.is_effect]:
+        reason = f"the control plane recovers, but {effects[0]}"
     if details.procedure and details.procedure.risk:
         reason += f"; {details.procedure.risk}"
     defects = f"already degraded: {details.degraded[0]}; " if details.degraded else ""

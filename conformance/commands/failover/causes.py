@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from msgspec import structs
 
-from kubeproof.conformance.commands.failover.outages import NAMED_MAX
+from kubeproof.conformance.commands.failover.outages import NAMED_MAX, state_condition
 from kubeproof.conformance.commands.failover.procedures import name_procedure
 from kubeproof.conformance.report.diagnosis import Fix, Problem
 from kubeproof.conformance.report.headings import Heading
@@ -17,9 +17,7 @@ from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.failover import Concern, Excess, FailoverDetails
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
-CLAUSES_MAX = 2
 SENTENCE_MAX = 86
 """With the first word and the brackets around its id, the line then has 100 columns."""
 
@@ -45,7 +43,7 @@ class _Case(NamedTuple):
         writes = self.row.times["api-writes"]
         main = next((excess for excess in self.row.excesses if "api-writes" in excess.measures), None)
         own = [self.row.times[name] for name in self.excess.measures]
-        if main is None or not own or main.verdict is not self.excess.verdict:
+        if main is None or not own or main.verdict not in (Verdict.VIOLATED, self.excess.verdict):
             return self
         if writes.worst is None:
             follows = all(times.worst is None and times.cause == writes.cause for times in own)
@@ -63,14 +61,32 @@ def list_problems(rows: Sequence[FailoverDetails]) -> Iterator[Problem]:
             for change in case.changes:
                 owners.setdefault(change, cases[0])
     problems = [_describe_cause(cases, owners) for cases in groups]
-    concerns = dict.fromkeys(_describe_concern(concern, owners) for row in rows for concern in row.concerns)
     blamed = {place for problem in problems if problem.fixes for place in problem.places if place.line}
-    for concern in concerns:
-        if concern.heading is not Heading.WARNING or blamed.isdisjoint(concern.places):
-            yield concern
-        elif concern.why:  # The block about the same line has the fix.
-            yield structs.replace(concern, fixes=())
+    for concern in _list_concerns(rows):
+        problem = _describe_concern(concern, owners)
+        if problem.heading is not Heading.WARNING or blamed.isdisjoint(problem.places):
+            yield problem
+        elif problem.why and concern.fix not in owners and not concern.is_effect:
+            yield structs.replace(problem, fixes=())  # It adds a fact, but the block about the same line has the fix.
     yield from problems
+
+
+def _list_concerns(rows: Sequence[FailoverDetails]) -> list[Concern]:
+    """Return each concern once. The effects of one line become one concern, which names their failures."""
+    concerns: list[Concern] = []
+    effects: dict[Hashable, dict[str, Concern]] = {}
+    for row in rows:
+        for concern in row.concerns:
+            if concern.is_effect:
+                effects.setdefault(tuple(concern.places), {}).setdefault(row.clause, concern)
+            elif concern not in concerns:
+                concerns.append(concern)
+    for by_clause in effects.values():
+        first, *further = by_clause
+        main = by_clause[first]
+        likewise = [f"likewise {state_condition(further)}"] if further else []
+        concerns.append(structs.replace(main, sentence=f"{main.sentence} if {first}", reasons=[*main.reasons, *likewise]))
+    return concerns
 
 
 def _group_cases(rows: Sequence[FailoverDetails]) -> list[list[_Case]]:
@@ -104,10 +120,10 @@ def _describe_cause(cases: Sequence[_Case], owners: dict[str, _Case]) -> Problem
         sentence = main.excess.effect
     elif len(sentence) + len(main.excess.property) > SENTENCE_MAX:
         sentence = main.excess.effect
-        why.insert(0, f"that is so {_state_condition([first, *further])}")
+        why.insert(0, f"that is so {state_condition([first, *further])}")
     elif further:
-        why.insert(1, f"likewise {_state_condition(further)}")
-    why += [f"also, {own[0].excess.effect} {_state_condition(_list_clauses(own))}" for own in others]
+        why.insert(1, f"likewise {state_condition(further)}")
+    why += [f"also, {own[0].excess.effect} {state_condition(_list_clauses(own))}" for own in others]
     remedies = [remedy for case in cases for remedy in case.excess.remedies if owners[remedy.what] is main]
     places = [place for remedy in remedies for place in remedy.places]
     if main.excess.place and not any(place.line or place.what for place in places):
@@ -124,13 +140,6 @@ def _describe_cause(cases: Sequence[_Case], owners: dict[str, _Case]) -> Problem
 
 def _list_clauses(cases: Iterable[_Case]) -> list[str]:
     return [*dict.fromkeys(case.row.clause for case in cases)]
-
-
-def _state_condition(clauses: Sequence[str]) -> str:
-    conditions = [f"if {clause}" for clause in clauses[:CLAUSES_MAX]]
-    if others := clauses[CLAUSES_MAX:]:
-        conditions.append(f"in {format_count(len(others), 'other failure')}")
-    return ", or ".join(conditions)
 
 
 def _select_places(places: Sequence[Place]) -> tuple[Place, ...]:

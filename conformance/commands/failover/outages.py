@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
+from functools import partial
 from math import ceil, inf
 
-from kubeproof.conformance.report.diagnosis import Table, make_table
+from msgspec import structs
+
+from kubeproof.conformance.report.diagnosis import Note, Table, make_table
 from kubeproof.conformance.report.tables import GAP
 from kubeproof.conformance.run.details.failover import FailoverDetails, OutageTimes
 from kubeproof.conformance.run.verdict import Verdict
@@ -17,18 +20,61 @@ SUBJECTS = {
     "kube-controller-manager": "controller manager",
     "kube-scheduler": "scheduler",
 }
+LEADERS = ("kube-controller-manager", "kube-scheduler")
 NO_OUTAGE = "none"
 NAMED_MAX = 3
+CLAUSES_MAX = 2
+ROWS_MAX = 10
+FAILING_ROWS_MAX = 6
 WORKLOAD_COLUMNS_MAX = 4
 WIDTH_MAX = 100
+TITLED_WIDTH_MAX = WIDTH_MAX - 2
+"""A table is indented below its title."""
 
 
 def list_tables(rows: Sequence[FailoverDetails]) -> Iterator[Table]:
-    """Yield the table. Columns that would make it too wide continue in another, which omits the failures that spare them."""
-    names, *columns = zip(*tabulate_outages(rows), strict=True)
+    """Yield the table. Of many failures it has only the worst, and its leaders share a column if it is too wide."""
+    if len(rows) <= ROWS_MAX:
+        yield from _split_table(tabulate_outages(rows), WIDTH_MAX)
+        return
+    worst = _select_worst(rows)
+    first, *others = _split_table(tabulate_outages(worst), TITLED_WIDTH_MAX)
+    if others:
+        first, *others = _split_table(tabulate_outages(worst, joins_leaders=True), TITLED_WIDTH_MAX)
+    yield structs.replace(first, title=f"{len(worst)} of {len(rows)} failures, with the longest outages")
+    yield from others
+
+
+def list_notes(rows: Sequence[FailoverDetails]) -> Iterator[Note]:
+    """Yield the whole table, if `list_tables` shortens it."""
+    if len(rows) > ROWS_MAX:
+        yield Note("all failures", table=make_table(tabulate_outages(rows)))
+
+
+def _select_worst(rows: Sequence[FailoverDetails]) -> list[FailoverDetails]:
+    """Return the rows that exceed a limit, and the worst of each column. If the former are many, one stands for its equals."""
+    failing = [row for row in rows if row.excesses]
+    if len(failing) > FAILING_ROWS_MAX:
+        distinct: dict[Hashable, FailoverDetails] = {}
+        for row in sorted(failing, key=lambda row: (row.accepted is not None, -_find_maximum([*row.times], row))):
+            distinct.setdefault((row.accepted is None, *[times.worst for times in row.times.values()]), row)
+        failing = [*distinct.values()][:FAILING_ROWS_MAX]
+    longest = [max(rows, key=partial(_find_maximum, names)) for names in _choose_columns(rows).values()]
+    chosen = {row.failure for row in (*failing, *longest)}
+    return [row for row in rows if row.failure in chosen]
+
+
+def _find_maximum(names: Sequence[str], row: FailoverDetails) -> float:
+    bounds = [row.times[name].worst for name in names]
+    return max(inf if bound is None else bound for bound in bounds)
+
+
+def _split_table(table: Sequence[Sequence[str]], width: int) -> Iterator[Table]:
+    """Columns that would make a table too wide continue in another, which omits the failures that spare them."""
+    names, *columns = zip(*table, strict=True)
     parts = [[names, columns[0]]]
     for column in columns[1:]:
-        if sum(max(map(len, cells)) + len(GAP) for cells in parts[-1]) + max(map(len, column)) > WIDTH_MAX:
+        if sum(max(map(len, cells)) + len(GAP) for cells in parts[-1]) + max(map(len, column)) > width:
             parts.append([names])
         parts[-1].append(column)
     yield make_table(zip(*parts[0], strict=True))
@@ -37,24 +83,31 @@ def list_tables(rows: Sequence[FailoverDetails]) -> Iterator[Table]:
         yield make_table([heads, *([row for row in body if {*row[1:]} != {NO_OUTAGE}] or body)])
 
 
-def tabulate_outages(rows: Sequence[FailoverDetails]) -> list[list[str]]:
+def tabulate_outages(rows: Sequence[FailoverDetails], *, joins_leaders: bool = False) -> list[list[str]]:
     """Return the table with its heads."""
-    columns = _choose_columns(rows)
+    columns = _choose_columns(rows, joins_leaders=joins_leaders)
     is_simulated = any(times.typical is not None for row in rows for times in row.times.values())
     heads = ["outage, typical/max" if is_simulated else "outage", *columns]
     return [heads, *[[row.failure, *[format_cell(row, names) for names in columns.values()]] for row in rows]]
 
 
-def _choose_columns(rows: Sequence[FailoverDetails]) -> dict[str, list[str]]:
+def _choose_columns(rows: Sequence[FailoverDetails], *, joins_leaders: bool = False) -> dict[str, list[str]]:
     """Return the keys of `times` under each head. Of many workloads, those that fare alike share a column."""
     others = [name for name in rows[0].times if name in SUBJECTS or name in rows[0].operators]
     workloads = [name for name in rows[0].times if name not in others]
     groups: dict[object, list[str]] = {}
     for name in workloads:
-        fate = tuple((row.times[name].worst is None, find_excess(row, name), _may_be_down(row.times[name])) for row in rows)
-        groups.setdefault(fate if len(workloads) > WORKLOAD_COLUMNS_MAX else name, []).append(name)
-    columns = {name_column(rows[0], name): [name] for name in others}
+        groups.setdefault(_find_fate(rows, name) if len(workloads) > WORKLOAD_COLUMNS_MAX else name, []).append(name)
+    joined = LEADERS if joins_leaders and len({_find_fate(rows, name) for name in LEADERS}) == 1 else ()
+    columns: dict[str, list[str]] = {}
+    for name in others:
+        columns.setdefault("controllers, scheduler" if name in joined else name_column(rows[0], name), []).append(name)
     return columns | {f"pods of {name_first(names, 1)}": names for names in groups.values()}
+
+
+def _find_fate(rows: Sequence[FailoverDetails], name: str) -> Hashable:
+    """Return what two outages must have in common to share a column."""
+    return tuple((row.times[name].worst is None, find_excess(row, name), _may_be_down(row.times[name])) for row in rows)
 
 
 def name_column(row: FailoverDetails, name: str) -> str:
@@ -68,6 +121,14 @@ def name_first(names: Sequence[str], most: int = NAMED_MAX) -> str:
     """Return the first of some names, which may have commas, and count the others."""
     text = "; ".join(names[:most])
     return f"{text} and {format_count(len(names) - most, 'other')}" if len(names) > most else text
+
+
+def state_condition(clauses: Sequence[str]) -> str:
+    """Return the first of some failures after "if", and count the others."""
+    conditions = [f"if {clause}" for clause in clauses[:CLAUSES_MAX]]
+    if others := clauses[CLAUSES_MAX:]:
+        conditions.append(f"in {format_count(len(others), 'other failure')}")
+    return ", or ".join(conditions)
 
 
 def _may_be_down(times: OutageTimes) -> bool:

@@ -69,7 +69,7 @@ def _diagnose_cluster(presenters: Sequence[FailoverPresenter]) -> Diagnosis:
         tables=tuple(outages.list_tables(rows)),
         passed=tuple(remarks.list_passed(rows, passed)),
         scope=tuple(remarks.list_scope(rows, has_passed=len(passed) == len(rows))),
-        notes=(*procedures.list_notes(rows), *remarks.list_notes(rows)),
+        notes=(*outages.list_notes(rows), *procedures.list_notes(rows), *remarks.list_notes(rows)),
     )
 
 

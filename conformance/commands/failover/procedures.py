@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 
+from kubeproof.conformance.commands.failover.outages import state_condition
 from kubeproof.conformance.report.diagnosis import Note, Problem, make_table
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
@@ -14,6 +15,7 @@ def list_problems(rows: Sequence[FailoverDetails]) -> Iterator[Problem]:
     """Yield the refused and the risky steps of each procedure, unless they fail a check and so have a problem already."""
     pairs = [row for row in rows if row.procedure and row.procedure.beside]
     told = {remedy.what for row in rows for excess in row.excesses for remedy in excess.remedies}
+    risky: dict[Hashable, dict[str, ProcedureLayout]] = {}
     for row in rows:
         procedure = row.procedure
         if procedure is None or procedure.beside:
@@ -24,15 +26,33 @@ def list_problems(rows: Sequence[FailoverDetails]) -> Iterator[Problem]:
         if refusals and not any(excess.property == STEPS_ACCEPTED for excess in row.excesses):
             yield Problem(Heading.WARNING, f"a step fails if {row.clause}", places=places, why=(*refusals, *origin))
         if procedure.risk and not any(_fails_by_risk(pair, procedure) for pair in pairs):
-            remarks = origin if pairs else [*origin, "a second failure counts in the verdict only with --pairs"]
-            yield Problem(
-                Heading.HAZARD,
-                f"if {row.clause}, a failure meanwhile can stop the control plane",
-                places=places,
-                why=tuple(filter(None, (procedure.risk, "; ".join(remarks)))),
-                fixes=() if procedure.proposal in told else make_fixes(procedure.proposal),
-            )
-            told.add(procedure.proposal)
+            risky.setdefault((procedure.name, procedure.place), {})[row.clause] = procedure
+    for by_clause in risky.values():
+        problem = _describe_risk(by_clause, told, has_pairs=bool(pairs))
+        told.update(fix.what for fix in problem.fixes)
+        yield problem
+
+
+def _describe_risk(by_clause: dict[str, ProcedureLayout], told: set[str], *, has_pairs: bool) -> Problem:
+    """Return one hazard for a procedure, on whichever machines it runs. Its fix is omitted if that has been `told`."""
+    first, *further = by_clause
+    main = by_clause[first]
+    remarks = [f"likewise {state_condition(further)}"] if further else []
+    if main.origin:
+        remarks.append(f"the steps are those of {name_procedure(main)}")
+    if not has_pairs:
+        remarks.append("only --pairs fails on this")
+    others = [
+        "; ".join(filter(None, (f"if {clause}: {by_clause[clause].risk}", by_clause[clause].proposal))) for clause in further
+    ]
+    return Problem(
+        Heading.HAZARD,
+        f"if {first}, a failure meanwhile can stop the control plane",
+        places=(main.place,) if main.place else (),
+        why=tuple(filter(None, (main.risk, "; ".join(remarks)))),
+        fixes=() if main.proposal in told else make_fixes(main.proposal),
+        notes=(Note("risks", tuple(others)),) if others else (),
+    )
 
 
 def list_notes(rows: Sequence[FailoverDetails]) -> Iterator[Note]:

@@ -15,7 +15,7 @@ Rows = Sequence[FailoverDetails]
 
 def list_passed(rows: Rows, passed: Rows) -> Iterator[str]:
     """Yield from which failures the cluster recovers, and which pass only because the user accepts them."""
-    recovered = [row.failure for row in passed if row.accepted is None]
+    recovered = [row.failure for row in passed if row.accepted is None and not any(each.is_effect for each in row.concerns)]
     limits = ", ".join(f"{name} {format_seconds(seconds)}" for name, seconds in rows[0].limits.items())
     if recovered:
         which = f"{len(recovered)} of {len(rows)} failures"

@@ -38,6 +38,7 @@ from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
+from kubeproof.impl.control_plane.endpoint import READINESS_S
 from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 
@@ -45,6 +46,7 @@ Changed = tuple[str, ClusterSpec] | None
 """A change in words, and the changed cluster. None if there is nothing to change."""
 Change = Callable[[ClusterSpec], Changed]
 QUICK_CHECK = Balancing(2.0, 2, check_timeout_s=1.0)
+ELECTION_TIMEOUTS_MS = (1000, 2500, 5000)
 TRACKING_S = 4.0
 FENCING_S = 60.0
 TOLERATION_S = 30.0
@@ -68,6 +70,15 @@ def list_changes(limit: str, faults: int) -> Iterator[Change]:
         yield _keep_connections
     if limit == PODS_REPLACED:
         yield from (_tolerate_less, _keep_evicting, _taint_faster, _notice_sooner, _fence, _relax_spread, _add_workers)
+
+
+def list_longer_timeouts() -> Iterator[tuple[Change, ...]]:
+    """Yield the sets of changes with which a cluster may bear slow disks or links, the mildest first."""
+    others: list[tuple[Change, ...]] = [(_check_longer,), (_restore_leases,), (_check_longer, _restore_leases)]
+    yield from others
+    for timeout_ms in ELECTION_TIMEOUTS_MS:
+        for changes in ((), *others):
+            yield partial(_elect_later, timeout_ms), *changes
 
 
 def _change_plane(spec: ClusterSpec, sentence: str, **changes: Any) -> Changed:
@@ -228,6 +239,11 @@ def _check_sooner(spec: ClusterSpec) -> Changed:
     return _change_endpoint(spec, sentence, check_every_s=every, check_timeout_s=timeout, check_failures=failures)
 
 
+def _check_longer(spec: ClusterSpec) -> Changed:
+    timeout = max(spec.plane.endpoint.balancing.check_timeout_s, READINESS_S)
+    return _change_endpoint(spec, f"give the endpoint's check a timeout of {timeout:g} s", check_timeout_s=timeout)
+
+
 def _use_local_server(spec: ClusterSpec) -> Changed:
     plane = spec.plane
     remote = [name for name in ELECTED if not all(process.is_local for process in plane.list_processes(name))]
@@ -354,6 +370,27 @@ def _elect_sooner(spec: ClusterSpec) -> Changed:
     if all(member.timers.etcd_election <= 1 for member in spec.plane.list_processes(ETCD)):
         return None
     return _change_timers(spec, sentence, ETCD, etcd_election=1.0, etcd_heartbeat=0.1)
+
+
+def _elect_later(timeout_ms: int, spec: ClusterSpec) -> Changed:
+    if all(1000 * member.timers.etcd_election >= timeout_ms for member in spec.plane.list_processes(ETCD)):
+        return None
+    heartbeat_ms = timeout_ms // 10
+    sentence = f"give etcd --election-timeout={timeout_ms} and --heartbeat-interval={heartbeat_ms}"
+    return _change_timers(spec, sentence, ETCD, etcd_election=timeout_ms / 1000, etcd_heartbeat=heartbeat_ms / 1000)
+
+
+def _restore_leases(spec: ClusterSpec) -> Changed:
+    def is_hasty(process: Process) -> bool:
+        return process.timers.election.renew_deadline < Timing().renew_deadline
+
+    def restore(process: Process) -> Process:
+        timing = Timing(release_on_cancel=process.timers.election.release_on_cancel)
+        return replace(process, timers=process.timers._replace(election=timing))
+
+    names = [name for name in ELECTED if any(map(is_hasty, spec.plane.list_processes(name)))]
+    sentence = f"give {' and '.join(names)} the default lease duration, renew deadline and retry period (15s, 10s, 2s)"
+    return _change_processes(spec, sentence, names, restore)
 
 
 def _enable_pre_vote(spec: ClusterSpec) -> Changed:

@@ -1,13 +1,18 @@
-"""What is wrong with a cluster before any failure, what looks like a mistake in its files, and what was not understood."""
+"""What is wrong with a cluster apart from its limits, what looks like a mistake in its files, and what was not understood."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from math import inf
 
 from kubeproof.conformance.failover.advice.caveats import name_some
-from kubeproof.conformance.failover.inputs.flags import EVICTION_TIMEOUT, GATES_FLAG, LEASE_FLAGS
-from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, Health
+from kubeproof.conformance.failover.bounds.bounds import Bounds
+from kubeproof.conformance.failover.bounds.outages import OutageBound
+from kubeproof.conformance.failover.bounds.routing import list_dead_backends
+from kubeproof.conformance.failover.inputs.flags import EVICTION_TIMEOUT, GATES_FLAG, LEASE_FLAGS, is_electing
+from kubeproof.conformance.failover.inputs.periods import find_longest
+from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, KUBELET, Health
 from kubeproof.conformance.failover.inputs.spec import LEADER, ClusterSpec
 from kubeproof.conformance.run.details.failover import Concern
 from kubeproof.conformance.systems.election.coordinated_time import GATE
@@ -65,13 +70,52 @@ def _list_split_elections(spec: ClusterSpec) -> Iterator[Concern]:
     for component in ELECTED:
         replicas = spec.plane.list_running(component)
         leases = {process.lease for process in replicas}
-        if len(leases) > 1:
+        if len(leases) <= 1:
+            continue
+        if unelected := [process for process in replicas if not is_electing(process.flags)]:
+            cause = f"leader election is off on {name_some([process.host for process in unelected])}"
+            places = [spec.lines.locate_flag(process, "leader-elect") for process in unelected]
+            remedy = "--leader-elect=true"
+            if len(leases) > len(unelected) + 1:
+                remedy += " and the same Lease"
+        else:
+            cause = "they use different Leases"
+            places = [spec.lines.locate_flag(process, *reversed(LEASE_FLAGS)) for process in replicas if process.lease]
+            remedy = "the same Lease"
+        yield Concern(
+            f"{component} has several active leaders",
+            [f"{len(leases)} replicas of {component} act at once, as {cause}"],
+            places,
+            f"give all replicas of {component} {remedy}",
+            property=LEADER,
+        )
+
+
+def list_stranded_nodes(spec: ClusterSpec, writes: OutageBound) -> Iterator[Concern]:
+    """Yield the healthy nodes that a failure cuts off permanently, although the `writes` of users recover."""
+    if writes.worst.end == inf:
+        return
+    for endpoint, nodes in spec.plane.node_endpoints.items():
+        if endpoint == spec.plane.endpoint:
+            continue
+        bounds = Bounds(spec.plane, writes.schedule)
+        healthy = [node for node in nodes if all(fault.end < inf for fault in bounds.list_faults(node, KUBELET))]
+        if not healthy:
+            continue
+        # A procedure may have added backends.
+        kubelet = bounds.plane.get(healthy[0], KUBELET)
+        assert kubelet
+        address = bounds.plane.get_endpoint(kubelet)
+        outage = find_longest([*list_dead_backends(bounds, address), *bounds.bound_writes(address)])
+        if outage.end == inf:
+            own = spec.lines.locate_key("machines", healthy[0], "uses", KUBELET)
+            has_own = KUBELET in spec.lines.tree["machines"].get(healthy[0], {}).get("uses", ())
             yield Concern(
-                f"{component} has several active leaders",
-                [f"the replicas of {component} use different Leases, so {len(leases)} leaders act at once"],
-                [spec.lines.locate_flag(process, *LEASE_FLAGS) for process in replicas if process.lease],
-                f"give all replicas of {component} --leader-elect=true and the same Lease",
-                property=LEADER,
+                f"{format_count(len(healthy), 'healthy node')} can lose the API permanently",
+                [outage.cause, "such a node becomes NotReady, its pods leave their Services, and it starts no new ones"],
+                [own if has_own else spec.lines.locate_key("node-endpoint")],
+                "point the kubelets to the `endpoint` of your users, which recovers",
+                is_effect=True,
             )
 
 

@@ -8,7 +8,7 @@ from functools import cache
 from math import ceil, inf
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.advice.changes import Change, list_changes
+from kubeproof.conformance.failover.advice.changes import Change, list_changes, list_longer_timeouts
 from kubeproof.conformance.failover.advice.locating import locate_change, locate_failure
 from kubeproof.conformance.failover.advice.walkthrough import find_blockade
 from kubeproof.conformance.failover.bounds.outages import OutageBound, bound_failure
@@ -37,6 +37,8 @@ class Advice(NamedTuple):
     changes: Sequence[ClusterChange]
     is_tested: bool = True
     shortest: int | None = None
+    applied: Sequence[Change] = ()
+    """The functions that make the changes, to try them on other failures."""
 
     def __str__(self) -> str:
         text = ", and ".join(change.what for change in self.changes)
@@ -50,11 +52,13 @@ def advise(sentence: str | None, place: Place, *, is_tested: bool = True) -> Adv
     return Advice([ClusterChange(sentence, [place])], is_tested) if sentence else None
 
 
-def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound], limits: Limits) -> Advice | None:
+def find_fix(
+    spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound], limits: Limits, advised: Sequence[Change]
+) -> Advice | None:
     """Return the changes with which some outages keep their limit in all failures of this kind, or else come nearest to it.
 
     Changes are added, the mildest first, until the limit holds. Then those that are not needed are dropped again. None is
-    returned if they are of little use.
+    returned if they are of little use. If the changes that are `advised` for other failures suffice, no others are tried.
     """
     names = {outage.name for outage in outages}
     limit = outages[0].limit
@@ -65,9 +69,6 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
         spec = replace(spec, plane=replace(spec.plane, endpoint=spec.plane.node_endpoint))
     if limit != PODS_REPLACED:
         spec = replace(spec, workloads=None, profiles=())
-
-    if order := _find_order(spec, failure, names, spec.limits[limit], limits):
-        return advise(order, locate_failure(spec, failure))
 
     original = max(outage.worst.length for outage in outages)
     known: dict[tuple[str, ...], float] = {(): original}
@@ -90,9 +91,24 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
                 known[key] = inf
         return known[key]
 
-    candidates = [*list_changes(limit, len(failure.parts))]
-    prefixes = [candidates[:size] for size in range(1, len(candidates) + 1)]
+    def is_setting(change: Change) -> bool:
+        return apply(change)[1].plane.hosts == spec.plane.hosts
+
     target = spec.limits[limit]
+    candidates = [*advised]
+    if failure.procedure:  # Another order of its steps costs less than further machines.
+        candidates = [*filter(is_setting, advised)]
+    if exceeds(bound_outage(candidates), target):
+        candidates = [*list_changes(limit, len(failure.parts))]
+        if order := _find_order(spec, failure, names, target, limits):
+            # If an installer's steps fail all by themselves, a setting is the likelier cause.
+            is_usual = failure.procedure and failure.procedure.origin and not failure.beside
+            settings = filter(is_setting, candidates if is_usual else ())
+            setting = next((change for change in settings if not exceeds(bound_outage([change]), target)), None)
+            if setting is None:
+                return advise(order, locate_failure(spec, failure))
+            candidates = [setting]
+    prefixes = [candidates[:size] for size in range(1, len(candidates) + 1)]
     shortest = None
     if all(exceeds(bound_outage(prefix), target) for prefix in prefixes):
         target = min(map(bound_outage, prefixes))
@@ -107,7 +123,7 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
         if not exceeds(bound_outage(fewer), target):
             needed = fewer
     workloads = [outage.profile.ref for outage in outages if outage.profile]
-    return Advice(_describe_changes(spec, needed, endpoint, workloads), shortest=shortest)
+    return Advice(_describe_changes(spec, needed, endpoint, workloads), shortest=shortest, applied=needed)
 
 
 def _describe_changes(
@@ -132,10 +148,40 @@ def _list_members(plane: Plane) -> list[Host]:
     return [plane.by_name[member.host] for member in plane.list_running(ETCD)]
 
 
-def find_lower_latency(spec: ClusterSpec, failure: Failure, limit: str) -> Advice | None:
-    """Return a latency of a failure's slow disks and links with which all limits hold, or else at least this one."""
+def find_latency_fix(spec: ClusterSpec, failure: Failure, limit: str, limits: Limits) -> Advice | None:
+    """Return timeouts that bear a failure's slow disks and links, or else a latency that keeps all limits, or at least this."""
+    if not any(fault.manner.is_slow for fault in failure.schedule):
+        return None
+    for changes in list_longer_timeouts():
+        changed = _apply_all(spec, changes)
+        if changed and _keeps_limits(changed, failure, spec.limits) and not _breaks_limits(spec, changed, limits):
+            return Advice(_describe_changes(spec, changes, ENDPOINT, ()))
     sentence = _find_latency(spec, failure, spec.limits) or _find_latency(spec, failure, [limit])
     return advise(sentence, locate_failure(spec, failure))
+
+
+def _apply_all(spec: ClusterSpec, changes: Sequence[Change]) -> ClusterSpec | None:
+    """Return the changed cluster, unless one of the changes has nothing to do."""
+    for change in changes:
+        changed = change(spec)
+        if changed is None:
+            return None
+        _, spec = changed
+    return spec
+
+
+def _keeps_limits(spec: ClusterSpec, failure: Failure, names: Collection[str]) -> bool:
+    outages = [outage for outage in bound_failure(spec, failure).values() if outage.limit in names]
+    return not any(outage.doubt or exceeds(outage.worst.length, spec.limits[outage.limit]) for outage in outages)
+
+
+def _breaks_limits(before: ClusterSpec, after: ClusterSpec, limits: Limits) -> bool:
+    """Whether a change makes a single failure exceed the limits, as a longer timeout may."""
+    for failure in before.list_failures(1):
+        limits.check()
+        if not _keeps_limits(after, failure, after.limits) and _keeps_limits(before, failure, before.limits):
+            return True
+    return False
 
 
 def _find_latency(spec: ClusterSpec, failure: Failure, limits: Collection[str]) -> str | None:
@@ -143,8 +189,7 @@ def _find_latency(spec: ClusterSpec, failure: Failure, limits: Collection[str]) 
         parts = tuple(tuple(fault._replace(latency=min(latency, fault.latency)) for fault in part) for part in failure.parts)
         if parts == failure.parts:
             continue
-        outages = [outage for outage in bound_failure(spec, failure._replace(parts=parts)).values() if outage.limit in limits]
-        if not any(outage.doubt or exceeds(outage.worst.length, spec.limits[outage.limit]) for outage in outages):
+        if _keeps_limits(spec, failure._replace(parts=parts), limits):
             return f"bring the latency down to {format_latency(latency)}"
     return None
 

@@ -18,6 +18,7 @@ ELECTION_FLAGS = ("leader-elect-lease-duration", "leader-elect-renew-deadline", 
 FLAGS = {
     "election": ELECTION_FLAGS,
     "etcd_election": ("election-timeout",),
+    "etcd_heartbeat": ("heartbeat-interval",),
     "has_pre_vote": ("pre-vote",),
     "shutdown_delay": ("shutdown-delay-duration",),
     "is_coordinated": (GATES_FLAG,),

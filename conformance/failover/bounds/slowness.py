@@ -14,7 +14,7 @@ from math import ceil, inf
 from kubeproof.conformance.failover.inputs.faults import Fault, Schedule, list_steps
 from kubeproof.conformance.failover.inputs.growth import add_machines
 from kubeproof.conformance.failover.inputs.manners import Manner
-from kubeproof.conformance.failover.inputs.periods import format_seconds
+from kubeproof.conformance.failover.inputs.periods import format_latency, format_seconds
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, Endpoint, Process
 from kubeproof.conformance.run.details.failover import LatencyEffects
@@ -107,7 +107,8 @@ class Slowness:
         if late := [*filter(self._may_renew_late, (*ELECTED, *plane.operators, *[ENDPOINT] * plane.endpoint.is_elected))]:
             return f"{join_with_and(late)} may lose one leader after the other"
         if not self._keeps_leader and not self._is_minority:
-            return "etcd may elect one leader after the other"
+            timeout = format_latency(min(self._elections))
+            return f"etcd may elect one leader after the other, as its --election-timeout is only {timeout}"
         for endpoint in (plane.endpoint, *plane.node_endpoints):
             servers = [server for server in plane.list_running(API_SERVER) if server.host in endpoint.backends]
             if servers and all(self._may_drop(endpoint, server) for server in servers):

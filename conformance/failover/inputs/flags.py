@@ -114,13 +114,18 @@ def explain_unmodelled(component: str, name: str, source: Source, version: Versi
     return f"{setting} of {component} at {source}{hint}"
 
 
+def is_electing(flags: Flags) -> bool:
+    """Whether a replica waits for a Lease before it acts."""
+    return "leader-elect" not in flags or flags["leader-elect"].text.lower() in TRUE
+
+
 def read_lease(component: str, host: str, flags: Flags) -> str:
     """Return the Lease of a candidate, or "" for the usual one. Without an election, it acts as if it had one of its own."""
-    usual = ("true", "kube-system", component)
-    elects, namespace, name = (flags[flag].text if flag in flags else text for flag, text in zip(LEASE_FLAGS, usual, strict=True))
-    if elects.lower() not in TRUE:
+    usual = ("kube-system", component)
+    namespace, name = (flags[flag].text if flag in flags else text for flag, text in zip(LEASE_FLAGS[1:], usual, strict=True))
+    if not is_electing(flags):
         return f"none on {host} (leader-elect=false)"
-    return "" if (namespace, name) == usual[1:] else f"{namespace}/{name}"
+    return "" if (namespace, name) == usual else f"{namespace}/{name}"
 
 
 def read_timers(component: str, flags: Flags, version: Version) -> tuple[Timers, Flags]:
@@ -154,7 +159,7 @@ def _read_etcd(reader: _Reader, version: Version) -> Timers:
     heartbeat_ms = reader.read("heartbeat-interval", 1000 * Timers().etcd_heartbeat, least=1)
     if not 5 * heartbeat_ms <= election_ms <= 50_000:
         problem = "expected an election-timeout of at least five times the heartbeat-interval, and at most 50000"
-        raise reader.reject(("election-timeout", "heartbeat-interval"), problem)
+        raise reader.reject(("election-timeout", "heartbeat-interval"), f"{problem}, got {election_ms:g} and {heartbeat_ms:g}")
     has_pre_vote = reader.read_switch("pre-vote", default=not version.has(Older.NO_PRE_VOTE))
     return Timers(etcd_election=election_ms / 1000, etcd_heartbeat=heartbeat_ms / 1000, has_pre_vote=has_pre_vote)
 
@@ -218,7 +223,11 @@ class _Reader:
         try:
             return Timing(lease, renew, retry, release_on_cancel=self._component == SCHEDULER)
         except ValueError as error:
-            raise self.reject(tuple(defaults), str(error)) from None
+            values = zip(defaults, (lease, renew, retry), strict=True)
+            changed = [name for name, value in values if value != defaults[name]]
+            if lease > renew and lease >= 1:  # The conflict is between the other two.
+                changed = [name for name in changed if name != f"{prefix}-lease-duration"]
+            raise self.reject(tuple(changed), str(error)) from None
 
     def reject(self, names: tuple[str, ...], problem: str) -> InvalidInput:
         """Return an error at the first of some flags that the user has written."""

@@ -1,7 +1,7 @@
 """Finds the line of the user's files that has a setting, and quotes it.
 
 These files have many formats, and a token can stand on the same line as a timer. So a quote has only words that are known to be
-harmless: keys, small numbers, the keywords of tools, and what `--describe` prints anyway.
+harmless: keys, small numbers, addresses without credentials, the keywords of tools, and what `--describe` prints anyway.
 """
 
 from __future__ import annotations
@@ -24,7 +24,9 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 LINE_LENGTH_MAX = 200
 HIDDEN = "..."
-WORD = re.compile(r"""([^\s{}\[\],:="']+)(?=(["']?:(?:\s|$))?)""")
+ADDRESS = re.compile(r"""https?://(?:[\w.-]+|\[[\da-fA-F:]+\]):\d{1,5}/?(?=[\s,}\]"']|$)(?!.*@)""")
+"""A URL that has only a host and a port. Before an `@`, these could be a user and the start of a password."""
+WORD = re.compile("(" + ADDRESS.pattern + r"""|[^\s{}\[\],:="']+)(?=(["']?:(?:\s|$))?)""")
 """A word, and the colon that makes it a key."""
 COMMENT = re.compile(r"(^|\s)[#!].*")
 CREDENTIAL = re.compile(r"pass|token|secret|auth|key|credential|cookie|hdr|header", re.IGNORECASE)
@@ -34,6 +36,7 @@ KEYWORD = re.compile(
     r"|true|false|stacked|control-plane|workers|replicas|value|maxSurge|leaseDuration|renewDeadline|retryPeriod|Node|Pod|v1"
     r"|backend|listen|(default-)?server|check(-ssl)?|verify|none|inter|fall|rise|option|httpchk"
     r"|GET|(tcp|http)-check|timeout|connect|on-marked-down|shutdown-sessions|vrrp_instance|advert_int|interval|vip_[a-z]+"
+    r"|etcd-servers|endpoints|datastore-endpoint"
 )
 
 
@@ -111,7 +114,8 @@ def conceal_words(line: str, known: Collection[str]) -> str:
         end = found.end()
         if word not in known and CREDENTIAL.search(word):
             return quote if quote.endswith(HIDDEN) else quote + separator + HIDDEN
-        if not AMOUNT.fullmatch(word):  # A number is as harmless as the word before it, and an unknown key may name a secret.
+        # A number or an address is as harmless as the word before it, and an unknown key may name a secret.
+        if not AMOUNT.fullmatch(word) and not ADDRESS.fullmatch(word):
             name = word.lstrip("-")
             is_harmless = name in known or bool(KEYWORD.fullmatch(name))
         if is_harmless or (colon and KEY.fullmatch(word)):

@@ -74,6 +74,8 @@ class Concern(Struct):
     """The property that it violates, if any."""
     is_unread: bool = False
     """Whether it is input that is not modelled, so that nothing holds."""
+    is_effect: bool = False
+    """Whether it is a permanent effect of this failure, for which there is no limit."""
 
 
 class Excess(Struct):

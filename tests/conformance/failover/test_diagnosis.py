@@ -10,6 +10,7 @@ from kubeproof.conformance.failover.inputs.lines import conceal_words
 from kubeproof.conformance.failover.inputs.reading import KEYS, read_spec
 from kubeproof.conformance.report.screen import format_table
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.failover import files
 from tests.conformance.failover.clusters import check, check_spec, diagnose, format_results, make_workload, read, tolerate
 
@@ -120,6 +121,11 @@ def test_what_looks_like_a_mistake_is_a_warning(setting, sentence):
     [
         ("k3s --election-timeout=5000 --token=1234 --x=5", "... --election-timeout=5000 ..."),
         ("server -t 1234 postgres://me:1234@db", "server ..."),
+        ("- --etcd-servers=https://e1:2379,http://[::1]:2379", "- --etcd-servers=https://e1:2379,http://[::1]:2379"),
+        ("etcd-servers: https://root:1234@e1:2379", "etcd-servers: ..."),
+        ("etcd-servers: https://root:12,34@e1:2379", "etcd-servers: ..."),
+        ("etcd-servers: https://e1:2379/hunter2", "etcd-servers: ..."),
+        ("odd: https://hunter2:443", "odd: ..."),
         ("advert_int 1 ! the pin is 1234", "advert_int 1"),
         ("advert_int 1 authentication { auth_pass 1111 }", "advert_int 1 ..."),
         ("{odd: 1234, election-timeout: 5000}", "{odd: ..., election-timeout: 5000}"),
@@ -138,6 +144,80 @@ def test_columns_that_do_not_fit_continue_in_another_table(tmp_path):
     tables = diagnose(check(tmp_path, [*map(make_workload, ("shop", "billing", "search"))], failures=["worker"])).tables
     assert max(len(line) for table in tables for line in format_table(table)) <= 100
     assert sum(len(table.rows[0]) - 1 for table in tables) == 6
+
+
+@pytest.mark.parametrize("setting", ["node-endpoint: single", "node-endpoint: {kind: balancer, check: {path: none}}"])
+def test_nodes_that_are_cut_off_permanently_get_one_warning(setting):
+    results = check_lines(ZONES, setting, "failures: [machine, silent-machine, worker]")
+    diagnosis = diagnose(results)
+    [problem] = diagnosis.problems
+    assert {result.verdict for result in results} == {"holds"}
+    assert (problem.heading.word, problem.places[0].quote) == ("warning", setting)
+    assert problem.sentence == "4 healthy nodes can lose the API permanently if you lose cp-1"
+    assert problem.why[-1] == "likewise if cp-1 goes silent"
+    assert "all" not in diagnosis.passed[0].split()
+
+
+def test_nodes_whose_proxy_recovers_get_no_warning():
+    assert diagnose(check_lines(ZONES, "node-endpoint: local", "failures: [machine, silent-machine, worker]")).problems == ()
+
+
+@pytest.mark.parametrize(
+    ("setting", "fix"),
+    [
+        ("flags: {etcd: {election-timeout: 200, heartbeat-interval: 40}}", "--election-timeout=1000"),
+        ("flags: {kube-scheduler: {leader-elect-renew-deadline: 2s, leader-elect-retry-period: 1s}}", "the default lease"),
+        ("endpoint: {check: {path: /readyz, timeout: 1s}}", "a timeout of 2 s"),
+    ],
+)
+def test_a_timeout_that_is_too_short_for_a_latency_is_blamed(setting, fix):
+    failures = "failures: [slow-link 200ms]"
+    [problem] = diagnose(check_lines(ZONES, setting, failures)).problems
+    assert problem.places[0].quote == setting
+    assert fix in problem.fixes[0].what
+    assert diagnose(check_lines(ZONES, failures)).problems == ()
+
+
+@pytest.mark.parametrize("kinds", ["machine, member-replacement", "member-replacement, machine"])
+def test_a_setting_that_also_spoils_a_procedure_has_one_block_and_so_have_the_risks(kinds):
+    setting = "flags: {kube-apiserver: {etcd-servers: 'https://cp-2:2379'}}"
+    results = check_lines(ZONES, setting, f"failures: [{kinds}]", "require: {api-writes: 90s}")
+    violation, hazard = diagnose(results).problems
+    assert [place.quote for place in violation.places] == [setting]
+    assert violation.why[-1].endswith("if you replace the member cp-2")
+    assert hazard.why[-1].startswith("likewise if you replace the member cp-2")
+
+
+def test_a_warning_does_not_repeat_a_violation():
+    [problem] = diagnose(check_lines(ZONES, "endpoint: {check: {path: none}}", SILENT)).problems
+    assert problem.heading.word == "violated"
+
+
+def test_a_long_table_keeps_the_failing_rows_and_a_note_has_all():
+    results = check_lines(ZONES, "endpoint: single", "failures: [process, machine, silent-machine]")
+    diagnosis = diagnose(results)
+    [table] = diagnosis.tables
+    assert {"lose cp-1", "cp-1 goes silent"} <= {row[0] for row in table.rows}
+    assert len(table.rows) <= 5
+    assert [row[0] for row in diagnosis.notes[0].table.rows[1:]] == [result.details.failure for result in results]
+
+
+def test_replicas_without_an_election_are_not_said_to_use_leases():
+    [problem] = diagnose(check_lines(ZONES, "flags: {kube-scheduler: {leader-elect: false}}", "failures: [worker]")).problems
+    assert problem.why == ("3 replicas of kube-scheduler act at once, as leader election is off on cp-1, cp-2 and cp-3",)
+
+
+@pytest.mark.parametrize(
+    ("flags", "message"),
+    [
+        ("kube-scheduler: {leader-elect-lease-duration: 15s, leader-elect-renew-deadline: 20s}", "deadline of .*15s and 20s"),
+        ("kube-scheduler: {leader-elect-lease-duration: 40s, leader-elect-retry-period: 9s}", "period of .*10s and 9s"),
+        ("etcd: {heartbeat-interval: 300}", "interval of .*1000 and 300"),
+    ],
+)
+def test_timers_in_conflict_are_both_shown(flags, message):
+    with pytest.raises(InvalidInput, match=message):
+        check_lines(ZONES, f"flags: {{{flags}}}")
 
 
 def test_help_explains_the_keys_and_values_of_a_description():
