@@ -110,5 +110,5 @@ def test_one_recording_is_counted_in_the_singular():
 def test_the_only_trace_of_a_repository_is_named(tmp_path):
     facts = '{"node":"a","fact":"start","voters":["a"]}', '{"node":"a","fact":"vote","term":1,"vote":"a"}'
     (tmp_path / "votes.ndjson").write_text("\n".join(facts))
-    (tmp_path / "kubeproof.toml").write_text('traces = ["votes.ndjson"]')
+    (tmp_path / "kubeproof.toml").write_text('check = ["votes.ndjson"]')
     assert commands.run(["verify"], tmp_path).stdout.startswith("HOLDS  votes.ndjson: ")
