@@ -5,12 +5,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
+from kubeproof.conformance.run.names import join_nearest
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.custom import ROLLING
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, find_pod_template
@@ -34,6 +36,7 @@ ACCESS = {
     "RoleBinding": "rolebindings",
     "ClusterRoleBinding": "clusterrolebindings",
 }
+VALID_KEY = re.compile(r"[\w.-]{1,253}")
 CLASSES = ("StorageClass", "PriorityClass", "RuntimeClass")
 
 
@@ -139,6 +142,13 @@ def may_have(manifest: Manifest, key: str) -> bool:
     """Whether what a manifest provides may have a key. If it lists none, something else writes them."""
     keys = read_keys(manifest) or _read_made_keys(manifest)
     return not key or not keys or key in keys
+
+
+def name_other_keys(manifests: Iterable[Manifest], key: str) -> str:
+    """Return the end of a sentence about a missing key, with the existing ones. A malformed key may be a misplaced value."""
+    keys = {other for manifest in manifests for other in read_keys(manifest) or _read_made_keys(manifest)}
+    names = join_nearest(key, filter(VALID_KEY.fullmatch, keys))
+    return f" (it has {names})" if names else ""
 
 
 def _read_made_keys(manifest: Manifest) -> set[str]:

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 
-from kubeproof.conformance.manifests.app_version import CLASSES, AppVersion, exists_everywhere, read_keys
+from kubeproof.conformance.manifests.app_version import CLASSES, AppVersion, exists_everywhere, name_other_keys, read_keys
 from kubeproof.conformance.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.problem import Change, Missing
 from kubeproof.conformance.run.limits import Limits
@@ -255,7 +255,7 @@ def _explain_key(reference: Reference, old: Manifest | None, new: Manifest, *, w
         # The server has moved the key from stringData to data, where the patch that removes it does not look.
         yield Missing(reference, f"the new version lacks {reference}, which only the deployed Secret keeps", is_left_behind=True)
     elif not was_used and read_keys(new):
-        yield Missing(reference, f"the new version lacks {reference}")
+        yield Missing(reference, f"the new version lacks {reference}{name_other_keys([new], reference.key)}")
 
 
 def _find_claims_without_class(old: AppVersion, new: AppVersion, pruned: set[Ref]) -> Iterator[Missing]:

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
 from kubeproof.conformance.manifests.accepted import EXTERNAL
-from kubeproof.conformance.manifests.app_version import AppVersion, exists_everywhere, may_have
+from kubeproof.conformance.manifests.app_version import AppVersion, exists_everywhere, may_have, name_other_keys
 from kubeproof.conformance.manifests.changing import find_claims, find_prunable, is_pruned
 from kubeproof.conformance.manifests.problem import Missing
 from kubeproof.conformance.manifests.risks import Effect, Risk, locate
@@ -115,7 +115,8 @@ def _find_lacking_keys(new: AppVersion, old: AppVersion | None) -> Iterator[Miss
             continue
         if is_lacking(new, reference):
             advice = f"add that key, correct its name, or make it optional. {DECLARE}"
-            yield Missing(reference, f"{reference.target} has no key {reference.key}", advice=advice)
+            others = name_other_keys(new.providers[reference.target], reference.key)
+            yield Missing(reference, f"{reference.target} has no key {reference.key}{others}", advice=advice)
 
 
 def _is_alike(one: Ref, other: Ref) -> bool:

@@ -17,6 +17,7 @@ from kubeproof.conformance.manifests.events import parse_event
 from kubeproof.conformance.manifests.outcomes import Counterexample, Outcome, Violation
 from kubeproof.conformance.manifests.traffic import build_static_counterexample
 from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.names import join_nearest
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import read_selector
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
@@ -153,5 +154,9 @@ def _check_ports(service: Json, pods: dict[Ref, PodInfo]) -> Iterator[Check]:
         yield Check(PORTS_SERVED, make_ref(service), selected, None)
     elif selected:
         wanted = " or ".join(f"{port['protocol']} port named {port['targetPort']}" for port in ports)
+        declared = [port for ref in selected for each in pods[ref].spec["containers"] for port in each.get("ports", ())]
+        others = join_nearest(str(names[0]), {port["name"] for port in declared if port.get("name") not in (None, *names)})
         advice = "give a container's port that name, or give the targetPort as a number"
+        if others:
+            advice += f" or as a name that the pods have: {others}"
         yield Check(PORTS_SERVED, make_ref(service), selected, Defect(f"has no endpoint: its pods have no {wanted}", advice))

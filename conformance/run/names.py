@@ -7,7 +7,7 @@ did you mean crash?"
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from difflib import get_close_matches
+from difflib import SequenceMatcher, get_close_matches
 
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -59,6 +59,11 @@ def join_names(names: Iterable[str]) -> str:
         distinct[JOINED:] = [f"{len(distinct) - JOINED:,} more"]
     *others, last = distinct or [""]
     return f"{', '.join(others)} and {last}" if others else last
+
+
+def join_nearest(name: str, known: Iterable[str]) -> str:
+    """Return the names that exist in place of a missing one, the most similar first."""
+    return join_names(sorted(known, key=lambda other: (-SequenceMatcher(None, name.lower(), other.lower()).ratio(), other)))
 
 
 def _describe_expected(name: str, known: Collection[str]) -> str:

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from kubeproof.conformance.manifests.problem import Missing
+from kubeproof.conformance.run.names import join_nearest
 from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES, find_references
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
@@ -69,8 +70,11 @@ def find_failing_probe(spec: Json) -> Obstacle | None:
     The kubelet discards the result of such a probe (pkg/kubelet/prober/worker.go), so a liveness probe restarts nothing.
     """
     for container, field, port in list_failing_probes(spec):
+        own = next(each for each in (*spec.get("initContainers", ()), *spec["containers"]) if each["name"] == container)
+        names = join_nearest(port, [each["name"] for each in own.get("ports", ()) if each.get("name")])
+        others = f" (it has {names})" if names else ""
         return Obstacle(
-            f"the {field} of its container {container} names the port {port}, which that container lacks",
+            f"the {field} of its container {container} names the port {port}, which that container lacks{others}",
             "name a port of the same container in the probe, or give the port as a number",
         )
     return None

@@ -13,11 +13,12 @@ from contextlib import suppress
 from copy import deepcopy
 from random import Random
 
+from kubeproof.conformance.run.names import join_nearest
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED
-from kubeproof.conformance.systems.kubernetes.inputs.fields import parse_field_path
+from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field, parse_field_path
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_rejection
 from kubeproof.impl.apiserver import storage
@@ -32,6 +33,8 @@ from kubeproof.impl.release import Release
 NOW = "2026-01-01T00:00:00Z"
 ALLOCATED = ("clusterIPs", "ipFamilies", "ipFamilyPolicy", "healthCheckNodePort")
 """Whether these fields of a Service are valid depends on the address ranges of a cluster, which no manifest tells."""
+SOUGHT_IN = {"volumeMounts": "volumes", "volumeDevices": "volumes", "claims": "resourceClaims"}
+"""The list of a pod whose entries each list of a container names."""
 LONG_VALUE = re.compile(r"(?<=Invalid value): \{.{120,}\}(?=: )")
 """A quoted pod template would push the reason that follows it out of the message."""
 
@@ -105,7 +108,25 @@ def list_rejection_errors(found: Found, response: Response, prefix: str = "") ->
         return
     for cause in causes:
         problem = f"{cause['field']}: {UNRENDERED if '{{' in cause['message'] else cause['message']}"
+        if cause.get("reason") == "FieldValueNotFound":
+            problem += _name_candidates(found, cause["field"])
         yield make_object_error(found, prefix + LONG_VALUE.sub("", conceal_rejection(problem)), cause["field"])
+
+
+def _name_candidates(found: Found, field: str) -> str:
+    """Return where the server has sought the name in a field of a container, and which names are there."""
+    keys = parse_field_path(field, found.value)
+    section = next((SOUGHT_IN[key] for key in keys if isinstance(key, str) and key in SOUGHT_IN), None)
+    if section is None:
+        return ""
+    entries = [*(get_field(find_pod_template(found.value), ("spec", section)) or ())]
+    if section == "volumes":
+        entries += [claim.get("metadata", {}) for claim in found.value["spec"].get("volumeClaimTemplates", ())]
+    names = [entry["name"] for entry in entries if entry.get("name")]
+    wanted = str(get_field(found.value, keys))
+    if wanted in names:  # The server does not count an invalid volume, which has its own error.
+        return ""
+    return f" among the pod's `{section}` (it has {join_nearest(wanted, names) or 'none'})"
 
 
 def list_own_errors(server: Alone, found: Found) -> list[InvalidInput]:
