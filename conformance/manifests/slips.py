@@ -6,15 +6,17 @@ of these is certain.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from difflib import get_close_matches
 
 from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.citing import Keys
+from kubeproof.conformance.manifests.fields.rows import list_ports
 from kubeproof.conformance.manifests.resolving import AUTOSCALER, find_naming_paths
 from kubeproof.conformance.manifests.risks import NAMES_RESOLVE, Effect, Risk, locate
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field, walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
@@ -23,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with
 from kubeproof.impl.apiserver.label_selectors import selector_of
 
 SIMILARITY_MIN = 0.85
+PROBES = frozenset(("startupProbe", "readinessProbe", "livenessProbe"))
 TOPOLOGY_KEYS = (HOSTNAME, ZONE, "topology.kubernetes.io/region")
 
 
@@ -47,6 +50,7 @@ def find_slips(version: AppVersion, objects: Sequence[Found], decoder: Decoder) 
             yield from _check_scale_target(found, present)
         elif find_pod_template(found.value):
             yield from _check_topology_keys(found)
+            yield from _check_probe_ports(found, version)
     yield from _check_references(version, present)
 
 
@@ -114,6 +118,30 @@ def _check_target_ports(service: Found, version: AppVersion) -> Iterator[Risk]:
         if (field := locate(service.origin, *keys)) and field.value is None:
             keys = (*keys[:-1], "port")
         yield _warn(service, keys, text, "set targetPort to the port on which they listen, and declare that")
+
+
+def _check_probe_ports(workload: Found, version: AppVersion) -> Iterator[Risk]:
+    """Ports for health checks are often undeclared, so a number is suspect only if nothing else in the input has it."""
+    declared = sorted({port["containerPort"] for port in list_ports(version.get_pod(workload.ref))})
+    probes: dict[int, list[Keys]] = {}
+    for keys, port in walk(workload.value) if declared else ():
+        if keys[-1] == "port" and isinstance(port, int) and port not in declared and keys[-3] in PROBES:
+            probes.setdefault(port, []).append(keys)
+    for port, (keys, *others) in probes.items():
+        text = f"its {keys[-3]} uses port {port}, but its pods declare only {join_with_and(map(str, declared))}"
+        risk = _warn(workload, keys, text, f"probe the port on which the container listens; if that is {port}, declare it")
+        is_local = not get_field(workload.value, (*keys[:-1], "host"))
+        is_suspect = (
+            is_local and get_field(workload.value, (*keys[:-3], "ports")) and not (others or _is_mentioned(port, version))
+        )
+        yield risk._replace(code=("slip", "probe", port), effect=Effect.WARNING if is_suspect else Effect.REMARK)
+
+
+def _is_mentioned(port: int, version: AppVersion) -> bool:
+    """Return whether a number stands anywhere but in probes, as in an argument or a ConfigMap."""
+    number = re.compile(rf"(?<!\d){port}(?!\d)")
+    fields = (field for _, manifest in version.given if number.search(manifest.origin.text) for field in walk(manifest.value))
+    return any(isinstance(value, str | int) and number.search(str(value)) and PROBES.isdisjoint(keys) for keys, value in fields)
 
 
 def _check_scale_target(autoscaler: Found, present: set[Ref]) -> Iterator[Risk]:
