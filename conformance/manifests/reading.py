@@ -442,8 +442,11 @@ def _select_slips(slips: Iterable[Risk], known: Review, is_external: Callable[[R
     """Yield the slips that the review has not reported, and whose targets the user has not declared as external."""
     locations = {risk.location for risk in known.risks}
     missing = {entry.reference.target for entry in known.change.missing}
+    codes = {(risk.ref, risk.code) for risk in known.risks}
     for slip in slips:
         field = slip.location
+        if isinstance(field, WrittenField) and field.keys and (slip.ref, ("repeated", f'"{field.keys[-1]}"')) in codes:
+            continue
         if isinstance(field, WrittenField) and locations & {field, field._replace(keys=field.keys[:2])}:
             continue
         if not (slip.target and (slip.target in missing or is_external(slip.target, slip.ref))):
