@@ -108,6 +108,11 @@ def advise_acceptance(property_: str, ref: Ref | None, purpose: str = "") -> str
     return f"{purpose}, add to kubeproof.toml `accept = [{format_entry(property_, ref)}]`"
 
 
+def advise_annotation(property_: str) -> str:
+    """Return the fix that accepts a property in the object itself."""
+    return f'annotate it with `{ANNOTATION}: "{property_}: REASON"` to pass anyway'
+
+
 def parse_annotated(found: Found) -> Iterator[Acceptance]:
     """Yield the acceptances in an object's annotation. Raises InvalidInput.
 

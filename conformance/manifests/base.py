@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.manifests.accepted import WITHDRAWN, Acceptance, advise_acceptance
+from kubeproof.conformance.manifests.accepted import WITHDRAWN, Acceptance, advise_acceptance, format_entry
 from kubeproof.conformance.manifests.affected import find_unaffected
 from kubeproof.conformance.manifests.changing import NOT_PRUNED
 from kubeproof.conformance.manifests.cluster.workloads import ROLLING
@@ -30,7 +30,7 @@ from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestWarning
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
@@ -200,8 +200,10 @@ class Base:
                 f"the change removes the application {name}", old.owner.origin.file if old.owner else name, None
             )
             if self._forbids_removal:
-                advice = advise_acceptance(WITHDRAWN, refer_to_application(old))
-                account.gaps.append(Gap(GapKind.UNREAD, f"{warning.what}. {advice}"))
+                ref = refer_to_application(old)
+                advice = advise_acceptance(WITHDRAWN, ref)
+                doubt = Doubt(warning.what, (f"you forbid `{WITHDRAWN}`",), accept=format_entry(WITHDRAWN, ref))
+                account.gaps.append(Gap(GapKind.UNREAD, f"{warning.what}. {advice}", doubts=(doubt,)))
             else:
                 details.warnings.append(warning)
         yield decide(account).make_summary(subject, "manifests", details, message="; ".join(self._describe([*removed])))

@@ -65,7 +65,7 @@ from kubeproof.conformance.manifests.traffic import HAZARDS
 from kubeproof.conformance.manifests.wiring import WIRING
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.progress import show_position
@@ -160,8 +160,10 @@ def check_applications(
             results += check(subject, application, old, own_limits)
         except OnlyPolicies:
             files = join_with_and(application.files[:NAMED_MAX]) or "them"
-            message = f"it has budgets, autoscalers or quotas, but no workload: check {files} together with their workloads"
-            results.append(report_gap(subject, KIND, Gap(GapKind.UNCHECKED, message)))
+            lack = "has budgets, autoscalers or quotas, but no workload"
+            fix = f"check {files} together with their workloads"
+            doubt = Doubt(f"{name_application(subject)} {lack}", fixes=(fix,))
+            results.append(report_gap(subject, KIND, Gap(GapKind.UNCHECKED, f"it {lack}: {fix}", doubts=(doubt,))))
         except NoWorkload:
             empty.append(subject)
         except InvalidInput as error:

@@ -34,7 +34,7 @@ from kubeproof.conformance.manifests.traffic import add_forbidden, note_hazards
 from kubeproof.conformance.manifests.wiring import add_wiring
 from kubeproof.conformance.manifests.world.traits import ALL, Reductions
 from kubeproof.conformance.manifests.world.world import Cluster, Scope
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
@@ -360,19 +360,23 @@ class _Plan:
 
     def _list_gaps(self, apart: Mapping[Task, Examination], checked: Sequence[str]) -> Iterator[tuple[Gap, list[Task]]]:
         """Yield the gaps of an event's tasks. Those with the same cause share one."""
-        causes: dict[tuple[GapKind, str], list[Task]] = {}
+        causes: dict[tuple[GapKind, str, str], list[Task]] = {}
         for task, examination in apart.items():
             if examination.unfinished:
                 limit = examination.limit or "a longer --time-limit lets it continue"
                 walks = ", and random walks found nothing more" if examination.states else ""
-                causes.setdefault((examination.gap_kind, f"the search of {{}} did not finish{walks} ({limit})"), []).append(task)
+                template = f"the search of {{}} did not finish{walks} ({limit})"
+                causes.setdefault((examination.gap_kind, template, limit + walks), []).append(task)
             elif examination.crowded or examination.is_entangled:
-                causes.setdefault((GapKind.UNSETTLED, CROWDED), []).append(task)
-        for (kind, template), tasks in causes.items():
+                causes.setdefault((GapKind.UNSETTLED, CROWDED, CROWDED.format("these pods")), []).append(task)
+        for (kind, template, why), tasks in causes.items():
             undecided = {name for task in tasks for name in apart[task].unfinished | apart[task].crowded}
             is_entangled = any(apart[task].is_entangled for task in tasks)
             names = tuple([name for name in checked if is_entangled or name in undecided])
-            yield Gap(kind, template.replace("{}", self._name_workloads(tasks)), names), tasks
+            workloads = self._name_workloads(tasks)
+            fixes = ("check fewer workloads, replicas or nodes at once",) if kind in (GapKind.LIMIT, GapKind.UNSETTLED) else ()
+            doubt = Doubt(f"the search of {workloads} did not finish", (why,), fixes)
+            yield Gap(kind, template.replace("{}", workloads), names, doubts=(doubt,)), tasks
 
     def _list_refs(self, task: Task) -> tuple[Ref, ...]:
         return tuple([self._workloads[number].ref for number in task.workloads if not self._workloads[number].is_load])

@@ -16,16 +16,25 @@ from kubeproof.conformance.manifests.accepted import (
     LEFT_OUT,
     Acceptance,
     advise_acceptance,
+    advise_annotation,
+    format_entry,
     read_annotations,
 )
+from kubeproof.conformance.manifests.citing import WrittenField, cite
 from kubeproof.conformance.manifests.events import parse_event
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, format_object_name, join_with_and
+from kubeproof.conformance.systems.kubernetes.objects.sentences import (
+    format_count,
+    format_object_name,
+    join_with_and,
+    name_application,
+)
 
 NAMED_MAX = 3
 
@@ -52,7 +61,16 @@ def report_left_out(left_out: Sequence[LeftOut]) -> Gap:
         f'`{ANNOTATION}: "{LEFT_OUT}: REASON"`, or add to kubeproof.toml `accept = [{entries}]`'
     )
     places = [(owner.origin.file, owner.origin.line) for owner in owners if owner.origin]
-    return Gap(GapKind.UNREAD, reason, place=next(iter(places), None))
+    return Gap(GapKind.UNREAD, reason, place=next(iter(places), None), doubts=tuple(map(_make_doubt, owners)))
+
+
+def _make_doubt(owner: LeftOut) -> Doubt:
+    ref = owner.ref
+    place = None
+    if origin := owner.origin:
+        place = cite(WrittenField(origin, ("kind",)), None) or Place("", origin.file, origin.line, origin.foreign_source)
+    sentence = f"{format_object_name(ref.kind, ref.name, ref.namespace)} is not explored"
+    return Doubt(sentence, (owner.reason,), (advise_annotation(LEFT_OUT),), place, format_entry(LEFT_OUT, ref))
 
 
 def is_accepted(application: Application, name: str, accepted: Sequence[Acceptance]) -> bool:
@@ -71,8 +89,11 @@ def refer_to_application(application: Application) -> Ref:
 def report_application(application: Application, error: InvalidInput, accepted: Sequence[Acceptance]) -> Iterator[Gap]:
     """Yield the gap for an error of a whole application, unless the user accepts that for it. Raises InvalidInput."""
     if not is_accepted(application, LEFT_OUT, [entry for entry in accepted if application.owner or entry.name]):
-        reason = f"{error}. {advise_acceptance(LEFT_OUT, refer_to_application(application))}"
-        yield Gap(GapKind.UNREAD, reason, place=(error.args[0], error.line))
+        ref = refer_to_application(application)
+        file, line, problem = error.args
+        sentence = f"{name_application(application.name)} is not checked"
+        doubt = Doubt(sentence, (problem,), place=Place("", file, line, error.source), accept=format_entry(LEFT_OUT, ref))
+        yield Gap(GapKind.UNREAD, f"{error}. {advise_acceptance(LEFT_OUT, ref)}", place=(file, line), doubts=(doubt,))
 
 
 def describe(left_out: LeftOut) -> str:

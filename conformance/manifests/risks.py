@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from msgspec import structs
 
-from kubeproof.conformance.manifests.accepted import ANNOTATION, UNMODELLED, WITHDRAWN, format_entry
+from kubeproof.conformance.manifests.accepted import ANNOTATION, UNMODELLED, WITHDRAWN, advise_annotation, format_entry
 from kubeproof.conformance.manifests.citing import WrittenField, cite
 from kubeproof.conformance.manifests.left_out import NAMED_MAX, list_event_names
 from kubeproof.conformance.manifests.outcomes import Outcome
@@ -20,7 +20,7 @@ from kubeproof.conformance.manifests.properties import PROPERTIES
 from kubeproof.conformance.manifests.traffic import HAZARDS
 from kubeproof.conformance.manifests.wiring import WIRING
 from kubeproof.conformance.run.details.manifests import Place
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Location, Origin
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
@@ -37,6 +37,8 @@ NAMES_RESOLVE = "names_resolve"
 CLAIMS_KEPT = "claims_kept"
 FACTS = (RENDERED, OBJECTS_ACCEPTED, CONTAINERS_CREATED, NAMES_RESOLVE, CLAIMS_KEPT)
 """The properties that the review decides."""
+FIELD_LENGTH_MAX = 48
+"""A longer field does not fit a headline."""
 
 
 class Effect(Enum):
@@ -69,7 +71,9 @@ class Risk(NamedTuple):
     is_of_guess: bool = False
     """Whether the explored objects may not be the deployed ones. Then nothing holds, even if the base has this risk, too."""
     fix: str = ""
-    """What removes a fact or a warning, unless its text says so."""
+    """What removes it, unless its text says so."""
+    reason: str = ""
+    """The text without the path of the field, for a reader who sees its line."""
 
     @property
     def key(self) -> Hashable:
@@ -123,7 +127,9 @@ def make_withdrawal(
     return Risk(ref, location, f"the change {action}", code, Effect.WARNING, target=target, accepted_as=WITHDRAWN)
 
 
-def report_risks(outcome: Outcome, risks: Iterable[Risk], forbidden: Collection[str]) -> Iterator[Gap]:
+def report_risks(
+    outcome: Outcome, risks: Iterable[Risk], forbidden: Collection[str], application: Application | None
+) -> Iterator[Gap]:
     """Yield the gap for the risks that are forbidden, or on which an outcome depends. A user's invariant may depend on each."""
     events = list_event_names(outcome.event)
     invariants = [name for name in outcome.checked if name not in (*PROPERTIES, *WIRING, *HAZARDS, *FACTS)]
@@ -139,7 +145,31 @@ def report_risks(outcome: Outcome, risks: Iterable[Risk], forbidden: Collection[
     if relevant:
         first = relevant[0].location
         place = Location(first.file, first.line) if first else None
-        yield Gap(GapKind.UNREAD, _explain(relevant), tuple(dict.fromkeys(names)), place)
+        doubts = tuple(_make_doubt(risk, application) for risk in relevant)
+        yield Gap(GapKind.UNREAD, _explain(relevant), tuple(dict.fromkeys(names)), place, doubts=doubts)
+
+
+def _make_doubt(risk: Risk, application: Application | None) -> Doubt:
+    name = risk.accepted_as
+    place = risk.cite("", application)
+    why = [risk.reason or risk.text]
+    sentence = f"{risk.ref} cannot be checked{_name_field(risk, place)}"
+    if risk.effect is not Effect.GAP:
+        why.append(f"this does not pass, since you forbid `{name}`")
+    if name != UNMODELLED:
+        sentence = f"{risk.ref}: {why.pop(0)}"
+    fixes = [risk.fix] if name == WITHDRAWN else [risk.fix, advise_annotation(name)]
+    return Doubt(sentence, tuple(why), tuple(fixes), place if place.file else None, format_entry(name, risk.target or risk.ref))
+
+
+def _name_field(risk: Risk, place: Place) -> str:
+    """Return the end of a sentence that names the field of a risk, with its value if that is short."""
+    if not (isinstance(risk.location, WrittenField) and risk.location.keys):
+        return ""
+    if place.quote and len(place.quote) <= FIELD_LENGTH_MAX and not isinstance(risk.location.value, dict | list):
+        return f" with `{place.quote}`"
+    names = [key for key in risk.location.keys if isinstance(key, str)]
+    return f" with its `{names[-1]}`"
 
 
 def _explain(risks: Sequence[Risk]) -> str:

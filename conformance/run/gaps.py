@@ -10,6 +10,8 @@ from collections.abc import Iterable, Sequence
 from enum import StrEnum
 from typing import NamedTuple
 
+from kubeproof.conformance.run.place import Place
+
 
 class GapKind(StrEnum):
     """Why a part of the work is missing."""
@@ -39,6 +41,17 @@ class Limit(StrEnum):
     """A number of states, steps or the like, which more time or memory does not change."""
 
 
+class Doubt(NamedTuple):
+    """One cause of a gap, in the parts that a diagnosis shows."""
+
+    sentence: str
+    why: tuple[str, ...] = ()
+    fixes: tuple[str, ...] = ()
+    place: Place | None = None
+    accept: str = ""
+    """The entry of `accept` in kubeproof.toml that covers it."""
+
+
 class Gap(NamedTuple):
     """Something within the claim that was not checked. A result with a gap never holds."""
 
@@ -51,6 +64,8 @@ class Gap(NamedTuple):
     """The file and line of its cause, at which CI shows it."""
     limit: Limit | None = None
     """The limit that was reached. None stands for any, if the kind is `LIMIT`."""
+    doubts: tuple[Doubt, ...] = ()
+    """The parts of a reason that is too long for a headline."""
 
 
 def name_reached_limits(gaps: Iterable[Gap], given: Sequence[Limit] = ()) -> str:

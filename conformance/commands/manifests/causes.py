@@ -13,7 +13,15 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.details.manifests import BaseDetails, Brief, ManifestsDetails, ManifestViolation, ManifestWarning
+from kubeproof.conformance.run.details.manifests import (
+    BaseDetails,
+    Brief,
+    ClusterStep,
+    ManifestsDetails,
+    ManifestViolation,
+    ManifestWarning,
+)
+from kubeproof.conformance.run.gaps import Doubt
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 
@@ -33,6 +41,14 @@ class Symptom(NamedTuple):
         """The short form of the violation."""
         violation = self.violation
         return violation.brief or Brief(violation.message, violation.ending, [], None, [])
+
+    @property
+    def is_consequence(self) -> bool:
+        """Whether it is an outage without a line or a fix of its own, among pods that were stuck before the event."""
+        violation = self.violation
+        if violation.property not in ("available", "budget_kept") or violation.suggestions or self.brief.place:
+            return False
+        return any(_list_stuck([violation.start]))
 
 
 class Cause(NamedTuple):
@@ -65,6 +81,8 @@ class Obstacle(NamedTuple):
     summary: Result
     """The first result, as it would be with this reason alone."""
     results: list[Result]
+    doubt: Doubt | None = None
+    """The reason in parts, if it has them."""
 
     @property
     def events(self) -> list[str]:
@@ -80,7 +98,8 @@ def find_obstacles(results: Iterable[Result]) -> list[Obstacle]:
             obstacles.setdefault(result.input_error or result.subject, Obstacle(result, [])).results.append(result)
         for gap in dict.fromkeys(gap._replace(properties=None) for gap in result.gaps):
             summary = report_gap(result.subject, result.kind, gap, result.details, seconds=result.seconds)
-            obstacles.setdefault(gap, Obstacle(summary, [])).results.append(result)
+            for doubt in gap.doubts or [None]:
+                obstacles.setdefault(doubt or gap, Obstacle(summary, [], doubt)).results.append(result)
     return sorted(obstacles.values(), key=lambda obstacle: obstacle.summary.verdict is Verdict.UNKNOWN)
 
 
@@ -117,7 +136,9 @@ def _connect(symptoms: Sequence[Symptom]) -> Iterator[list[Symptom]]:
             linked = [other for other in remaining if other not in group and traits[other] & traits[member]]
             group += [other for other in linked if not _needs_other_fix(symptoms[other], symptoms[group[0]])]
         remaining = [number for number in remaining if number not in group]
-        yield [symptoms[number] for number in sorted(group)]
+        related = [symptoms[number] for number in sorted(group)]
+        # The installation shows a cause without the effects of a fault.
+        yield sorted(related, key=lambda symptom: (symptom.is_consequence, symptom.event != "install"))
 
 
 def _needs_other_fix(symptom: Symptom, first: Symptom) -> bool:
@@ -141,3 +162,13 @@ def _list_traits(symptom: Symptom) -> Iterator[Hashable]:
         yield violation.change
     if symptom.brief.place and symptom.brief.place.quote:
         yield symptom.brief.place
+    if symptom.is_consequence:
+        yield from _list_stuck([violation.start])
+    elif violation.property in ("pods_placed", "pods_ready"):
+        yield from _list_stuck([violation.start, *violation.steps])
+
+
+def _list_stuck(steps: Iterable[ClusterStep]) -> Iterator[tuple[str, str]]:
+    """Yield the workload and the message of each pod that cannot go on after some steps."""
+    pods = {name: pod for step in steps for name, pod in step.pods.items()}
+    return ((pod.workload, pod.message) for pod in pods.values() if pod and pod.message)

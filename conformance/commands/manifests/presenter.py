@@ -82,5 +82,7 @@ class ManifestsPresenter(Presenter[Details]):
         found = []
         for obstacle in find_obstacles(results):
             [problem] = Presenter[Details](obstacle.summary, given_limits=self.given_limits).list_problems()
+            if obstacle.doubt:
+                problem = problems.describe_doubt(obstacle.doubt, problem.fixes, is_similar=len(found) >= problems.DOUBTS_MAX)
             found.append(problems.add_extent(problem, obstacle, is_named=is_named))
         return found

@@ -15,6 +15,7 @@ from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, ManifestWarning, Place, Suggestion
+from kubeproof.conformance.run.gaps import Doubt
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.objects.sentences import (
     format_count,
@@ -27,6 +28,8 @@ HEADLINE_LENGTH_MAX = 87
 """With the verdict and the brackets, the sentence and its ids then fill 100 columns."""
 WARNINGS_MAX = 8
 """Further warnings need `-v`."""
+DOUBTS_MAX = 5
+"""Further causes of gaps need `-v`."""
 IMPLIED_EVENTS = {"rollout_ends": {"rollout"}, "drain_ends": {"drain", "upgrade"}}
 """The events that go without saying for a property. A node upgrade is a series of drains."""
 
@@ -59,10 +62,9 @@ def describe_cause(cause: Cause, *, is_named: bool) -> Problem:
         circumstances.append(f"in {name_application(first.result.subject)}")
     if circumstances:
         why.append(f"this happens {', '.join(circumstances)}")
+    why += _list_consequences(cause)
     if others := cause.workloads[1:]:
         why.append(f"the same happens to {format_count(len(others), 'other workload')}")
-    if violation.why_no_suggestion and not any(each.suggestions for each in cause.violations):
-        why.append(f"no fix was found: {violation.why_no_suggestion}")
     return Problem(
         Heading.FAILING_HAZARD if are_hazards(ids) else Heading.VIOLATED,
         sentence,
@@ -75,6 +77,15 @@ def describe_cause(cause: Cause, *, is_named: bool) -> Problem:
         replay=f"kubeproof replay {shlex.quote(violation.counterexample)}" if violation.counterexample else "",
         notes=(Note("details", tuple(_list_details(cause))),),
     )
+
+
+def _list_consequences(cause: Cause) -> list[str]:
+    """Return the outages that follow from the stuck pods of a cause."""
+    events: dict[str, list[str]] = {}
+    for symptom in cause.workloads[0]:
+        if symptom.is_consequence and not cause.first.is_consequence:
+            events.setdefault(symptom.brief.sentence, []).append(symptom.event)
+    return [f"without these pods, {sentence} during {name_occasions(own)}" for sentence, own in events.items()]
 
 
 def _needs_occasion(cause: Cause) -> bool:
@@ -156,6 +167,8 @@ def _list_details(cause: Cause) -> Iterator[str]:
     first = cause.first.violation
     if first.start.sentence:
         yield first.start.sentence
+    if first.why_no_suggestion and not any(each.suggestions for each in cause.violations):
+        yield f"no fix was found: {first.why_no_suggestion}"
     told = {*_list_passages(first)}
     for symptom in (symptom for symptoms in cause.workloads for symptom in symptoms):
         violation = symptom.violation
@@ -175,6 +188,15 @@ def _list_passages(violation: ManifestViolation) -> Iterator[tuple[str, ...]]:
         yield (f"`kubeproof replay {shlex.quote(violation.counterexample)}` reproduces it",)
 
 
+def describe_doubt(doubt: Doubt, general: Sequence[Fix], *, is_similar: bool) -> Problem:
+    """Return the problem of one cause of a gap. The `general` fixes fit any gap of its kind."""
+    fixes = [*general, *make_fixes(*doubt.fixes)]
+    if doubt.accept:
+        fixes.append(Fix("accept it in kubeproof.toml:", code=(f"accept = [{doubt.accept}]",)))
+    places = (doubt.place,) if doubt.place else ()
+    return Problem(Heading.UNKNOWN, doubt.sentence, places=places, why=doubt.why, fixes=tuple(fixes), is_similar=is_similar)
+
+
 def add_extent(problem: Problem, obstacle: Obstacle, *, is_named: bool) -> Problem:
     """Return the problem of an obstacle with the events and applications that it concerns."""
     subjects = [result.subject for result in obstacle.results]
@@ -183,7 +205,7 @@ def add_extent(problem: Problem, obstacle: Obstacle, *, is_named: bool) -> Probl
         extent.append(name_applications(subjects))
     if not extent:
         return problem
-    if problem.heading is Heading.UNKNOWN and len(obstacle.results) == 1:
+    if problem.heading is Heading.UNKNOWN and len(obstacle.results) == 1 and not obstacle.doubt:
         return structs.replace(problem, sentence=f"{' of '.join(extent)}: {problem.sentence}")
     return structs.replace(problem, why=(*problem.why, f"this leaves {' of '.join(extent)} undecided"))
 

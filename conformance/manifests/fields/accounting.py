@@ -88,7 +88,8 @@ def _check(use: Use, rows: Iterable[Row], origin: Origin, *, is_saved: bool) -> 
         path = format_field_path(use.keys).replace("].name", "]")  # The name of a container or a mount stands for all of it.
         text = f"{path}: {reason}" if row.effect is Effect.FACT else f"{path} is not modelled: {reason}"
         code = row.when, *identify_field(use.owner, use.keys)
-        yield Risk(use.ref, locate(origin, *use.keys), text, code, row.effect, row.properties, row.events, fix=row.fix)
+        field = locate(origin, *(evidence.keys if isinstance(evidence, Use) else use.keys))
+        yield Risk(use.ref, field, text, code, row.effect, row.properties, row.events, fix=row.fix, reason=reason)
 
 
 def is_read_by_search(value: Json, keys: Sequence[Key]) -> bool:

@@ -89,18 +89,21 @@ def never_pulls(use: Use) -> object:
     return use.value == "Never"
 
 
-@unmodelled()
+@unmodelled(fix="correct the amount or its unit, such as Mi")
 def has_tiny_memory(use: Use) -> object:
     """A runtime may not start a container in less than 6Mi of memory; the suffix m means thousandths of a byte."""
-    return 0 < parse(use.value.get("memory", "0")).nanos < MEMORY_MIN.nanos
+    is_tiny = 0 < parse(use.value.get("memory", "0")).nanos < MEMORY_MIN.nanos
+    return use.descend("memory") if is_tiny else None
 
 
-@unmodelled()
+@unmodelled(fix="correct the amount or its unit; if your nodes are that large, add the Nodes to the input")
 def is_huge_request(use: Use) -> object:
-    """The invented nodes are made to fit this request, which few real ones do; add the Nodes to the input."""
-    requests = use.value.get("limits", {}) | use.value.get("requests", {})
-    is_huge = any(parse(requests.get(name, "0")).nanos > most.nanos for name, most in LARGEST.items())
-    return is_huge and not use.version.list_kind("Node")
+    """Few real nodes fit this request, so the pod may stay Pending."""
+    for name, most in LARGEST.items():
+        field = "requests" if name in use.value.get("requests", {}) else "limits"
+        if parse(use.value.get(field, {}).get(name, "0")).nanos > most.nanos and not use.version.list_kind("Node"):
+            return use.descend(field, name)
+    return None
 
 
 @violates(CONTAINERS_CREATED, "give the hook a port number, or the name of one of the container's ports")

@@ -33,6 +33,10 @@ class Use(NamedTuple):
         """The specification of the object's pods. It is empty if there are none."""
         return (find_pod_template(self.owner) or {}).get("spec") or {}
 
+    def descend(self, *keys: Key) -> Use:
+        """Return a field within this one."""
+        return self._replace(keys=(*self.keys, *keys))
+
     def get_parent(self, levels: int = 1) -> Any:
         """Return the object or list that contains the field, so many levels up."""
         value: Any = self.owner
@@ -66,14 +70,14 @@ class Unmodelled:
 
     reason: str
     when: Callable[[Use], object] | None = None
-    """Without a condition, every use counts. A condition may return a `Ref`, which the result then names."""
+    """Without a condition, every use counts. A condition may return a `Ref`, which the result names, or the `Use` to quote."""
     properties: tuple[str, ...] = START
     events: tuple[str, ...] = ()
     in_dumps: bool = True
     """False if a cluster that runs the object has shown that it works."""
     effect: Effect = Effect.GAP
     fix: str = ""
-    """What removes a certain violation."""
+    """What removes the violation or the gap."""
 
 
 Row = Modelled | Irrelevant | Assumed | Unmodelled

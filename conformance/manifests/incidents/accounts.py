@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Hashable, Iterator, Sequence
 
-from kubeproof.conformance.manifests.accepted import LEFT_OUT, advise_acceptance
+from kubeproof.conformance.manifests.accepted import LEFT_OUT, advise_acceptance, format_entry
 from kubeproof.conformance.manifests.cluster.webhooks import find_fail_closed
 from kubeproof.conformance.manifests.incidents.inherited import Inheritance
 from kubeproof.conformance.manifests.incidents.narratives import abbreviate_names
@@ -28,8 +28,9 @@ from kubeproof.conformance.manifests.risks import (
 )
 from kubeproof.conformance.manifests.settings import spell_option
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.findings import Finding, accept
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
@@ -61,7 +62,7 @@ def build_account(
         return account
     left_out = [owner for owner in inputs.left_out if depends_on(outcome.event, owner)]
     account.extend(_account_for_owners(outcome, inputs, [owner for owner in left_out if owner.ref not in inherited]))
-    account.gaps += report_risks(outcome, list_open_risks(inputs, outcome.event, inherited), inputs.forbidden)
+    account.gaps += report_risks(outcome, list_open_risks(inputs, outcome.event, inherited), inputs.forbidden, inputs.application)
     inexact = {stand_in.ref for stand_in in inputs.stand_ins if any(stand_in.owner == owner.ref for owner in left_out)}
     for risk in list_open_risks(inputs, outcome.event, ()):
         if risk.is_of_guess and risk.key in inherited:
@@ -75,19 +76,34 @@ def build_account(
             account.outside[name] = f"it fails for {min(inexact.intersection(example.workloads))}, which is only roughly modelled"
         elif example.identity in inheritance.undecided:
             doubt = f"{violation.message}, which may not be new: {UNFINISHED}"
-            account.gaps.append(Gap(GapKind.UNSETTLED, f"{doubt}. {advise_acceptance(name, example.subject)}", (name,)))
+            account.gaps.append(_report_unsettled(example, inputs, doubt))
         elif not violation.excuse and (
             guessed := [ref for ref in (*list_concerned(example), *example.group) if ref in inputs.guessed]
         ):
             doubt = (
                 f"{violation.message}, with a guess for {inputs.guessed[guessed[0]]} of {guessed[0]}, which has no usable value"
             )
-            account.gaps.append(Gap(GapKind.UNSETTLED, f"{doubt}. {advise_acceptance(name, example.subject)}", (name,)))
+            account.gaps.append(_report_unsettled(example, inputs, doubt))
         else:
             account.findings.append(violation)
             if violation.excuse:
                 account.outside[name] = _describe_acceptance(example.subject, violation.excuse.effect)
     return account
+
+
+def _report_unsettled(example: Counterexample, inputs: Inputs, reason: str) -> Gap:
+    """Return the gap for a violation that may not count."""
+    name = example.violation.property
+    sentence = f"{example.subject or 'the change'} may violate {name}"
+    doubt = Doubt(sentence, (reason,), place=_locate(list_concerned(example), inputs), accept=format_entry(name, example.subject))
+    return Gap(GapKind.UNSETTLED, f"{reason}. {advise_acceptance(name, example.subject)}", (name,), doubts=(doubt,))
+
+
+def _locate(refs: Sequence[Ref], inputs: Inputs) -> Place | None:
+    for ref in refs:
+        if origin := inputs.origins.get(ref):
+            return Place("", origin.file, origin.line, origin.foreign_source)
+    return None
 
 
 def list_accepted_properties(account: Account) -> list[str]:
@@ -111,7 +127,9 @@ def _account_for_search(outcome: Outcome, inputs: Inputs, gap: Gap) -> Account:
         return Account(gaps=[gap])
     for refs in groups:
         if not any(entry.name and entry.covers(LEFT_OUT, outcome.event, refs) for entry in inputs.accepted):
-            return Account(gaps=[gap._replace(reason=f"{gap.reason}. {advise_acceptance(LEFT_OUT, refs[0])}")])
+            entry = format_entry(LEFT_OUT, refs[0])
+            doubts = tuple(doubt._replace(place=_locate(refs, inputs), accept=entry) for doubt in gap.doubts)
+            return Account(gaps=[gap._replace(reason=f"{gap.reason}. {advise_acceptance(LEFT_OUT, refs[0])}", doubts=doubts)])
     return Account([RENDERED], outside=dict.fromkeys(gap.properties or (), f"it is accepted that {gap.reason}"))
 
 

@@ -10,6 +10,7 @@ from msgspec import structs
 from kubeproof.conformance.manifests.causes import Reason
 from kubeproof.conformance.manifests.citing import cite
 from kubeproof.conformance.manifests.incidents.culprits import find_culprit
+from kubeproof.conformance.manifests.incidents.hints import find_shared_claim
 from kubeproof.conformance.manifests.incidents.narratives import (
     abbreviate_names,
     describe_ending,
@@ -57,6 +58,8 @@ def summarize_counterexample(example: Counterexample, inputs: Inputs) -> Brief:
         # The ending tells why pods and requests wait, but none of these causes.
         if not why or any(cause.reason in (Reason.CONTROL_PLANE, Reason.DEAD_NODE, Reason.SKEW) for cause in example.causes):
             why.insert(0, violation.message)
+    if claim := find_shared_claim(example, inputs):
+        why.insert(0, claim.explain())
     steps = [*_select_steps(example)]
     texts = [*map(narrate_step, steps)]
     if texts and violation.property in OUTAGES:
@@ -99,7 +102,10 @@ def _select_steps(example: Counterexample) -> Iterator[Step]:
 
 def _describe_replacements(example: Counterexample) -> str:
     pods = example.steps[-1].placement.pods
-    names = [pod.name for pod in pods if pod.workload in example.workloads and pod.phase in ("pending", "nominated", "starting")]
-    if not names:
+    waiting = [pod for pod in pods if pod.workload in example.workloads and pod.phase in ("pending", "nominated", "starting")]
+    if not waiting:
         return ""
-    return f", before {abbreviate_names(names)} {'is' if len(names) == 1 else 'are'} ready"
+    subject = f"{abbreviate_names([pod.name for pod in waiting])} {'is' if len(waiting) == 1 else 'are'}"
+    if any(pod.message for pod in waiting):  # They may never be ready.
+        return f", while {subject} Pending"
+    return f", before {subject} ready"

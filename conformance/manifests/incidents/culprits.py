@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator
 from kubeproof.conformance.manifests.causes import Cause, Reason
 from kubeproof.conformance.manifests.citing import Keys, WrittenField
 from kubeproof.conformance.manifests.events import applies_change
+from kubeproof.conformance.manifests.incidents.hints import find_shared_claim
 from kubeproof.conformance.manifests.incidents.narratives import INSTALL
 from kubeproof.conformance.manifests.incidents.remedies import BUDGET
 from kubeproof.conformance.manifests.incidents.selectors import find_selected
@@ -73,6 +74,8 @@ class _Suspects:
     def list_all(self) -> Iterator[Culprit]:
         """Yield the fields of each cause, and then those of the property."""
         violation = self._example.violation
+        if claim := find_shared_claim(self._example, self._inputs):
+            yield from self._find(self._workloads, "claimName", value=claim.name)
         for cause in self._example.causes:
             yield from self._list_for_cause(cause)
         if violation.property == PORTS_SERVED or violation.code == PORT_RENAMED:

@@ -21,6 +21,7 @@ from msgspec import structs
 
 from kubeproof.conformance.manifests.incidents.patches import describe_unexplored
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Suggestion, collect_suggestions
+from kubeproof.conformance.run.gaps import Doubt
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.inputs.custom import AUTOSCALER, ROLLING, StandIn
 from kubeproof.conformance.systems.kubernetes.inputs.expressions import NotEvaluable, fill, is_true, trace
@@ -59,9 +60,12 @@ def name_owners(result: Result, stand_ins: Sequence[StandIn]) -> Result:
             return [*map(rename, value)]
         return pattern.sub(lambda found: names[found[0]], value) if isinstance(value, str) else value
 
+    def rename_doubt(doubt: Doubt) -> Doubt:
+        return doubt._replace(sentence=rename(doubt.sentence), why=tuple(map(rename, doubt.why)))
+
     # Any text of the result may name a stand-in, so all strings are rewritten in its JSON form.
     details = msgspec.convert(rename(dict(details)), ManifestsDetails)
-    gaps = tuple([gap._replace(reason=rename(gap.reason)) for gap in result.gaps])
+    gaps = tuple([gap._replace(reason=rename(gap.reason), doubts=tuple(map(rename_doubt, gap.doubts))) for gap in result.gaps])
     return replace(result, message=rename(result.message), details=details, gaps=gaps)
 
 

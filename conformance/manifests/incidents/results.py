@@ -20,6 +20,7 @@ from kubeproof.conformance.manifests.caveats import EVEN_LOAD
 from kubeproof.conformance.manifests.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
 from kubeproof.conformance.manifests.explorer import Explorer
 from kubeproof.conformance.manifests.fields.rejections import VALIDATED
+from kubeproof.conformance.manifests.headroom import Demand, list_met_demands
 from kubeproof.conformance.manifests.incidents import runs
 from kubeproof.conformance.manifests.incidents.accounts import (
     build_account,
@@ -30,6 +31,7 @@ from kubeproof.conformance.manifests.incidents.accounts import (
 )
 from kubeproof.conformance.manifests.incidents.briefs import summarize_counterexample, summarize_fact
 from kubeproof.conformance.manifests.incidents.change_remedies import advise_on_change
+from kubeproof.conformance.manifests.incidents.hints import choose_hint
 from kubeproof.conformance.manifests.incidents.inherited import Inheritance, find_inherited
 from kubeproof.conformance.manifests.incidents.narratives import (
     abbreviate_names,
@@ -124,16 +126,18 @@ def check_manifests(
     warnings = [risk for risk in risks if risk.effect is Effect.WARNING and risk.accepted_as not in inputs.forbidden]
     remarks = [str(risk) for risk in inputs.risks if risk.effect is not Effect.FACT and risk not in warnings]
     notes_of_search = _format_notes(dict.fromkeys([*notes, *exploration.notes]))
+    demands = list_met_demands(problem, exploration) if inputs.cluster_assumption else []
+    guesses = [*exploration.guesses, *[demand.explain() for demand in demands]]
     basis = ManifestsDetails(
         warnings=[_report_warning(risk, inputs) for risk in warnings],
         workloads=[*dict.fromkeys(format_ref(ref) for group in exploration.groups for ref in group)],
-        main_assumptions=_list_main_assumptions(inputs, exploration.guesses),
+        main_assumptions=_list_main_assumptions(inputs, problem, exploration.guesses, demands),
         main_notes=[*inputs.notes, *_format_notes(exploration.notes)],
         release=problem.release.label,
         chart=RenderedChart(chart.folder, [*chart.values]) if chart else None,
         notes=[*inputs.notes, *notes_of_search],
         notes_of_search=notes_of_search,
-        assumptions_made=[*dict.fromkeys([*inputs.assumptions, *exploration.guesses, *exploration.assumptions])],
+        assumptions_made=[*dict.fromkeys([*inputs.assumptions, *guesses, *exploration.assumptions])],
         assumptions_of_search=[text for text in exploration.assumptions if text not in exploration.guesses],
         not_modelled=[*dict.fromkeys([*inputs.not_modelled, *remarks, *_format_notes(exploration.not_modelled), *omitted])],
     )
@@ -160,13 +164,16 @@ def _report_warning(risk: Risk, inputs: Inputs) -> ManifestWarning:
     return ManifestWarning(**structs.asdict(place), advice=risk.fix or UNSET)
 
 
-def _list_main_assumptions(inputs: Inputs, guesses: Sequence[str]) -> list[str]:
+def _list_main_assumptions(inputs: Inputs, problem: Problem, guesses: Sequence[str], demands: Sequence[Demand]) -> list[str]:
     texts = [*dict.fromkeys([*inputs.assumptions, *guesses])]
     if not inputs.cluster_assumption:
         return texts
     zones = [value["metadata"]["labels"].get(ZONE) for value in inputs.objects if value["kind"] == "Node"]
     nodes = format_count(len(zones), "equally loaded node" if EVEN_LOAD in guesses else "node")
     cluster = f"{nodes} in {format_count(len({*zones}), 'zone')}, each with {inputs.node_size or 'ample capacity'}"
+    largest = {demand.unit: demand for demand in reversed(demands)}
+    for demand in largest.values():
+        cluster += f"; {demand.state(is_configured=problem.is_configured)}"
     return [cluster, *[text for text in texts if text not in (inputs.cluster_assumption, EVEN_LOAD)]]
 
 
@@ -296,6 +303,8 @@ class _Reporter:
         if counterexample.group and not self.adviser:
             option = spell_option("no_suggestions", is_configured=self.problem.is_configured)
             violation.advice = next(advise_on_change(counterexample, self.problem), f"run it without {option} for a tested fix")
+        elif not advice.suggestions:
+            violation.advice = counterexample.violation.advice or f"{choose_hint(counterexample, self.inputs)} (not tested)"
         return violation
 
     def _name_run_file(self, counterexample: Counterexample) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec import UNSET, Struct, UnsetType
 
+from kubeproof.conformance.run.place import Place as Place
 from kubeproof.conformance.run.verdict import Details
 
 
@@ -16,21 +17,6 @@ class Evidence(Struct, frozen=True, order=True):
     """The line, counted from 1; null for a step of a counterexample, and in multi-line JSON."""
     what: str
     """What happened there."""
-
-
-class Place(Struct, frozen=True):
-    """Where an object, an invariant or an event is written."""
-
-    what: str
-    """What is written there; empty where the quoted line tells that."""
-    file: str
-    """The file; `-` for standard input."""
-    line: int | None
-    """The line, if it is known."""
-    source: str | None = None
-    """The template from which Helm has rendered it."""
-    quote: str | UnsetType = UNSET
-    """The text of the line, without confidential values. A long one is cut."""
 
 
 class FailedGuard(Struct, frozen=True):

@@ -191,7 +191,7 @@ def test_the_example_of_the_readme_fits_a_screen():
 
 def test_only_assumptions_about_the_input_are_printed_by_default(installed):
     diagnosis = diagnose(installed)
-    assert diagnosis.scope == ("assumed: 6 nodes in 3 zones, each with ample capacity",)
+    assert diagnosis.scope == ("assumed: 6 nodes in 3 zones, each with ample capacity; api needs 3 nodes (--nodes)",)
     assert [*diagnosis.notes[-1].lines] == installed.details.assumptions_made
 
 

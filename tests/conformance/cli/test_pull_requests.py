@@ -220,7 +220,7 @@ def test_a_reason_stands_once_and_what_is_not_checked_has_one():
     write({"cache.yaml": "{apiVersion: example.com/v1, kind: Cache, metadata: {name: a}, spec: {replicas: 2}}"})
     for command in "manifests . --event install --event drain --nodes 2 --no-suggestions", "verify --base HEAD":
         output = CliRunner().invoke(cli, command.split(), env={"GITHUB_ACTIONS": None}).output
-        assert output.count("not explored: Cache a") == output.count("Cache a") == 1
+        assert output.count("Cache a is not explored") == output.count("Cache a") == 1
     accepted = "accepted: the drain waits for ever for a pod of Deployment web [drain_ends]: the deployed version has it, too"
     assert accepted in output
     assert invoke("verify --base HEAD")[1][1]["properties"]["drain_ends"] == "unknown", "the cache may block a drain, too"

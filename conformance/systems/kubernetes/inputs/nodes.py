@@ -188,13 +188,14 @@ def _count_exclusive_pods(demands: Sequence[_Demand]) -> int:
         rivals = 0
         for other in demands:
             repels = any(term.key == HOSTNAME and term.selects(other.pod) for term in terms)
-            if repels or _collect_host_ports(pod) & _collect_host_ports(other.pod):
+            if repels or collect_host_ports(pod) & collect_host_ports(other.pod):
                 rivals += other.replicas or 0
         most = max(most, rivals)
     return most
 
 
-def _collect_host_ports(pod: PodInfo) -> set[int]:
+def collect_host_ports(pod: PodInfo) -> set[int]:
+    """Return the ports of its node that a pod takes."""
     field = "containerPort" if pod.spec.get("hostNetwork") else "hostPort"
     return {port[field] for container in pod.spec["containers"] for port in container.get("ports", ()) if port.get(field)}
 
