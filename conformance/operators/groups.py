@@ -28,7 +28,12 @@ from kubeproof.conformance.run.details.campaign import CampaignEvent, FailureGro
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
-from kubeproof.conformance.systems.kubernetes.objects.sentences import compose_sentence, describe_object_change, join_with_and
+from kubeproof.conformance.systems.kubernetes.objects.sentences import (
+    Target,
+    compose_sentence,
+    describe_object_change,
+    join_with_and,
+)
 
 EVENTS_MAX = 400
 """The most events that are shown of a test. A hot loop has thousands."""
@@ -186,7 +191,8 @@ def describe_write(write: RecordedWrite, record: Record) -> CampaignEvent:
         finalizers = write.old["metadata"].get("finalizers") or ()
         if finalizers:
             noun = "finalizers" if len(finalizers) > 1 else "finalizer"
-            change = change._replace(object=f"the {noun} {join_with_and(finalizers)} from {change.object}, which is then deleted")
+            removed = Target(f"the {noun}", f"{join_with_and(finalizers)} from {change.object}, which is then deleted")
+            change = change._replace(object=removed)
     change = change._replace(detail="" if write.key.resource == "secrets" else " ".join(change.detail.split()))
     if write.actor == OTHER_PARTY and any(fault.kind in NEEDING_REPAIR for fault in record.test.faults):
         return CampaignEvent(write.step, "fault", compose_sentence(write.actor, [change]))

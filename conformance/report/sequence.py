@@ -143,11 +143,11 @@ class _Drawing:
             if clause.verb != "evict" and (before or request["method"] == "POST"):
                 clause = sentences.describe_object_change(before, after)
             if (phase := after.get("status", {}).get("phase")) in ("Succeeded", "Failed") and request["controller"] == "kubelet":
-                clause = sentences.Clause("mark", sentences.format_kind_and_name(after), phase.lower())
+                clause = sentences.Clause("mark", sentences.read_target(after), phase.lower())
             self._objects[_identify(after)] = after
         elif request.get("changed") and request["method"] in ("PUT", "PATCH"):
             # An update that has changed something but left no object has completed a deletion.
-            clause = sentences.Clause("remove", f"the last finalizer from {clause.object}")
+            clause = sentences.Clause("remove", clause.object.prefix("the last finalizer from"))
         code = request.get("code")
         if code is None:
             self._add(request["sender"], "write" if request.get("changed") else "rejected", f"{_label(clause)}: no response")

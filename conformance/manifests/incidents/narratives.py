@@ -105,7 +105,7 @@ def narrate_step(step: Step) -> str:
 
 def _describe_action(write: Write) -> sentences.Clause | None:
     """Return the clause for a write that is told as the actor's action, or None for one that just happens to an object."""
-    target = _format_short(write.target)
+    target = _make_target(write.target)
     on_node = write.node and f"on {write.node}"
     remark = write.detail and f"({write.detail})"
     if write.after is not None:
@@ -127,7 +127,7 @@ def _describe_action(write: Write) -> sentences.Clause | None:
         "taint": ("taint", "as unreachable, and marks its pods as not ready"),
     }
     if write.verb == "clear_nomination":
-        return sentences.Clause("clear", f"the nomination of {target}")
+        return sentences.Clause("clear", target.prefix("the nomination of"))
     if write.verb not in forms:
         return None
     verb, detail = forms[write.verb]
@@ -240,10 +240,14 @@ def _index_pods(placement: Placement) -> dict[str, PodState]:
 
 
 def _format_short(ref: Ref) -> str:
+    return str(_make_target(ref))
+
+
+def _make_target(ref: Ref) -> sentences.Target:
     """Return an object without its namespace, which the head of a report has. The name of a node or zone says enough."""
     if ref.kind in ("Node", "Zone"):
-        return ref.name if ref.kind.lower() in ref.name else f"{ref.kind.lower()} {ref.name}"
-    return sentences.format_object_name(ref.kind, ref.name)
+        return sentences.Target("" if ref.kind.lower() in ref.name else ref.kind.lower(), ref.name)
+    return sentences.make_target(ref.kind, ref.name)
 
 
 def abbreviate_names(names: Sequence[str], most: int = NAMES_SHOWN) -> str:

@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import After
 from kubeproof.conformance.systems.kubernetes.model.programs import API, DELAYED_SUFFIX, Answered, Asked, Programs, Suspended
 from kubeproof.conformance.systems.kubernetes.model.users import Clock
 from kubeproof.conformance.systems.kubernetes.objects import sentences
-from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause
+from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, Target
 from kubeproof.impl.apiserver.messages import Response
 
 _ACTORS = {"manager": "controller-manager", API: "the API server", "user": "a user"}
@@ -136,9 +136,9 @@ def _describe_writes(system: Programs, before: tuple[Local, ...], action: Action
         response = next((message.body.answer for message in step.sends if isinstance(message.body, Answered)), None)
         if isinstance(sent, Sent) and isinstance(response, Got):
             if sent.method == MAINTENANCE:
-                writes.append(Clause("run", f"`{sent.url}`", "on the API server"))
+                writes.append(Clause("run", Target("", f"`{sent.url}`"), "on the API server"))
             elif sent.method == "GET":
-                reads.append(Clause("read", unquote(sent.url), f"(status {response.code})"))
+                reads.append(Clause("read", Target("", unquote(sent.url)), f"(status {response.code})"))
             elif response.code >= 400 or step.state == state:
                 writes += filter(
                     None, [sentences.describe_write_request(sent.to_request(), Response(response.code, response.body))]
@@ -161,7 +161,7 @@ def _describe_changes(api: Api, before: Stored, after: Stored) -> Iterator[Claus
                 yield (
                     sentences.describe_object_change(old_object, new_object)
                     if is_object
-                    else Clause("update", key.removeprefix("/registry/"))
+                    else Clause("update", Target("", key.removeprefix("/registry/")))
                 )
         old = new
 

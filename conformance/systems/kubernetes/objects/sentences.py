@@ -29,6 +29,20 @@ _CONTROLLERS = {"PodDisruptionBudget": "disruption", "Node": "node lifecycle", "
 _VERBS = {"POST": "create", "PUT": "update", "PATCH": "update", "DELETE": "delete"}
 
 
+class Target(NamedTuple):
+    """What a clause is about: "the status of pod", "web-1". Several names can share a noun, which may be empty."""
+
+    noun: str
+    name: str
+
+    def __str__(self) -> str:
+        return f"{self.noun} {self.name}" if self.noun else self.name
+
+    def prefix(self, words: str) -> Target:
+        """Return it with some words before its noun."""
+        return Target(_join_words(words, self.noun), self.name)
+
+
 class Clause(NamedTuple):
     """The words for a write, or for an attempt that the API server has rejected.
 
@@ -36,7 +50,7 @@ class Clause(NamedTuple):
     """
 
     verb: str
-    object: str
+    object: Target
     detail: str = ""
     rejection: str = ""
     gist: str | None = None
@@ -53,7 +67,7 @@ def compose_sentence(actor: str, writes: Iterable[Clause]) -> str:
     """Return what an actor has done in one step. Neighbouring writes that differ only in the name share their verb."""
     clauses = []
     for (verb, noun, detail, rejection), alike in groupby(writes, _omit_name):
-        names = [*dict.fromkeys(write.object.rpartition(" ")[2] for write in alike)]
+        names = [*dict.fromkeys(write.object.name for write in alike)]
         what = _join_words(pluralize(noun) if noun and len(names) > 1 else noun, join_with_and(names), detail)
         clauses.append(f"tries to {verb} {what}, which is rejected: {rejection}" if rejection else f"{pluralize(verb)} {what}")
     separator = "; " if any("," in clause for clause in clauses) else ", "
@@ -77,9 +91,10 @@ def describe_write_request(request: Request, response: Response | None = None, b
         or (subject.get("kind") != "DeleteOptions" and subject.get("kind"))
         or resource.plural
     )
-    target = format_object_name(kind, name or _get_name(stored) or _get_name(sent), namespace)
+    target = make_target(kind, name or _get_name(stored) or _get_name(sent), namespace)
     if request.method == "DELETE" and not name:
-        clause = Clause("delete", f"all {pluralize(kind) if kind != resource.plural else kind}", namespace and f"in {namespace}")
+        plural = kind if kind == resource.plural else pluralize(kind)
+        clause = Clause("delete", Target("", f"all {plural}"), namespace and f"in {namespace}")
     elif subresource == "binding":
         clause = Clause("bind", target, f"to {_get_field(sent, 'target', 'name')}")
     elif subresource == "eviction":
@@ -89,7 +104,9 @@ def describe_write_request(request: Request, response: Response | None = None, b
     elif before and stored and request.method in ("PUT", "PATCH") and subresource != "scale":
         clause = describe_object_change(before, stored, kind)
     else:
-        clause = Clause(_VERBS[request.method], f"the {subresource} of {target}" if subresource else target, part=subresource)
+        clause = Clause(
+            _VERBS[request.method], target.prefix(f"the {subresource} of") if subresource else target, part=subresource
+        )
     return clause._replace(rejection=_explain_rejection(response)) if response and is_rejected else clause
 
 
@@ -102,7 +119,7 @@ def describe_object_change(
     """
     value = after or before or {}
     kind = kind or value.get("kind", "object")
-    target = format_object_name(kind, _get_name(value), _get_field(value, "metadata", "namespace") or "")
+    target = make_target(kind, _get_name(value), _get_field(value, "metadata", "namespace") or "")
     if before is None:
         return Clause("create", target)
     if after is None:
@@ -115,7 +132,7 @@ def describe_object_change(
         return _add_changes(write, others)
     if changes and all(path.partition(".")[0] == "status" for path, _, _ in changes):
         status_changes = [(path.removeprefix("status."), old, new) for path, old, new in changes]
-        return _add_changes(Clause("update", f"the status of {target}", part="status"), status_changes)
+        return _add_changes(Clause("update", target.prefix("the status of"), part="status"), status_changes)
     return _add_changes(Clause("update", target), changes)
 
 
@@ -133,8 +150,12 @@ def _add_changes(write: Clause, changes: list[tuple[str, Any, Any]]) -> Clause:
 
 def format_object_name(kind: str, name: str, namespace: str = "") -> str:
     """Format a kind and a name as Kubernetes' documentation does: "pod web-1". The namespace `default` is omitted."""
-    noun = "pod" if kind == "Pod" else kind
-    return f"{noun} {qualify_name(name, namespace)}"
+    return str(make_target(kind, name, namespace))
+
+
+def make_target(kind: str, name: str, namespace: str = "") -> Target:
+    """Return a kind and a name as the target of a clause."""
+    return Target("pod" if kind == "Pod" else kind, qualify_name(name, namespace))
 
 
 def qualify_name(name: str, namespace: str) -> str:
@@ -144,7 +165,12 @@ def qualify_name(name: str, namespace: str) -> str:
 
 def format_kind_and_name(value: Object) -> str:
     """Return the kind and the name of an object."""
-    return format_object_name(value.get("kind", "object"), _get_name(value), _get_field(value, "metadata", "namespace") or "")
+    return str(read_target(value))
+
+
+def read_target(value: Object) -> Target:
+    """Return an object as the target of a clause."""
+    return make_target(value.get("kind", "object"), _get_name(value), _get_field(value, "metadata", "namespace") or "")
 
 
 def name_controller(kind: str) -> str:
@@ -169,7 +195,7 @@ def join_with_and(texts: Iterable[str]) -> str:
     return f"{', '.join(first)} and {last}" if first else last
 
 
-def _find_idioms(kind: str, target: str, before: Object, after: Object) -> Iterator[tuple[Clause, tuple[str, ...]]]:
+def _find_idioms(kind: str, target: Target, before: Object, after: Object) -> Iterator[tuple[Clause, tuple[str, ...]]]:
     """Yield the updates for which Kubernetes has a verb, each with the fields that this verb explains."""
 
     def get_both(*path: str) -> tuple[Any, Any]:
@@ -191,8 +217,8 @@ def _find_idioms(kind: str, target: str, before: Object, after: Object) -> Itera
     untainted = Clause("untaint", target, "({})", gist="")
     yield from _find_list_idioms(old, new, Clause("taint", target, "with {}"), untainted, "spec.taints")
     old, new = (finalizers or [] for finalizers in get_both("metadata", "finalizers"))
-    added = Clause("add", "finalizer {}", f"to {target}", part="finalizers")
-    removed = Clause("remove", "finalizer {}", f"from {target}", part="finalizers")
+    added = Clause("add", Target("finalizer", "{}"), f"to {target}", part="finalizers")
+    removed = Clause("remove", Target("finalizer", "{}"), f"from {target}", part="finalizers")
     yield from _find_list_idioms(old, new, added, removed, "metadata.finalizers")
     old, new = (
         [format_object_name(owner["kind"], owner["name"]) for owner in owners or ()]
@@ -200,7 +226,7 @@ def _find_idioms(kind: str, target: str, before: Object, after: Object) -> Itera
     )
     adopted = Clause("adopt", target, "for {}")
     if kind == "PersistentVolumeClaim":  # Its StatefulSet does this so that the claim is deleted with its owner.
-        adopted = Clause("make", "{}", f"the owner of {target}")
+        adopted = Clause("make", Target("", "{}"), f"the owner of {target}")
     released = Clause("release", target, "from {}")
     yield from _find_list_idioms(old, new, adopted, released, "metadata.ownerReferences")
     old, new = get_both("spec", "holderIdentity")
@@ -221,7 +247,8 @@ def _find_list_idioms(
     lost = [member for member in old if member not in new]
     if bool(gained) != bool(lost):
         write, members = (added, join_with_and(gained)) if gained else (removed, join_with_and(lost))
-        yield write._replace(object=write.object.replace("{}", members), detail=write.detail.replace("{}", members)), (field,)
+        target = Target(write.object.noun, write.object.name.replace("{}", members))
+        yield write._replace(object=target, detail=write.detail.replace("{}", members)), (field,)
 
 
 def _format_taints(node: Object) -> list[str]:
@@ -291,7 +318,7 @@ def _load_kinds() -> dict[str, str]:
 
 
 def _omit_name(write: Clause) -> tuple[str, str, str, str]:
-    return write.verb, write.object.rpartition(" ")[0], write.detail, write.rejection
+    return write.verb, write.object.noun, write.detail, write.rejection
 
 
 def pluralize(word: str) -> str:

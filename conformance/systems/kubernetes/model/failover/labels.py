@@ -30,6 +30,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import NO_RES
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.sentences import (
     Clause,
+    Target,
     compose_sentence,
     describe_write_request,
     format_count,
@@ -162,7 +163,7 @@ def _format_write(request: Request, workload: str) -> str:
     write = describe_write_request(request)
     if write is None:
         return ""
-    what = write.object
+    what = str(write.object)
     if request.method == "POST" and request.path.endswith("/pods"):
         metadata = json.loads(request.body)["metadata"]
         if not metadata.get("name"):  # The API server generates the name.
@@ -221,7 +222,7 @@ def _describe_job_endings(effect: Effect) -> Iterator[Clause]:
         if not exchange.has_changed or job is None or job.collection != "jobs" or exchange.before is None:
             continue
         if is_finished(job.value) and not is_finished(exchange.before.value):
-            yield Clause("declare", f"Job {job.name}", "complete" if fields.has(job.value, "Complete") else "failed")
+            yield Clause("declare", Target("Job", job.name), "complete" if fields.has(job.value, "Complete") else "failed")
 
 
 def _compose(clauses: Sequence[Clause]) -> str:
@@ -237,9 +238,9 @@ def _rank(clause: Clause) -> int:
 
 def _shorten_clause(clause: Clause) -> Clause:
     if clause.rejection:
-        return Clause("fail", f"to {clause.verb} {clause.object}", clause.detail)
+        return Clause("fail", clause.object.prefix(f"to {clause.verb}"), clause.detail)
     if clause.status_reason.startswith("OutOf"):  # The kubelet appends the resource.
         return Clause("reject", clause.object, "for lack of capacity")
     if clause.new_image:
-        return Clause(clause.verb, f"the image of {clause.object}", f"to {clause.new_image}")
+        return Clause(clause.verb, clause.object.prefix("the image of"), f"to {clause.new_image}")
     return clause

@@ -35,7 +35,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import (
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import transcribe_move
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import list_running_containers, select_collection
 from kubeproof.conformance.systems.kubernetes.objects import sentences
-from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, compose_sentence
+from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, Target, compose_sentence
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
 
@@ -307,7 +307,7 @@ def _describe_writes(exchanges: Iterable[Exchange]) -> Iterator[Clause | None]:
             if exchange.has_changed:
                 yield write._replace(detail=detail, new_image="")
             else:
-                yield Clause("try", f"to {write.verb} {write.object}", detail)
+                yield Clause("try", write.object.prefix(f"to {write.verb}"), detail)
         elif request.path.endswith(EVICTION_PATH):
             yield sentences.describe_write_request(request)
         elif exchange.has_changed:
@@ -318,7 +318,7 @@ def _describe_writes(exchanges: Iterable[Exchange]) -> Iterator[Clause | None]:
 
 def _describe_change(before: Object | None, after: Object | None) -> Clause:
     if before and after and after["kind"] == "Pod" and has_ended(after) and not has_ended(before):
-        pod = sentences.format_kind_and_name(after)
+        pod = sentences.read_target(after)
         phase = after["status"]["phase"].lower()
         if reason := after["status"].get("reason"):
             return Clause("mark", pod, f"{phase} ({reason})", gist=phase, status_reason=reason)
@@ -326,7 +326,7 @@ def _describe_change(before: Object | None, after: Object | None) -> Clause:
     if before and after and is_deleted(after) and not is_deleted(before):
         for finalizer in after["metadata"].get("finalizers", ()):
             if finalizer in _CASCADES:
-                return Clause("delete", sentences.format_kind_and_name(after), f"with --cascade={_CASCADES[finalizer]}")
+                return Clause("delete", sentences.read_target(after), f"with --cascade={_CASCADES[finalizer]}")
     if before and after and after["kind"] in ("Job", "CronJob"):
         return sentences.describe_object_change(_simplify_status(before), _simplify_status(after))
     return sentences.describe_object_change(before, after)
@@ -345,7 +345,7 @@ def _simplify_status(owner: Object) -> Object:
 def _describe_containers(change: Change) -> Clause | None:
     before, after = change
     was_running, is_running = (item is not None and not item.value["status"] for item in change)
-    containers = f"the containers of pod {(after or before).name}"  # type: ignore[union-attr]
+    containers = Target("the containers of pod", (after or before).name)  # type: ignore[union-attr]
     if after is not None and after.value["status"].get("exitCode") == 0 and was_running:
         return Clause("observe", containers, "exit with code 0")
     if was_running == is_running:
@@ -394,9 +394,7 @@ def _describe_rollback(current: Object | None, restored: Object | None) -> Claus
         and not restored["spec"].get("nodeName")
     ):
         also = ", and its deletion" if is_deleted(current) and not is_deleted(restored) else ""
-        return Clause(
-            "lose", f"the binding of {sentences.format_kind_and_name(current)}", f"to {current['spec']['nodeName']}{also}"
-        )
+        return Clause("lose", sentences.read_target(current).prefix("the binding of"), f"to {current['spec']['nodeName']}{also}")
     return sentences.describe_object_change(current, restored)
 
 

@@ -9,6 +9,7 @@ import pytest
 
 from kubeproof.conformance.systems.kubernetes.objects.sentences import (
     Clause,
+    Target,
     compose_sentence,
     describe_object_change,
     describe_write_request,
@@ -102,9 +103,9 @@ def test_a_read_is_no_write() -> None:
 def test_a_custom_resource_has_the_kind_of_its_body_or_its_plural() -> None:
     path = "/apis/example.com/v1/namespaces/default/databases"
     created = requests.create(path, {"kind": "Database", "metadata": {"generateName": "db-"}})
-    assert describe_write_request(created) == Clause("create", "Database db-*")
+    assert describe_write_request(created) == Clause("create", Target("Database", "db-*"))
     assert describe_write_request(Request("PATCH", f"{path}/db", body=b"[]"), Response(500, "no")) == Clause(
-        "update", "databases db", rejection="status 500"
+        "update", Target("databases", "db"), rejection="status 500"
     )
 
 
@@ -140,9 +141,19 @@ def test_a_change_is_worded(before: dict[str, Any], after: dict[str, Any] | None
 
 
 def test_a_sentence_has_all_writes() -> None:
-    writes = [Clause("create", "pod a"), Clause("create", "pod b"), Clause("apply", "NetworkPolicy c"), Clause("create", "pod d")]
+    writes = [
+        Clause("create", Target("pod", "a")),
+        Clause("create", Target("pod", "b")),
+        Clause("apply", Target("NetworkPolicy", "c")),
+        Clause("create", Target("pod", "d")),
+    ]
     assert compose_sentence("it", writes) == "it creates pods a and b, applies NetworkPolicy c, creates pod d"
     assert compose_sentence("it", []) == "it writes nothing"
+
+
+def test_a_name_with_spaces_stays_whole() -> None:
+    writes = [describe_object_change(None, {"kind": "Role", "metadata": {"name": name}}) for name in ("team a", "team b")]
+    assert compose_sentence("it", writes) == "it creates Roles team a and team b"
 
 
 def test_numbers() -> None:
