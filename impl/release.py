@@ -65,10 +65,15 @@ class Release(StrEnum):
 
     @property
     def label(self) -> str:
-        """Its name in results. Where space is short, the part before a colon is enough."""
+        """Its name in results."""
         if self is MIXED:
-            return f"mix of {MIXED_RANGE}: API and scheduler of 1.36, informers of 1.35, controllers of 1.34"
+            return f"{self.short_label}: API and scheduler of 1.36, informers of 1.35, controllers of 1.34"
         return self.value
+
+    @property
+    def short_label(self) -> str:
+        """Its name where space is short."""
+        return f"mix of {MIXED_RANGE}" if self is MIXED else self.value
 
 
 MIXED = Release.MIXED

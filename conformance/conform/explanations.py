@@ -48,7 +48,8 @@ def explain_record(record: Record, release: Release, custom: Collection[str], *,
         deviations = [deviation for deviation in deviations if deviation.place not in older]
         is_modelled = False
     if not is_modelled:
-        deviations = [*map(_allow_for_features, deviations)]
+        patches = {call.place for call in own if call.method == "PATCH"}
+        deviations = [_allow_for_features(deviation, patches) for deviation in deviations]
     sentences = [_mask_names(describe_deviation(deviation), calls) for deviation in deviations]
     by_place = {call.place: call for call in own}
     findings = []
@@ -90,14 +91,14 @@ def _is_upgrade(record: Record) -> bool:
     return len(versions) > 1 or any(fault.kind == "upgrade" for fault in record.test.faults)
 
 
-def _allow_for_features(deviation: Deviation) -> Deviation:
+def _allow_for_features(deviation: Deviation, patches: set[int]) -> Deviation:
     """Other releases and gates add, omit and reorder writes and fields. None lets the same patch give a field another value."""
     contradictions = tuple(
         difference
         for difference in deviation.differences
         if matters(difference) and None not in (difference.logged, difference.reference)
     )
-    if contradictions and deviation.request.startswith("PATCH") and deviation.request == deviation.reference:
+    if contradictions and deviation.place in patches and deviation.request == deviation.reference:
         return deviation._replace(differences=contradictions)
     return deviation._replace(gap=Gap(GapKind.UNREAD, NOT_MODELLED))
 

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 from kubeproof.conformance.serve.handler import Handler
 from kubeproof.conformance.serve.notes import note
 from kubeproof.impl.apiserver.messages import Response
-from kubeproof.impl.apiserver.webhook_calls import SKIPPED
+from kubeproof.impl.apiserver.webhook_calls import SkippedWebhook
 from kubeproof.impl.client.process import Handle, Requests, Running, Start
 
 
@@ -69,7 +69,7 @@ class Pausing:
     def _note_skipped(self, response: Response) -> None:
         """Log each warning about a skipped webhook once, since the user never sees a component's responses."""
         for warning in response.warnings:
-            if warning.startswith(SKIPPED) and warning not in self._noted:
+            if isinstance(warning, SkippedWebhook) and warning not in self._noted:
                 self._noted.add(warning)
                 self._warn(f"warning for {self.user_agent}: {warning}")
 

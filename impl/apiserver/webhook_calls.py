@@ -23,10 +23,13 @@ Value = TypeVar("Value")
 Outcome = Literal["responded", "failed", "skipped", "late"]
 """A call is late if the request for which it is made has no time left."""
 REVIEW_VERSIONS = ("v1", "v1beta1")
-SKIPPED = "kubeproof has skipped the webhook"
 SUCCESS = range(200, 207)
 SHOWN_MAX = 2048
 """Characters of a response that an error quotes."""
+
+
+class SkippedWebhook(str):
+    """The warning that a webhook was not called."""
 
 
 class Webhooks(StrEnum):
@@ -101,7 +104,7 @@ def unreachable(call: Call) -> Result:
 def review_of(call: Call, result: Result, warnings: list[str]) -> Object | None:
     """The review with which a webhook has responded; None and a warning if it was skipped. Raises CallFailed or ApiError."""
     if result.outcome == "skipped":
-        if (warning := f'{SKIPPED} "{call.webhook}": {result.text}') not in warnings:
+        if (warning := SkippedWebhook(f'kubeproof has skipped the webhook "{call.webhook}": {result.text}')) not in warnings:
             warnings.append(warning)
         return None
     if result.outcome == "late":

@@ -185,7 +185,7 @@ def _list_untried(details: ExplorationDetails, scenario: ExploredScenario) -> It
 
 
 def _name_fault(system: str, name: str) -> str:
-    words = _fill(AMOUNTS[system][name], 0).removeprefix("0 ")
+    words = AMOUNTS[system][name].format(n="", s="s", es="es").strip()
     return words if name in words else f"{words} ({name})"
 
 

@@ -12,6 +12,8 @@ class NotDecodable(Exception):
 
     path = ""
     """Path of the mistake, such as .spec.containers[0]"""
+    found = ""
+    """The wrong value, in words. It may be confidential."""
 
     def inside(self, place: str) -> NotDecodable:
         """The same error, of a value that contains the wrong one."""
@@ -19,6 +21,11 @@ class NotDecodable(Exception):
         return self
 
     def __str__(self) -> str:
+        return f"{self.problem}, found {self.found}" if self.found else self.problem
+
+    @property
+    def problem(self) -> str:
+        """The message without the wrong value."""
         return f"{self.path.removeprefix('.')}: {self.args[0]}" if self.path else str(self.args[0])
 
 
@@ -34,4 +41,6 @@ def unexpected(value: Any, expected: str) -> NotDecodable:
         found = str(value).lower().replace("none", "null")
     else:
         found = repr(value)
-    return NotDecodable(f"expected {expected}, found {found if len(found) <= SHOWN_MAX else f'{found[:SHOWN_MAX]}...'}")
+    error = NotDecodable(f"expected {expected}")
+    error.found = found if len(found) <= SHOWN_MAX else f"{found[:SHOWN_MAX]}..."
+    return error

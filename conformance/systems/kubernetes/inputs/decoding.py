@@ -22,7 +22,8 @@ from kubeproof.conformance.systems.kubernetes.objects.confidential import DATA, 
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import HORIZONTAL_POD_AUTOSCALER
 from kubeproof.impl.apiserver.releases.dropping import drop_disabled_fields
-from kubeproof.impl.apiserver.schema import NotDecodable, Type, decode, drop_gated_fields, repeated_keys, type_of
+from kubeproof.impl.apiserver.schema import NotDecodable, Type, decode, drop_gated_fields, type_of
+from kubeproof.impl.apiserver.schema.strict import find_repeated_keys
 from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 
@@ -142,10 +143,13 @@ class Decoder:
         try:
             value, problems = decode(manifest.value, kind.api_version, kind.name)
         except NotDecodable as error:
-            problem = f"{error.path.removeprefix('.')}: {UNRENDERED}" if "{{" in str(error) else str(error)
             keys = parse_field_path(error.path, manifest.value)
-            if not DATA.isdisjoint(keys[:1]) or find_confidential([key for key in keys if isinstance(key, str)]):
-                problem = problem.partition(", found ")[0]
+            if "{{" in error.found or "{{" in error.path:
+                problem = f"{error.path.removeprefix('.')}: {UNRENDERED}"
+            elif not DATA.isdisjoint(keys[:1]) or find_confidential([key for key in keys if isinstance(key, str)]):
+                problem = error.problem
+            else:
+                problem = str(error)
             raise manifest.invalid(problem, *keys) from None
         metadata = value["metadata"]
         is_saved = _is_saved(value)
@@ -190,9 +194,8 @@ class Decoder:
                 self.remarks[key] = f"{manifest.origin.file}:{line}: {manifest}: ignored {unknown}"
 
     def _note_repeated(self, manifest: Manifest) -> None:
-        for problem in repeated_keys(manifest.origin.text):
-            line, key = re.split(r": key | already", problem.removeprefix("line "))[:2]
-            offset = 0 if manifest.origin.is_rendered else int(line) - 1
+        for line, key in find_repeated_keys(manifest.origin.text):
+            offset = 0 if manifest.origin.is_rendered else line - 1
             location = f"{manifest.origin.file}:{manifest.origin.first_line + offset}"
             self.remarks.setdefault(key, f"{location}: {manifest} has the field {key} twice, and the last one counts")
             origin = manifest.origin

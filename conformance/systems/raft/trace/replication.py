@@ -141,9 +141,10 @@ def require_own_entries(node: Replica, log: Log, message: Message) -> None:
         if own.get_last_term() not in (None, entry.term) or not own.segment.match_payload(index, entry.payload):
             reason = Deed("sends an entry that differs from its own")
             expected = safety.describe_entry(index, own.get_last_term(), own.segment.get_payload(index))
-            field = f"message.entries, index {index}"
             got = safety.describe_entry(index, entry.term, entry.payload)
-            raise WrongEvent(LOG_MATCHING, node.id, reason, field, expected, got, guard=APPEND_HAS_ENTRIES)
+            raise WrongEvent(
+                LOG_MATCHING, node.id, reason, "message.entries", expected, got, guard=APPEND_HAS_ENTRIES, index=index
+            )
 
 
 def send_heartbeat(cluster: Cluster, node: Node, message: Message) -> None:

@@ -68,7 +68,8 @@ class WrongEvent(Rejected):
     """Raised when the current event breaks a property.
 
     `reason` says briefly what is wrong. `field` is the event's field that reveals it, with the `expected` and the `seen` value.
-    `guard` is the precondition in a specification that the event fails, if there is one.
+    `guard` is the precondition in a specification that the event fails, if there is one. `index` is that of the wrong entry,
+    if the field has several.
 
     The checker sets the rest afterwards. `line` and `event` count from 1, and all earlier events were accepted. `proviso` is an
     assumption about the trace. If `happened` describes the event in a sentence, the message omits the names of fields.
@@ -84,6 +85,8 @@ class WrongEvent(Rejected):
         seen: object = "",
         evidence: Iterable[Evidence | None] = (),
         guard: Guard | None = None,
+        *,
+        index: int | None = None,
     ) -> None:
         self.node = shortened(node)
         if isinstance(reason, Deed):
@@ -94,7 +97,9 @@ class WrongEvent(Rejected):
             self.reason = shortened(reason)
             self._news = f"node {self.node}: {self.reason}"
         super().__init__(broken.id, self.reason)
-        self.field = field
+        position = "" if index is None else f", index {index}"
+        self.field = field + position
+        self._field_words = FIELD_WORDS[field] + position if field in FIELD_WORDS else ""
         self.expected = shortened(str(expected))
         self.seen = shortened(str(seen))
         self.evidence = tuple(sorted(Evidence(line, shortened(what)) for line, what in filter(None, evidence)))
@@ -119,8 +124,7 @@ class WrongEvent(Rejected):
         # The reasons of a second vote name both votes.
         if self.guard == VOTED_FOR_NO_OTHER or not self.expected or self.property == NO_PANIC.id:
             return ""
-        name, comma, detail = self.field.partition(",")
-        field = f"{FIELD_WORDS[name]}{comma}{detail}: " if name in FIELD_WORDS and not self.happened else ""
+        field = f"{self._field_words}: " if self._field_words and not self.happened else ""
         return f"{field}expected {self.expected}, got {self.seen}"
 
     def details(self, path: str | None) -> reported.RejectionDetails:
