@@ -103,6 +103,8 @@ class ReplayPresenter(Presenter[ReplayDetails]):
         )
 
     def _list_sentences(self) -> tuple[str, ...]:
+        if self.details.violations:  # A Run of `manifests` may have no step.
+            return tuple(step.sentence for step in self.details.violations[0].steps)
         return tuple(self.details.sentences or [item.what for item in get_evidence(self.result)])
 
     def _locate(self) -> tuple[Place, ...]:
@@ -122,6 +124,9 @@ class ReplayPresenter(Presenter[ReplayDetails]):
     def list_notes(self) -> Iterator[Note]:
         if self.heading is Heading.HOLDS or self.result.verdict is Verdict.UNKNOWN:
             yield Note("steps", tuple(item.what for item in get_evidence(self.result)))
+        for found in self.details.violations or ():
+            objects = ", ".join(place.what for place in found.places)
+            yield Note("cluster", tuple(filter(None, [objects, found.start.sentence, *found.ending])))
         yield from super().list_notes()
 
     def advise_on_gaps(self) -> str:

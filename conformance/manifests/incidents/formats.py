@@ -20,7 +20,6 @@ from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, RunReader, make_run_format
-from kubeproof.conformance.run.story import Remark, join_remarks
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.release import MIXED, Release
 
@@ -29,8 +28,7 @@ def replay_manifests(path: str, run: RunReader[Event], limits: Limits) -> Replay
     """Take the steps of a Run again, and return the details of the result. Raises ReplayMismatch and InvalidInput."""
     found, events = _reproduce_violation(path, run, limits)
     verdict = Evidence(None, None, f"{found.property}: {found.message}")
-    opening = filter(None, [*[place.what for place in found.places], found.start.sentence])
-    sentences = join_remarks([*map(Remark, opening), *[step.sentence for step in found.steps], *map(Remark, found.ending)])
+    sentences = [step.sentence for step in found.steps]
     evidence = [*found.evidence, verdict]
     return ReplayDetails(events=events, steps=len(found.steps), evidence=evidence, sentences=sentences, violations=[found])
 

@@ -47,6 +47,14 @@ def test_it_replays_whatever_its_wording(recorded: str, tmp_path: Path) -> None:
     assert "other words" not in json.dumps([replayed, checked])
 
 
+def test_a_replay_tells_the_start_apart_from_the_steps(recorded: str, tmp_path: Path) -> None:
+    [replayed] = results("replay", edited(recorded, tmp_path, lambda _: None))
+    [violation] = replayed["violations"]
+    [problem] = replayed["diagnosis"]["problems"]
+    assert problem["all_steps"] == [step["sentence"] for step in violation["steps"]]
+    assert violation["start"]["sentence"] in json.dumps(replayed["diagnosis"]["notes"])
+
+
 def test_show_prints_the_sentences(recorded: str, tmp_path: Path) -> None:
     text = kubeproof("show", edited(recorded, tmp_path, lambda _: None))[1]
     assert "kubectl drain evicts pod web-" in text
