@@ -445,7 +445,7 @@ def _select_slips(slips: Iterable[Risk], known: Review, is_external: Callable[[R
     codes = {(risk.ref, risk.code) for risk in known.risks}
     for slip in slips:
         field = slip.location
-        if isinstance(field, WrittenField) and field.keys and (slip.ref, ("repeated", f'"{field.keys[-1]}"')) in codes:
+        if (slip.ref, slip.code) in codes:
             continue
         if isinstance(field, WrittenField) and locations & {field, field._replace(keys=field.keys[:2])}:
             continue

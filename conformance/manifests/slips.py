@@ -39,9 +39,9 @@ def find_slips(version: AppVersion, objects: Sequence[Found], decoder: Decoder) 
     for found in version.objects:
         if found.is_saved:
             continue
-        yield from (
-            _warn(found, slip.keys, slip.problem, slip.fix) for slip in decoder.slips.values() if slip.origin == found.origin
-        )
+        for name, slip in decoder.slips.items():
+            if slip.origin == found.origin:  # The review has the same code for a repeated list, and then takes precedence.
+                yield _warn(found, slip.keys, slip.problem, slip.fix)._replace(code=("repeated", name))
         if found.kind.name in ("Service", "PodDisruptionBudget"):
             yield from _check_selector(found, workloads.get(found.ref.namespace, []))
         if found.kind.name == "Service":

@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied, is
 from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.alone import Alone
-from kubeproof.impl.apiserver.schema import repeated_keys
+from kubeproof.impl.apiserver.schema.strict import find_repeated_keys
 from kubeproof.impl.release import SUPPORTED
 
 VALIDATED = BY_RESOURCE.keys() - {"customresourcedefinitions"}
@@ -45,6 +45,8 @@ def find_rejections(old: AppVersion | None, new: AppVersion, deployer: Deployer,
     for ref, manifest in new.given:
         if "uid" in manifest.metadata or not is_applied(manifest.value, deployer) or _may_be_fallback(manifest):
             continue
+        if ref in new.by_ref:
+            yield from _find_repetitions(decoder, ref, manifest)
         yield from _find_doubts(new, deployer, ref, manifest)
         api_version = str(manifest.value["apiVersion"])
         if (api_version, ref.kind) in versions.SAME_MEANING or ref.kind == "PodSecurityPolicy":
@@ -90,12 +92,18 @@ def _is_merged_by_server(value: Json, deployer: Deployer) -> bool:
     return not any(has_annotation(value, {SYNC_OPTIONS: option}) for option in overrides)
 
 
+def _find_repetitions(decoder: Decoder, ref: Ref, manifest: Manifest) -> Iterator[Risk]:
+    for _, name in find_repeated_keys(manifest.origin.text):
+        if REPEATED.fullmatch(name):
+            slip = decoder.slips.get(name)
+            keys = slip.keys if slip and slip.origin == manifest.origin else ()
+            text = f"it has {name} twice, so a deployer refuses it or drops the first"
+            yield Risk(ref, locate(manifest.origin, *keys), text, ("repeated", name), Effect.WARNING, fix="merge the two")
+
+
 def _find_doubts(version: AppVersion, deployer: Deployer, ref: Ref, manifest: Manifest) -> Iterator[Risk]:
     """Yield what depends on the deployer's version, or on a policy."""
     value = manifest.value
-    for name in REPEATED.findall(" ".join(repeated_keys(manifest.origin.text))) if ref in version.by_ref else ():
-        text = f"it has {name} twice, so a deployer refuses it or drops the first"
-        yield Risk(ref, locate(manifest.origin), text, ("repeated", name), Effect.WARNING)
     for name in manifest.origin.unset_variables:
         text = f"Flux's postBuild replaces the unset ${{{name}}} by nothing: define it, or escape it as $${{{name}}}"
         yield Risk(ref, locate(manifest.origin), text, ("unset", name), Effect.WARNING)
