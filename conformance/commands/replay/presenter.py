@@ -92,12 +92,13 @@ class ReplayPresenter(Presenter[ReplayDetails]):
 
     def _describe_recurrence(self, found: PropertyViolation) -> Problem:
         noun = "hazard" if is_hazard(self.result, found.property) else "violation"
+        why = (self.result.message or found.message).removesuffix("."), found.cause
         return Problem(
             Heading.REPRODUCED,
             f"the saved run was repeated, and its {noun} occurs again",
             ids=(found.property,),
             places=self._locate(),
-            why=tuple(filter(None, ((self.result.message or found.message).removesuffix("."), found.cause or ""))),
+            why=tuple(text for text in why if text),
             all_steps=self._list_sentences(),
             fixes=make_fixes(found.advice or ""),
         )
