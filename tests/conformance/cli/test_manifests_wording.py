@@ -165,12 +165,12 @@ def test_a_passed_failover_names_its_fault_once(tmp_path):
     for name in ("cluster.yaml", "chart.yaml"):
         (tmp_path / name).write_text((EXAMPLES / name).read_text())
     (tmp_path / "kubeproof.toml").write_text('failover = ["cluster.yaml"]')
-    assert 'ok:     the cluster recovers from "lose worker-1" in time\n' in run(["verify"], tmp_path).stdout
+    assert 'ok:     cluster.yaml: the cluster recovers from "lose worker-1" in time\n' in run(["verify"], tmp_path).stdout
 
 
 def test_passed_timers_are_named_in_words(tmp_path):
     (tmp_path / "kubeproof.toml").write_text('failover_time = [{lease = "30s"}]')
-    assert "passed (lease duration 30 s, renew deadline 10 s, retry period 2 s, " in run(["verify"], tmp_path).stdout
+    assert "HOLDS  lease duration 30 s, renew deadline 10 s, retry period 2 s: " in run(["verify"], tmp_path).stdout
 
 
 def test_an_error_without_steps_has_a_fix(tmp_path):
