@@ -171,15 +171,20 @@ def _apply_all(spec: ClusterSpec, changes: Sequence[Change]) -> ClusterSpec | No
 
 
 def _keeps_limits(spec: ClusterSpec, failure: Failure, names: Collection[str]) -> bool:
-    outages = [outage for outage in bound_failure(spec, failure).values() if outage.limit in names]
-    return not any(outage.doubt or exceeds(outage.worst.length, spec.limits[outage.limit]) for outage in outages)
+    return _find_missed_limits(spec, failure).isdisjoint(names)
+
+
+def _find_missed_limits(spec: ClusterSpec, failure: Failure) -> set[str]:
+    outages = [outage for outage in bound_failure(spec, failure).values() if outage.limit in spec.limits]
+    return {outage.limit for outage in outages if outage.doubt or exceeds(outage.worst.length, spec.limits[outage.limit])}
 
 
 def _breaks_limits(before: ClusterSpec, after: ClusterSpec, limits: Limits) -> bool:
-    """Whether a change makes a single failure exceed the limits, as a longer timeout may."""
+    """Whether a change makes a single failure exceed a limit that it has kept, as a longer timeout may."""
     for failure in before.list_failures(1):
         limits.check()
-        if not _keeps_limits(after, failure, after.limits) and _keeps_limits(before, failure, before.limits):
+        missed = _find_missed_limits(after, failure)
+        if missed and not missed <= _find_missed_limits(before, failure):
             return True
     return False
 

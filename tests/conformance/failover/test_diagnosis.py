@@ -158,6 +158,11 @@ def test_nodes_that_are_cut_off_permanently_get_one_warning(setting):
     assert "all" not in diagnosis.passed[0].split()
 
 
+def test_a_warning_stands_before_a_hazard_that_every_cluster_has():
+    problems = diagnose(check_lines(ZONES, "node-endpoint: single", "failures: [member-replacement, machine]")).problems
+    assert [problem.heading.word for problem in problems] == ["warning", "hazard"]
+
+
 def test_nodes_whose_proxy_recovers_get_no_warning():
     assert diagnose(check_lines(ZONES, "node-endpoint: local", "failures: [machine, silent-machine, worker]")).problems == ()
 
@@ -176,6 +181,17 @@ def test_a_timeout_that_is_too_short_for_a_latency_is_blamed(setting, fix):
     assert problem.places[0].quote == setting
     assert fix in problem.fixes[0].what
     assert diagnose(check_lines(ZONES, failures)).problems == ()
+
+
+def test_no_timeout_is_advised_with_which_a_failure_misses_a_further_limit():
+    setting = "flags: {kube-scheduler: &a {leader-elect-lease-duration: 3s, leader-elect-renew-deadline: 2s,"
+    setting += " leader-elect-retry-period: 1s}, kube-controller-manager: *a}"
+    results = check_lines(
+        ZONES, setting, "failures: [slow-link 200ms, silent-machine]", "require: {api-writes: 20s, leader: 20s}"
+    )
+    text = format_results(results)
+    assert "bring the latency down" in text
+    assert "the default lease" not in text
 
 
 @pytest.mark.parametrize("kinds", ["machine, member-replacement", "member-replacement, machine"])
