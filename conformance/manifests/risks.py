@@ -10,7 +10,7 @@ from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from kubeproof.conformance.manifests.accepted import ANNOTATION, UNMODELLED, WITHDRAWN, advise_annotation, format_entry
 from kubeproof.conformance.manifests.citing import WrittenField, cite
@@ -151,7 +151,7 @@ def report_risks(
 
 def _make_doubt(risk: Risk, application: Application | None) -> Doubt:
     name = risk.accepted_as
-    place = risk.cite("", application)
+    place = _omit_contents(risk, risk.cite("", application))
     why = [risk.reason or risk.text]
     sentence = f"{risk.ref} cannot be checked{_name_field(risk, place)}"
     if risk.effect is not Effect.GAP:
@@ -160,6 +160,15 @@ def _make_doubt(risk: Risk, application: Application | None) -> Doubt:
         sentence = f"{risk.ref}: {why.pop(0)}"
     fixes = [risk.fix] if name == WITHDRAWN else [risk.fix, advise_annotation(name)]
     return Doubt(sentence, tuple(why), tuple(fixes), place if place.file else None, format_entry(name, risk.target or risk.ref))
+
+
+def _omit_contents(risk: Risk, place: Place) -> Place:
+    """Quote only the key of an object or a list. If it is not modelled, nothing tells which of its values are confidential."""
+    field = risk.location
+    if not (place.quote and isinstance(field, WrittenField) and isinstance(field.value, dict | list)):
+        return place
+    key = field.keys[-1]
+    return structs.replace(place, quote=f"{key}:" if isinstance(key, str) else UNSET)
 
 
 def _name_field(risk: Risk, place: Place) -> str:
