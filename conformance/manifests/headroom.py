@@ -5,7 +5,7 @@ The invented cluster has spare nodes, so a rollout may finish there that never d
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.manifests.cluster.inventory import find_autoscaler_limits
@@ -51,11 +51,14 @@ def list_met_demands(problem: Problem, exploration: Exploration) -> list[Demand]
     rolls_out = any("rollout" in list_event_names(outcome.event) for outcome in exploration.outcomes)
     labels = [value["metadata"]["labels"] for value in problem.objects if value["kind"] == "Node"]
     present = {unit: len({each.get(key) for each in labels}) for key, unit in UNITS.items()}
-    demands = [each for each in _list_demands(problem.objects, rolls_out=rolls_out) if each.workload in explored]
+    deployed = problem.objects if problem.old is None else problem.old
+    replaced = {make_ref(value): value for value in deployed} if rolls_out else {}
+    demands = [each for each in _list_demands(problem.objects, replaced) if each.workload in explored]
     return sorted((each for each in demands if 1 < each.number <= present[each.unit]), key=lambda each: -each.number)
 
 
-def _list_demands(objects: Sequence[Json], *, rolls_out: bool) -> Iterator[Demand]:
+def _list_demands(objects: Sequence[Json], replaced: Mapping[Ref, Json]) -> Iterator[Demand]:
+    """A rollout needs a further node or zone only if the new pods exclude those of the version that is `replaced`."""
     limits = find_autoscaler_limits(objects)
     for value in objects:
         if value["kind"] not in ("Deployment", "StatefulSet") or value["apiVersion"] != "apps/v1":
@@ -65,13 +68,19 @@ def _list_demands(objects: Sequence[Json], *, rolls_out: bool) -> Iterator[Deman
         if ref in limits:
             replicas = min(max(replicas, limits[ref][0]), limits[ref][1])
         rollout = Rollout({"spec": value["spec"] | {"replicas": replicas}}, None, ())
-        must_surge = rolls_out and ref.kind == "Deployment" and not (rollout.recreates or rollout.max_unavailable)
-        template = value["spec"]["template"]
-        pod = PodInfo(template | {"metadata": template["metadata"] | {"name": ref.name, "namespace": ref.namespace}})
-        if collect_host_ports(pod):
-            yield Demand(ref, replicas + must_surge, "node", "hostPort", must_surge)
+        must_surge = ref in replaced and ref.kind == "Deployment" and not (rollout.recreates or rollout.max_unavailable)
+        pod = _make_pod(ref, value)
+        old_pod = _make_pod(ref, replaced[ref]) if must_surge else pod
+        if ports := collect_host_ports(pod):
+            has_surge = must_surge and not ports.isdisjoint(collect_host_ports(old_pod))
+            yield Demand(ref, replicas + has_surge, "node", "hostPort", has_surge)
         written = get_field(pod.spec, ("affinity", "podAntiAffinity", REQUIRED)) or ()
         for term, fields in zip(affinity_of(pod).required_anti, written, strict=False):
             if term.key in UNITS and term.selects(pod) and not fields.get("mismatchLabelKeys"):
-                has_surge = must_surge and "pod-template-hash" not in fields.get("matchLabelKeys", ())
+                has_surge = must_surge and term.selects(old_pod) and not fields.get("matchLabelKeys")
                 yield Demand(ref, replicas + has_surge, UNITS[term.key], "podAntiAffinity", has_surge)
+
+
+def _make_pod(ref: Ref, workload: Json) -> PodInfo:
+    template = workload["spec"]["template"]
+    return PodInfo(template | {"metadata": template["metadata"] | {"name": ref.name, "namespace": ref.namespace}})

@@ -1,5 +1,7 @@
 """A diagnosis names the cause, its line and a fix, and says what a pass depends on."""
 
+import json
+
 import pytest
 
 from tests.conformance.manifests import builders
@@ -60,6 +62,16 @@ def test_an_unmodelled_field_is_quoted_and_has_fixes(tmp_path, pod, quote):
     ]
 
 
+@pytest.mark.parametrize(
+    ("key", "source"),
+    [("flexVolume", {"driver": "a/b", "options": {"pw": "CANARY"}}), ("gitRepo", {"repository": "https://CANARY@example.com/a"})],
+)
+def test_the_contents_of_an_unmodelled_field_are_not_quoted(tmp_path, key, source):
+    diagnosis = diagnose(tmp_path, [shops.workload(volumes=[{"name": "files", key: source}])])
+    assert diagnosis["problems"][0]["places"][0]["quote"] == f"{key}:"
+    assert "CANARY" not in str(diagnosis)
+
+
 def test_an_unknown_owner_of_pods_has_a_short_sentence(tmp_path):
     cache = {"apiVersion": "example.com/v1", "kind": "Cache", "metadata": {"name": "a"}, "spec": {"replicas": 2}}
     [problem] = diagnose(tmp_path, [shops.workload(), cache])["problems"]
@@ -83,6 +95,15 @@ def test_the_scope_has_the_size_below_which_a_rollout_fails(tmp_path, fields, de
     objects = [shops.workload(**fields)]
     assert diagnose(tmp_path, objects, "rollout")["scope"][0].endswith(f"; {demand}")
     assert "rollout_ends" in diagnose(tmp_path, objects, "rollout", "--no-suggestions", *fewer)["problems"][0]["ids"]
+
+
+def test_a_rollout_to_another_host_port_needs_no_further_node(tmp_path):
+    old, new = (
+        [shops.workload(containers=make_containers(ports=[{"containerPort": 80, "hostPort": port}]))] for port in (80, 81)
+    )
+    deployed = tmp_path / "old.json"
+    deployed.write_text(json.dumps(old[0]))
+    assert diagnose(tmp_path, new, "rollout", "--from", deployed)["scope"][0].endswith("; web needs 2 nodes (--nodes)")
 
 
 @pytest.mark.parametrize("mention", [{}, {"args": ["--health=:9001"]}, {"livenessProbe": {"tcpSocket": {"port": 9001}}}])
