@@ -52,8 +52,9 @@ def _list_failures(searches: Searches) -> Iterator[Problem]:
     for search in searches:
         for problem in search.list_problems():
             if problem.heading is not Heading.HAZARD:
-                yield structs.replace(problem, is_similar=problem.ids in told)
-                told.add(problem.ids)
+                key = problem.heading, problem.ids
+                yield structs.replace(problem, is_similar=key in told)
+                told.add(key)
 
 
 def _list_hazards(searches: Searches) -> Iterator[Problem]:
