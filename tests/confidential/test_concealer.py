@@ -26,6 +26,11 @@ def test_a_difference_in_each_field_stays_visible(seed):
     assert not find_markers(one + other)
 
 
+def test_a_token_in_place_of_a_user_is_hidden():
+    assert conceal("clone https://planted@git.example/shop") == "clone https://<hidden 1>@git.example/shop"
+    assert conceal("clone ssh://git@git.example/shop") == "clone ssh://git@git.example/shop"
+
+
 def test_a_sentence_has_no_value():
     markers = Markers(1)
     for old, new in zip(markers.draw_objects(), markers.draw_objects(), strict=True):

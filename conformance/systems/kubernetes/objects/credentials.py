@@ -24,6 +24,7 @@ _FORMS = (
     UNMISTAKABLE,
     r"(?<![\w-])(eyJ[\w-]{8,}+\.[\w-]++\.[\w-]*)",  # a JSON Web Token
     r"\b(?:Bearer|Basic) ((?![a-z]+\b)[\w.~+/=-]{8,})",
+    r"https?://([^\s/:@?#]++)(?=@)",  # Code hosts take a token in place of the user.
     r"[?&]command=([^\s&]++)",  # the URL of `kubectl exec`
     rf"""{_NAME}(?:=|\\*+["']: ?)\\*+["']((?>(?:[^"'\\]|\\++[^"'])+))""",
     rf"""{_NAME}=([^\s"'\\&]++)""",
