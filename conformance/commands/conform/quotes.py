@@ -6,9 +6,10 @@ from msgspec import structs
 
 from kubeproof.conformance.commands.check.quotes import quote_lines
 from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.limits import Limits
 
 
 def quote_run(place: Place) -> Place:
     """Return a place with the fields that identify its event."""
-    quotes = quote_lines([place], "run")
+    quotes = quote_lines([place], "run", Limits())
     return structs.replace(place, quote=quotes.get((place.file, place.line), place.quote))
