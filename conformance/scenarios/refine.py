@@ -76,7 +76,8 @@ def find_refinement_map(name: str, model: Model) -> RefinementMap:
             return mapping.adapt_to(model)
         uncovered.append(unsupported)
     # A mapping of the model's own system says best what is missing.
-    reason = ", ".join(min(uncovered, key=lambda features: isinstance(features[0], OtherSystems)))
+    nearest = min(uncovered, key=lambda features: isinstance(features[0], OtherSystems))
+    reason = ", ".join(nearest)
     raise InvalidInput("--refines", None, f"the specification {name} does not cover {reason}")
 
 

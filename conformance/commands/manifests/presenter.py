@@ -79,7 +79,7 @@ class ManifestsPresenter(Presenter[Details]):
 
     def describe_obstacles(self, results: Sequence[Result], *, is_named: bool) -> list[Problem]:
         """Return a problem for each reason why something is undecided in the results of this presenter's command."""
-        found = []
+        found: list[Problem] = []
         for obstacle in find_obstacles(results):
             [problem] = Presenter[Details](obstacle.summary, given_limits=self.given_limits).list_problems()
             if obstacle.doubt:

@@ -99,7 +99,7 @@ def test_every_id_is_explained(list_ids):
         ("vote_granted_twice", "source: Raft paper, section 5.2"),
         ("same_state", "example of a violation: after a crash"),
         ("more_pods", "hazard (harm that is possible although"),
-        ("writes_are_explained", "declare it with --custom-controller"),
+        ("writes_are_explained", "other feature gates with --custom-controller"),
         ("failover", "failover is also an id in results"),
         ("reference/bugs.md", "vote_granted_twice: bug"),
         ("reference/properties.md", "election_safety: property"),
