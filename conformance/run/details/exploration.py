@@ -58,6 +58,79 @@ class PathSummary(Struct):
     """The objects that contradict each other at its end, if the model names them."""
 
 
+class HazardCause(Struct):
+    """One way to a hazard: the faults that it takes, and how long they must last."""
+
+    faults: list[str]
+    """The kind of each fault; empty if the hazard needs none."""
+    key_steps: list[str]
+    """The steps that matter on the shortest path with these faults."""
+    seconds: float | None = None
+    """The pause, lag or partition must be longer than this; null if no timer sets a minimum."""
+    timing: str = ""
+    """What must last so long, and the timers that say so."""
+
+
+class HazardExtent(Struct):
+    """How large a harm gets."""
+
+    unit: str
+    """What is counted, such as `pods`."""
+    reached: int
+    """The largest number in the search."""
+    allowed: int
+    """The largest number that would be no hazard in that state."""
+    theorem: str | None = None
+    """The theorem that bounds it at any size, as `specification.id`; null if none applies."""
+    bound: str = ""
+    """That bound in words."""
+
+
+class HazardRecovery(Struct):
+    """What becomes of a hazard when the faults stop, former leaders exit, and the components run on."""
+
+    heals: bool | None
+    """Whether the harm ends without help; null if the components did not come to rest."""
+    seconds: float | None = None
+    """About how long that takes once the fault has ended; null unless it heals."""
+    outcome: str = ""
+    """How it heals, or what stays."""
+    repair: str = ""
+    """How to repair what stays."""
+    theorem: str | None = None
+    """The theorem about the recovery of that component, as `specification.id`; null if none applies."""
+    proven: str = ""
+    """What that theorem says, in short."""
+
+
+class HazardAnswer(Struct):
+    """What a hazard of a failover takes, how bad it gets, and whether it heals."""
+
+    causes: list[HazardCause]
+    """Each set of faults that is enough, the one that needs least first."""
+    restates_fault: bool = False
+    """Whether it only says that its fault has happened. It is then shown as a finding only if it is forbidden."""
+    extent: HazardExtent | None = None
+    """How large the harm gets; null if it has no size."""
+    recovery: HazardRecovery | None = None
+    """Whether it heals; null if that was not tried."""
+
+
+class TriedFix(Struct):
+    """A change of a workload against a hazard, and what a second search with that change has found."""
+
+    workload: str
+    """The kind and name of the workload."""
+    change: str
+    """What to do, in a few words that start with a verb."""
+    outcome: Literal["removed", "remains", "unknown"]
+    """Whether the second search still reaches the hazard; `unknown` if it did not end."""
+    patch: list[str] = []
+    """The lines of YAML to add."""
+    caveat: str = ""
+    """What the change costs or leaves, such as a hazard that only the second search has."""
+
+
 class ExploredViolation(Struct):
     """The path to a violated property, or to a forbidden hazard."""
 
@@ -73,6 +146,12 @@ class ExploredViolation(Struct):
     """What prevents a hazard; null for a property."""
     sentences: list[str] | UnsetType = UNSET
     """The steps without their numbers."""
+    answer: HazardAnswer | UnsetType = UNSET
+    """For a hazard of a failover, its causes, its size and its end."""
+    fixes: list[TriedFix] | UnsetType = UNSET
+    """With files, the changes that were tried against the hazard."""
+    remains: str | UnsetType = UNSET
+    """With files, what remains and how to live with it, if no change removes the hazard from some workload."""
 
 
 class ExploredHazard(Struct):
@@ -100,6 +179,12 @@ class ExploredHazard(Struct):
     """What explains its steps."""
     sentences: list[str] | UnsetType = UNSET
     """Its steps without their numbers."""
+    answer: HazardAnswer | UnsetType = UNSET
+    """For a hazard of a failover, its causes, its size and its end."""
+    fixes: list[TriedFix] | UnsetType = UNSET
+    """With files, the changes that were tried against the hazard."""
+    remains: str | UnsetType = UNSET
+    """With files, what remains and how to live with it, if no change removes the hazard from some workload."""
 
 
 class ExploredScenario(Struct):
