@@ -4,7 +4,10 @@ reading         the files: a control plane, workloads and invariants, each of wh
 control_plane   the settings of the model that follow from a control plane
 invariants      which invariants need which search
 planning        the searches: one for each workload and each thing that happens to it
-result          runs them at growing sizes, and merges their results; the entry point
+running         runs one of them at one size
+scheduling      runs all of them at growing sizes
+merging         merges their results
+result          the entry point
 
 systems/kubernetes/shrinking makes each workload small.
 """

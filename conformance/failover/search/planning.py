@@ -56,6 +56,11 @@ class Search:
         ref = self.owner.ref
         return format_object_name(ref.kind, ref.name, ref.namespace)
 
+    @property
+    def title(self) -> str:
+        """What happens to which workload."""
+        return f"{self.activity} of {self.workload}" if self.activity else self.workload
+
     @cached_property
     def key(self) -> str:
         """What is equal for searches that differ only in the names of their objects."""

@@ -10,7 +10,7 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.failover.search import result as searches
+from kubeproof.conformance.failover.search import scheduling as searches
 from kubeproof.conformance.run import kept, unfinished
 from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.verdict import Result, Verdict

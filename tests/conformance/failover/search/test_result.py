@@ -9,6 +9,7 @@ from click.testing import CliRunner
 import kubeproof
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.failover.search import result as of_result
+from kubeproof.conformance.failover.search import running, scheduling
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.scenario import load
 from tests import commands
@@ -132,11 +133,11 @@ def test_a_search_that_uses_up_its_time_starves_no_other_and_gets_what_they_leav
             now[0] += allowed[-1] + 1
         return original(name, scenario, limits, how)
 
-    original = of_result.explore_scenario
-    searcher = of_result._Searcher
+    original = running.explore_scenario
+    searcher = running.Searcher
     limits = Limits(100, clock=lambda: now[0])
-    monkeypatch.setattr(of_result, "explore_scenario", explore_scenario)
-    monkeypatch.setattr(of_result, "_Searcher", lambda name, forbidden, _, how: searcher(name, forbidden, limits, how))
+    monkeypatch.setattr(running, "explore_scenario", explore_scenario)
+    monkeypatch.setattr(of_result, "Searcher", lambda name, forbidden, _, how: searcher(name, forbidden, limits, how))
     found = explore(make_workload("StatefulSet", "db", 2), make_workload("DaemonSet", "agent"), fault="none", delays=0)
     assert allowed[: len(seconds)] == seconds
     assert [search.verdict == "unknown" for search in found.searches] == unknown
@@ -144,8 +145,8 @@ def test_a_search_that_uses_up_its_time_starves_no_other_and_gets_what_they_leav
 
 
 def test_a_larger_size_that_exceeds_its_share_gives_way_to_the_smaller(monkeypatch):
-    monkeypatch.setattr(of_result, "GROWTH", 0)
-    monkeypatch.setattr(of_result, "SHARED_STATES", 10)
+    monkeypatch.setattr(scheduling, "GROWTH", 0)
+    monkeypatch.setattr(scheduling, "SHARED_STATES", 10)
     found = explore(make_workload("StatefulSet", "db", 3), fault="crash")
     assert (found.verdict, found.searches[0].replicas) == ("holds", 1)
     assert "with 2 replicas was too large" in found.text
@@ -155,8 +156,8 @@ def test_a_time_limit_in_a_larger_size_is_no_pass(monkeypatch):
     def explore_scenario(name, scenario, limits, how):
         return original(name, scenario, limits if scenario.size["replicas"] == 1 else Limits(0), how)
 
-    original = of_result.explore_scenario
-    monkeypatch.setattr(of_result, "explore_scenario", explore_scenario)
+    original = running.explore_scenario
+    monkeypatch.setattr(running, "explore_scenario", explore_scenario)
     found = explore(make_workload("StatefulSet", "db", 3), fault="partition")
     assert (found.verdict, found.hazards) == ("unknown", ["deleted_replacement"])
 

@@ -1,0 +1,141 @@
+"""Merges the results of the searches of a plan into one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+import msgspec
+from msgspec import UNSET
+
+from kubeproof.conformance.failover.search.planning import Search, SearchPlan
+from kubeproof.conformance.failover.search.reading import ClusterFiles
+from kubeproof.conformance.failover.search.running import SearchResult
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SearchBound, WorkloadSearch
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.scenarios.explore import OUTSIDE_FAILOVER
+from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME
+
+ASSUMED = (
+    "users delete pods only in the searches that need it (--set deletions=1 adds that to all)",
+    "containers never fail; the steps call the old and the new image app:1 and app:2",
+)
+
+
+def merge_accounts(plan: SearchPlan, done: Sequence[SearchResult]) -> Account:
+    """Return what the searches and their plan have checked, found and left open."""
+    account = Account()
+    for searched in done:
+        result = searched.result
+        where = searched.search.title
+        properties = searched.details.properties or {}
+        account.checked += [name for name, verdict in properties.items() if verdict is Verdict.HOLDS]
+        account.gaps += [gap._replace(reason=f"{where}: {gap.reason}") for gap in result.gaps]
+        if result.property:
+            account.findings.append(Finding(result.property, f"{where}: {result.message}", step=searched.details.steps or None))
+        elif not result.gaps:
+            account.outside |= searched.details.not_judged or {}
+    account.extend(plan.account)
+    if not done:
+        omitted = [f"not modelled: {text}" for text in plan.not_modelled]
+        account.gaps.append(Gap(GapKind.UNCHECKED, "; ".join(["no workload was searched", *omitted])))
+    return account
+
+
+def merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[SearchResult]) -> ExplorationDetails:
+    """Return the details of the first violation or else of the first search, with the sums and the hazards of all."""
+    merged = ExplorationDetails(
+        control_plane=plan.control_plane.summary,
+        searches=[_describe(searched, cluster) for searched in done],
+        reductions=[*plan.reductions, *_list_reductions(done)],
+        assumed=[*OUTSIDE_FAILOVER, *cluster.assumptions, *(ASSUMED if cluster.objects else ())],
+        not_modelled=plan.not_modelled,
+        invariants={each.name: Place("", each.file, each.line) for each in cluster.invariants if each.line} or UNSET,
+        release=cluster.release.label,
+    )
+    if not done:
+        return merged
+    main = next((searched for searched in done if searched.result.property), done[0])
+    own = [searched.details for searched in done if not searched.same_as]
+    sums = ExplorationDetails(
+        complete=all(details.complete for details in own),
+        distinct=sum(details.distinct or 0 for details in own),
+        generated=sum(details.generated or 0 for details in own),
+        observable=merge_hazards(hazard for details in own for hazard in details.observable or ()) or UNSET,
+        bounds=_merge_bounds(own),
+    )
+    times = [details.kept or "" for details in own]
+    return msgspec.structs.replace(main.details | sums | merged, kept=min(times) or UNSET)
+
+
+def _describe(searched: SearchResult, cluster: ClusterFiles) -> WorkloadSearch:
+    owner = searched.search.owner
+    size = searched.scenario.size
+    real_replicas = None
+    real_nodes = None
+    if owner and not cluster.has_invented_nodes:
+        real_nodes = len(owner.placement.nodes)
+    if owner and (real_nodes or owner.ref.kind != "DaemonSet"):
+        real_replicas = owner.replicas
+    return WorkloadSearch(
+        workload=searched.search.workload,
+        activity=searched.search.activity,
+        replicas=size.get("candidates") or size["replicas"],
+        real_replicas=real_replicas,
+        nodes=size.get("candidates") or size["nodes"],
+        real_nodes=real_nodes,
+        settings=searched.details.settings or "",
+        verdict=searched.result.verdict,
+        property=searched.result.property,
+        replay=searched.details.replay or None,
+        distinct=searched.details.distinct or 0,
+        hazards={hazard.id: str(hazard.run) for hazard in searched.hazards},
+        same_as=searched.same_as or None,
+        place=_locate(searched.search, cluster),
+        violation=searched.details.violation or None,
+    )
+
+
+def _locate(search: Search, cluster: ClusterFiles) -> Place | None:
+    if search.owner is None or search.owner.ref not in cluster.written:
+        return None
+    origin = cluster.written[search.owner.ref]
+    return Place(search.workload, origin.file, origin.find_line("metadata", "name"), origin.foreign_source)
+
+
+def _list_reductions(done: Sequence[SearchResult]) -> Iterable[str]:
+    for searched in done:
+        if searched.stopped_at and not searched.same_as:
+            larger = f"the {searched.search.title} with {searched.stopped_at} replicas"
+            yield f"{larger} was too large to finish; the hazards that it has reached are included"
+    owners = {searched.search.workload: searched for searched in done if searched.search.owner}
+    if len(owners) > 1:
+        yield "one workload changes at a time, and takes no capacity from the others"
+    for workload, (search, scenario, *_) in owners.items():
+        assert search.owner is not None
+        if scenario.given.get("pods_per_node", 1) == 1 < search.owner.placement.pods_per_node:
+            yield f"a node has capacity for one pod of {workload}, not {search.owner.placement.pods_per_node}, as yours are full"
+        if scenario.given.get("name", NAME) != search.owner.ref.name and not owners[workload].same_as:
+            yield f"the steps call {workload} {scenario.given['name']}"
+
+
+def merge_hazards(hazards: Iterable[ExploredHazard]) -> list[ExploredHazard]:
+    """Return each hazard once, with the steps of the first search that has reached it."""
+    merged: dict[str, ExploredHazard] = {}
+    for hazard in hazards:
+        if hazard.id not in merged or merged[hazard.id].steps is None:
+            merged[hazard.id] = hazard
+    return [*merged.values()]
+
+
+def _merge_bounds(all_details: Sequence[ExplorationDetails]) -> dict[str, SearchBound]:
+    """Return for each bound its least value, within which all searches are complete."""
+    merged: dict[str, SearchBound] = {}
+    for details in all_details:
+        for name, bound in (details.bounds or {}).items():
+            other = merged.get(name, SearchBound(bound.value, 0, bound.is_size))
+            merged[name] = SearchBound(min(bound.value, other.value), bound.dropped + other.dropped, bound.is_size)
+    return merged
