@@ -21,6 +21,8 @@ EXAMPLES = {
     "budget": "manifests {billing}",
     "trace": f"check {FOLDER}/raft.log",
     "outages": f"failover {FOLDER}/cluster.yaml --seeds 1",
+}
+PAGES = {
     "page of a rollout": f"manifests {FOLDER}/chart.yaml --nodes 3 --event rollout --report rollout.html",
     "page of an incident": f"check {FOLDER}/failover --report incident.html",
     "page of outages": f"failover {FOLDER}/cluster.yaml --seeds 1 --report outages.html",
@@ -33,7 +35,7 @@ def main(baseline: str) -> None:
     with TemporaryDirectory() as folder:
         billing = Path(folder, "billing.yaml")
         billing.write_text((ROOT / "README.md").read_text().partition("```yaml\n")[2].partition("```")[0])
-        for name, example in EXAMPLES.items():
+        for name, example in (EXAMPLES | PAGES).items():
             command = example.replace("{billing}", shlex.quote(str(billing)))
             _, *rounds = (measure_both(baseline, command) for _ in range(1 + ROUNDS))
             rows[name] = [*map(median, zip(*rounds, strict=True))]

@@ -125,7 +125,7 @@ def test_manifests_calls_a_hazard_a_hazard(tmp_path):
     assert tell(tmp_path, *explore, "upgrade", "--forbid", "no_pre_stop")[:2] == (1, "VIOLATED")
     code, first, text = tell(tmp_path, *explore, "failover")
     assert (code, first) == (0, "HAZARD")
-    assert "`kubeproof failover web.yaml --search` prints the steps to each hazard" in text
+    assert "`kubeproof failover web.yaml --search` prints the cause of each hazard" in text
     assert text.count("two_leaders") == 2, "it stands in the heading, and once with its sentence"
 
 

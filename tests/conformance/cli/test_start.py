@@ -8,7 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from benchmarks.examples_speed import EXAMPLES
+from benchmarks.examples_speed import PAGES
 from kubeproof.conformance import commands
 
 pytest.importorskip("jinja2")
@@ -29,7 +29,7 @@ FOREIGN = {
 }
 
 
-@pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: example.split()[0])
+@pytest.mark.parametrize("example", PAGES.values(), ids=lambda example: example.split()[0])
 def test_a_command_loads_only_its_own_modules(example, tmp_path):
     name, *words = (word.format(root=ROOT) for word in example.split())
     done = subprocess.run(

@@ -452,7 +452,8 @@ def test_an_elector_has_a_timeline(open_page: Callable, tmp_path: Path) -> None:
     assert (stale["x"], stale["width"]) == pytest.approx((overlap["x"], overlap["width"]), abs=3)
     page.click(".band.is-outage")
     assert page.inner_text(".opened") == "2.2 s: outage for all requests of driver-1"
-    assert (errors, page.evaluate("window.hostile"), page.locator("pre").count()) == ([], None, 0)
+    assert (errors, page.evaluate("window.hostile")) == ([], None)
+    assert page.locator("pre").count() == page.locator("p:has(.place) + pre").count(), "only quotes are preformatted"
     assert '"kind":"overlap"' in write(tmp_path / "run.html", check_file(finding.run, None, Limits())).read_text()
 
 

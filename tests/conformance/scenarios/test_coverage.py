@@ -119,7 +119,7 @@ def test_each_property_is_checked_or_says_what_it_lacks() -> None:
     assert result.verdict is Verdict.HOLDS
     assert result.details["properties"] == dict.fromkeys(("small", "deadlock", "two", "ends"), "holds")
     assert [*result.as_json()["not_judged"]] == ["pair", "never", "typo"]  # type: ignore[misc]
-    assert "not checked: pair: it is about 2 components, and the model has 1" in text(result)
+    assert "unchecked properties:\n  pair: it is about 2 components, and the model has 1" in text(result)
 
 
 def test_a_violation_or_a_limit_leaves_the_others_unchecked() -> None:

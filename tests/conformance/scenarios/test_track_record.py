@@ -70,7 +70,7 @@ def test_a_bug_is_found_and_its_control_is_silent() -> None:
     details = dict(result.details)
     assert Path(str(details.pop("counterexample"))).exists()
     assert details.pop("states") == bugs.load_bugs()[TWICE].get_pinned_count()
-    assert len(details.pop("story")) == details.pop("steps")
+    assert len(details.pop("story")) == len(details.pop("sentences")) == details.pop("steps")
     assert details.pop("replay").startswith("kubeproof replay ")
     assert details.pop("violation").startswith("No two members are leader in the same term.")
     assert details == {

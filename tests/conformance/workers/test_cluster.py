@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -43,7 +44,7 @@ class Ray:
 
 def comparable(line: str) -> dict[str, Any]:
     """A result without what differs between two runs on one machine."""
-    result = json.loads(line)
+    result = json.loads(re.sub(r"(/kubeproof-\w+)+/", "/EVIDENCE/", line))
     for name in ("seconds", "run", "evidence", "counterexample", "replay", "local_step_seconds", "local_steps"):
         result.pop(name, None)
     return result
