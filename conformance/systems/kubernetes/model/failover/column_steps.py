@@ -32,6 +32,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.effects import (
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.expectations import count_creations, has_backlog
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import Fault, Faults, Strike
+from kubeproof.conformance.systems.kubernetes.model.failover.forgetting import Forgetting, has_budget, has_dead_delay
 from kubeproof.conformance.systems.kubernetes.model.failover.history import History, is_recorded
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Items, Renaming
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
@@ -108,11 +109,14 @@ class _Moves(NamedTuple):
 class ColumnSteps:
     """The moves of a cluster."""
 
-    def __init__(self, steps: Steps, faults: Faults, history: History, queue: WorkQueue | None) -> None:
+    def __init__(
+        self, steps: Steps, faults: Faults, history: History, queue: WorkQueue | None, forgetting: Forgetting | None
+    ) -> None:
         self.columns = share(Columns)
         self._steps = steps
         self._faults = faults
         self._queue = queue
+        self._forgetting = forgetting
         # A function is the key of its memo. These are the same for searches that differ only in their faults.
         self._list_affordable = share(partial, _list_affordable, steps)
         self._list_missing = share(partial, _list_missing, steps)
@@ -142,6 +146,8 @@ class ColumnSteps:
             moves = merge(moves, self._complete(states, self._branch_on_misses(states, self._plan_backlog_moves(states))))
         if self._queue is not None:
             moves = self._track_queue(self._queue, states, moves)
+        if self._forgetting is not None:
+            self._forget(self._forgetting, moves)
         dropped = Dropped(*columns.expand(self._list_exhausted_budgets, left, operations))
         return (moves.source, columns.apply(_name_event, moves.plan), *moves[2:]), dropped
 
@@ -216,6 +222,17 @@ class ColumnSteps:
         plan, beyond, marks = [np.full_like(source, each) for each in columns.encode([queue.resync, None, frozenset()])]
         resyncs = _Moves(source, plan, beyond, idle.items, idle.delays, idle.left, columns.apply(wake, idle.past), marks)
         return merge(insert_after(moves, rows, unnoticed), resyncs)
+
+    def _forget(self, forgetting: Forgetting, moves: _Moves) -> None:
+        """Do what `Forgetting.reduce_move` does. It overwrites the columns of `moves`."""
+        columns = self.columns
+        moves.past[:] = columns.apply(forgetting.forget_machines, moves.left, moves.past)
+        has_dead_part = columns.test(has_dead_delay, moves.left, moves.delays)
+        rows = np.flatnonzero(columns.test(forgetting.is_budget_dead, moves.left, moves.marks, moves.delays))
+        has_dead_part[rows] |= columns.test(has_budget, moves.items[rows])
+        rows = np.flatnonzero(has_dead_part & (moves.beyond == NONE))
+        after = moves.left[rows], moves.marks[rows], moves.delays[rows], moves.items[rows]
+        moves.items[rows], moves.delays[rows], _ = columns.unpack(forgetting.forget, *after, width=3)
 
     def _branch_on_misses(self, states: _States, planned: _Planned) -> _Planned:
         """Follow each plan by a variant for each cache or backup that can miss its changes."""

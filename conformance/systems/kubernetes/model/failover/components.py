@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 from msgspec import Struct
 
 from kubeproof.conformance.systems.kubernetes.model.api import START
+from kubeproof.conformance.systems.kubernetes.model.failover import placing
 from kubeproof.conformance.systems.kubernetes.model.failover.dialogue import Ask
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CLOCKS, CONTAINERS, NOW, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.server import Served, intern_request
@@ -288,21 +289,24 @@ def _bind(claim: Object) -> Object:
     return claim | {"metadata": metadata, "spec": claim["spec"] | {"volumeName": metadata["name"]}}
 
 
-def schedule(release: Release, name: str, node: str, ask: Ask) -> SyncResult:
-    """Let the scheduler bind a pod, if this node is among the best ones.
+def schedule(release: Release, name: str, node: str, ask: Ask, *, is_revised: bool) -> SyncResult:
+    """Let the scheduler bind a pod, if this node is among the best ones. If the model `is_revised`, `placing` applies.
 
     It is the scheduler as released, which takes a binding without a response for one that has failed.
     """
     session = _Session(ask, release=release)
     scheduler = Scheduler(Configuration().with_release(release), AS_RELEASED)
-    others: Iterable[Any] = [_name_placement(placement.value, f"placed-{number}") for number, placement in enumerate(ask(PLACED))]
-    scheduler.replace("nodes", session.all(NODES), NOW)
+    pending = session.select(PODS, index_by_name, name)
+    placed = () if is_revised and all(map(placing.fits_anywhere, pending)) else ask(PLACED)
+    others: Iterable[Any] = [_name_placement(placement.value, f"placed-{number}") for number, placement in enumerate(placed)]
+    nodes = session.all(NODES)
+    scheduler.replace("nodes", [*map(placing.add_no_schedule, nodes)] if is_revised else nodes, NOW)
     claims = [*map(_bind, session.all(PERSISTENT_VOLUME_CLAIMS))]
     scheduler.replace(CLAIMS, claims, NOW)
     scheduler.replace(
         "persistentvolumes", [{"metadata": {"name": claim["spec"]["volumeName"]}, "spec": {}} for claim in claims], NOW
     )
-    scheduler.replace("pods", [*others, *session.select(PODS, index_by_name, name)], NOW)
+    scheduler.replace("pods", [*others, *pending], NOW)
     for number, request in scheduler.schedule(NOW, lambda best: node if node in best else best[0]) or ():
         if request.path.endswith("/binding") and intern_request(request).value["body"]["target"]["name"] == node:
             scheduler.receive(number, session.send(named(request, "kube-scheduler")), NOW)

@@ -55,3 +55,8 @@ class Given(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True)
     """The properties that depend on something that the model lacks, each with the reason."""
     originals: list[dict[str, Any]] = []
     """What invariants read: first the workload as the user wrote it, and then the objects that no step changes."""
+    is_revised: bool = False
+    """Whether it gets the model of a full search, with the rules of `placing` and further reductions.
+
+    A Run names its steps by their positions, so one that was stored without these needs the model without them.
+    """

@@ -1,8 +1,8 @@
 """Partial-order reductions of the failover model: orders of steps that the search skips, because another order covers them.
 
 For example, a kubelet removes a terminating pod immediately instead of at every possible later point. The faults `node` and
-`restore` need such reductions. All of them assume what holds under these faults once no restore can follow: there is one leader
-of each kind, and it knows the outcome of its writes.
+`restore` need such reductions. They assume what holds under these faults once no restore can follow: there is one leader of each
+kind, and it knows the outcome of its writes. `ignores_leaving_pods` is the exception.
 
 Each skipped state can reach an explored one without using a budget. Tests compare verdicts, hazards and final states with those
 of a search without shortcuts.
@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from functools import cache
 
+from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX, Given
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, Item
 from kubeproof.impl.controllers.job_pods import is_tracked
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
@@ -30,6 +31,14 @@ def is_leaving(item: Item) -> bool:
     """
     is_uncounted = item.collection == "pods" and item.owner.startswith(("ReplicaSet:", "Job:")) and not is_tracked(item.value)
     return is_uncounted and is_deleted(item.value) and bool(item.node)
+
+
+def ignores_leaving_pods(given: Given) -> bool:
+    """Whether leaving pods can be removed immediately under every kind of fault.
+
+    The ReplicaSet controller ignores them even with a stale cache, and not even two schedulers overcommit a node with small ones.
+    """
+    return given.is_revised and given.kind in ("Deployment", "ReplicaSet") and given.pods_per_node == PODS_PER_NODE_MAX
 
 
 def is_never_delayed(request: Item) -> bool:

@@ -179,6 +179,8 @@ class Settings(NamedTuple):
     has_shortcuts: bool
     fixes: frozenset[str] = frozenset()
     has_node_faults: bool = False
+    removes_pods: bool = False
+    """Whether kubelets remove leaving pods immediately. That shortcut can apply without the others."""
 
 
 class Steps:
@@ -188,9 +190,9 @@ class Steps:
         self.settings = settings
         # As after a scaling, a ReplicaSet without replicas still matters to the strategy Recreate, which waits for its status.
         has_scalings = SCALINGS in settings.allowed or settings.workload.recreates
-        self.syncs = share(Syncs, bugs, has_scalings=has_scalings)
+        self.syncs = share(Syncs, bugs, has_scalings=has_scalings, is_revised=settings.workload.given.is_revised)
         outcomes = partial(share, Outcomes, has_symmetry=settings.has_symmetry)
-        self._after_faults = outcomes(self.syncs.find_removals if settings.has_shortcuts else None, keeps_counted=False)
+        self._after_faults = outcomes(self.syncs.find_removals if settings.removes_pods else None, keeps_counted=False)
         # A restore brings back pods, and then it matters what their kubelets still know of them.
         self._before_faults = outcomes(None, keeps_counted=True) if BACKUP in settings.keepers else self._after_faults
         self.carrier = share(DelayCarrier, self.syncs, settings.lag, has_scalings=has_scalings)

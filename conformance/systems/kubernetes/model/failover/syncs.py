@@ -19,7 +19,7 @@ from itertools import combinations
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
-from kubeproof.conformance.systems.kubernetes.model.failover import components, reductions, scopes, shortcuts
+from kubeproof.conformance.systems.kubernetes.model.failover import components, placing, reductions, scopes, shortcuts
 from kubeproof.conformance.systems.kubernetes.model.failover.aliases import Aliases
 from kubeproof.conformance.systems.kubernetes.model.failover.components import (
     OPTIONS,
@@ -57,6 +57,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
 from kubeproof.conformance.systems.kubernetes.model.failover.server import EVICTION_PATH, Api, Served
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
+from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.apiserver.bugs import Bugs as ServerBugs
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.client.controller import Controller
@@ -125,7 +126,9 @@ class Lost(NamedTuple):
 class Syncs:
     """Runs the components on the objects of states."""
 
-    def __init__(self, bugs: Bugs, *, has_scalings: bool) -> None:
+    def __init__(self, bugs: Bugs, *, has_scalings: bool, is_revised: bool) -> None:
+        self._is_revised = is_revised
+        self._node_tasks = partial(_generate_node_tasks, evicts_after_return=not is_revised)
         self._api = Api(bugs.apply_to(ServerBugs()), has_scalings=has_scalings, release=bugs.release)
         self.release = bugs.release
         self.fixes = bugs.fixes
@@ -214,20 +217,22 @@ class Syncs:
         return sync is None and not end.is_requeued
 
     def _remove_from_node(self, items: Items, pod: Item) -> tuple[Effect, ...]:
-        """Return the kubelet's syncs that remove a terminating pod. Return none unless they leave its node empty."""
+        """Return the kubelet's syncs that remove a terminating pod. Unless it is small, they must leave its node empty."""
         task = Task(KUBELET, pod.uid, pod.node)
         effects = list[Effect]()
         for _ in range(REMOVAL_SYNCS):
-            for sync in self._of_tasks(_generate_node_tasks, items):
+            for sync in self._of_tasks(self._node_tasks, items):
                 if sync.task == task and not sync.effect.successes:
                     effects.append(sync.effect)
                     items = apply_difference(items, sync.effect.named)
+        if self._is_revised and placing.is_small(pod.value):
+            return tuple(effects) if all(item.uid != pod.uid for item in items) else ()
         return tuple(effects) if all(item.collection == "nodes" for item in items) else ()
 
     def _sync_cluster(self, items: Items) -> tuple[Sync, ...]:
         """Return the syncs of the scheduler and the node lifecycle controller, followed by those for each node."""
         per_node = [
-            self._of_tasks(_generate_node_tasks, scopes.select_for_node(items, node.name))
+            self._of_tasks(self._node_tasks, scopes.select_for_node(items, node.name))
             for node in select_collection(items, "nodes")
         ]
         return sum(per_node, self._of_tasks(_generate_cluster_tasks, scopes.select_for_control_plane(items)))
@@ -306,7 +311,7 @@ class Syncs:
 
     def _make_sync_function(self, task: Task) -> Callable[[Ask], SyncResult]:
         if task.kind == SCHEDULER:
-            return partial(components.schedule, self.release, task.name, task.node)
+            return partial(components.schedule, self.release, task.name, task.node, is_revised=self._is_revised)
         if task.kind == KUBELET:
             return partial(components.sync_pod, self._bugs.apply_to(NodeBugs()), task.node, task.name)
         if task.kind == HEARTBEAT:
@@ -490,15 +495,20 @@ def _generate_cluster_tasks(items: Items) -> Iterator[Task]:
     yield Task(NODE_MONITOR)
 
 
-def _generate_node_tasks(items: Items) -> Iterator[Task]:
-    """Yield the keys of kubelets and of evictions. While no node has failed, they concern only pods."""
+def _generate_node_tasks(items: Items, *, evicts_after_return: bool) -> Iterator[Task]:
+    """Yield the keys of kubelets and of evictions. While no node has failed, they concern only pods.
+
+    A node that is ready again gets new pods some seconds before it loses its taint NoExecute, which they tolerate for minutes.
+    The model has no such times, so with `evicts_after_return` it binds and evicts them in a loop.
+    """
     nodes = select_collection(items, "nodes")
     pods = select_collection(items, "pods")
     unreachable = {outage.name for outage in select_collection(items, OUTAGES)}
     on_nodes = dict.fromkeys([(item.uid, item.node) for item in (*pods, *select_collection(items, CONTAINERS)) if item.node])
     yield from (Task(KUBELET, uid, node) for uid, node in on_nodes if node not in unreachable)
     if not all(map(is_healthy, nodes)):
-        yield from (Task(EVICTION, pod.name) for pod in pods if pod.node)
+        evicting = {node.name for node in nodes if evicts_after_return or not fields.has(node.value, "Ready")}
+        yield from (Task(EVICTION, pod.name) for pod in pods if pod.node in evicting)
         yield from (Task(HEARTBEAT, node=node.name) for node in nodes if node.name not in unreachable)
 
 

@@ -18,6 +18,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import faults as of_faults
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import Faults
+from kubeproof.conformance.systems.kubernetes.model.failover.forgetting import Forgetting
 from kubeproof.conformance.systems.kubernetes.model.failover.gates import apply_gates
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
 from kubeproof.conformance.systems.kubernetes.model.failover.history import History
@@ -27,6 +28,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.narration import de
 from kubeproof.conformance.systems.kubernetes.model.failover.priorities import Priorities
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import Properties, list_preventions
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
+from kubeproof.conformance.systems.kubernetes.model.failover.shortcuts import ignores_leaving_pods
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, Left, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS, FAULTS, FIXES, Move, Settings, Steps
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task
@@ -61,7 +63,10 @@ WITH_INFORMERS = ("none", of_faults.CRASH, of_faults.PAUSE, of_faults.PARTITION)
 class Cluster:
     """Presents the whole cluster to the explorer as one component. The argument of an event is the index of its move."""
 
-    def __init__(self, steps: Steps, faults: Faults, left: Left, priorities: Priorities | None = None) -> None:
+    def __init__(
+        self, steps: Steps, faults: Faults, left: Left, priorities: Priorities | None = None, forgetting: Forgetting | None = None
+    ) -> None:
+        self._forgetting = forgetting
         self._priorities = priorities
         self.steps = steps
         self._faults = faults
@@ -93,6 +98,8 @@ class Cluster:
             moves += self.steps.list_backlog_moves(state)
             if self._queue is not None:
                 moves = self._queue.track(state, moves)
+            if self._forgetting is not None:
+                moves = [*map(self._forgetting.reduce_move, moves)]
             self._last = state, moves
         return moves
 
@@ -108,7 +115,7 @@ class Cluster:
         # It imports numpy, which stepping by hand does not need.
         from kubeproof.conformance.systems.kubernetes.model.failover.column_steps import ColumnSteps
 
-        return ColumnSteps(self.steps, self._faults, self._history, self._queue)
+        return ColumnSteps(self.steps, self._faults, self._history, self._queue, self._forgetting)
 
     def split_budgets(self, state: State) -> tuple[Hashable, Left]:
         """Return what two states must have in common for the one with more budgets to cover the other, and these budgets."""
@@ -220,13 +227,21 @@ def model(
     if any(of_faults.accepts_stale_list(injected.apply_to(ClientBugs()), kind, masters) for kind in kinds):
         keepers += (REPLICA,)
     allowed = frozenset([name for name, count in left._asdict().items() if count])
-    has_shortcuts = bool(kinds) and {*kinds}.issubset(WITH_SHORTCUTS) and chosen.allows_shortcuts and not invariants
+    allows_shortcuts = chosen.allows_shortcuts and not invariants
+    has_shortcuts = allows_shortcuts and bool(kinds) and {*kinds}.issubset(WITH_SHORTCUTS)
+    # Stepping by hand has all kinds of fault and a budget of outages, and must not skip a step.
+    removes_pods = has_shortcuts or (allows_shortcuts and ignores_leaving_pods(chosen.given) and not outages)
     # Alone, the kind `node` has all its faults in the budget of outages.
     has_node_faults = of_faults.NODE in kinds and not is_node_fault
-    settings = Settings(chosen, nodes, replicas, lag, symmetry, keepers, allowed, has_shortcuts, own_fixes, has_node_faults)
+    settings = Settings(
+        chosen, nodes, replicas, lag, symmetry, keepers, allowed, has_shortcuts, own_fixes, has_node_faults, removes_pods
+    )
     steps = share(Steps, settings, injected)
     has_priorities = is_node_fault and chosen is WORKLOADS["disruption-budget"] and not invariants
-    cluster = Cluster(steps, Faults(steps, kinds, masters, etcd), left, Priorities(steps.syncs) if has_priorities else None)
+    forgetting = Forgetting(steps, kinds, has_invariants=bool(invariants)) if chosen.given.is_revised else None
+    cluster = Cluster(
+        steps, Faults(steps, kinds, masters, etcd), left, Priorities(steps.syncs) if has_priorities else None, forgetting
+    )
     properties = share(Properties, steps, injected.fixes)
     may_stop = of_faults.MACHINE in kinds or of_faults.RESTORE in kinds
     budgets = (*left._fields, UPDATES)
@@ -247,7 +262,7 @@ def model(
         narrate=lru_cache(1)(partial(narrate, cluster.get_move, Names(chosen.name, masters, etcd))),
         is_whole=True,
         classify=cluster.classify,
-        omits_interleavings=has_shortcuts,
+        omits_interleavings=removes_pods,
     )
 
 

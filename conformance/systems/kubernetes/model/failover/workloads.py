@@ -16,7 +16,16 @@ from kubeproof.conformance.systems.kubernetes.model.failover import users
 from kubeproof.conformance.systems.kubernetes.model.failover.components import make_container
 from kubeproof.conformance.systems.kubernetes.model.failover.given import CREATION, EVICTION, ROLLOUT, SCALING, Budget, Given
 from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME as NAME
-from kubeproof.conformance.systems.kubernetes.model.failover.items import ADDRESS, CONTAINERS, NEW, OLD, SLICES, Item, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import (
+    ADDRESS,
+    BUDGETS,
+    CONTAINERS,
+    NEW,
+    OLD,
+    SLICES,
+    Item,
+    Items,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.users import Operation
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT, LABELS, create_object
 from kubeproof.conformance.systems.kubernetes.objects import fields
@@ -103,7 +112,8 @@ class Workload:
 
     def operate(self, items: Items, replicas: int) -> Iterator[Operation]:
         """Yield what users can do, whatever their budgets are. Runs name a step by its position in this order."""
-        yield from map(self._remove, [pod.name for pod in select_collection(items, "pods") if is_active(pod.value)])
+        if not self.has_budget or select_collection(items, BUDGETS):  # A search forgets it after the last eviction.
+            yield from map(self._remove, [pod.name for pod in select_collection(items, "pods") if is_active(pod.value)])
         for own in select_collection(items, self.resource.plural):
             yield from self._change(own.value)
             if self.size_field:
@@ -326,9 +336,11 @@ def build_workload(given: Given) -> Workload:
     else:
         workload = _CLASSES[given.kind](given)
     workload.is_running = given.activity != CREATION and not isinstance(workload, Job)
-    # A budget, a strategy or a policy may wait for terminating pods, and nodes with labels are not equally good.
+    # A strategy or a policy may wait for terminating pods. A budget does not count them, and an anti-affinity only avoids them.
     waits = workload.recreates or given.job.get("podReplacementPolicy") == "Failed"
-    workload.allows_shortcuts = not (waits or given.activity == EVICTION or given.node_labels or given.kind == "DaemonSet")
+    workload.allows_shortcuts = not waits and given.kind != "DaemonSet"
+    if not given.is_revised and (given.activity == EVICTION or given.node_labels):
+        workload.allows_shortcuts = False
     return workload
 
 
