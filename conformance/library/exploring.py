@@ -38,6 +38,7 @@ def explore(
     refines: Paths = (),
     forbid: Names = (),
     keep_steps: bool = False,
+    suggestions: bool = True,
     release: GivenRelease = None,
     exact: bool | None = None,
     checkpoint: Path | None = None,
@@ -59,7 +60,7 @@ def explore(
 
     The scenario `failover` also takes the `files` of a control plane and of workloads, and invariants in CEL by their names:
     those of every state (`always`), and of every converged one (`eventually`). It has only the kinds of fault that the setting
-    `fault` names, whereas `failover(search=True)` tries all.
+    `fault` names, whereas `failover(search=True)` tries all. Without `suggestions`, no fix for a hazard is tried.
     The arguments from `exact` to `out` are options of the command, unless a custom model has a parameter of the same name.
     """
     name = locate_function(scenario) if callable(scenario) else os.fspath(scenario)
@@ -87,6 +88,7 @@ def explore(
         eventually=dict(eventually or {}),
         node=node,
         keep_steps=keep_steps,
+        no_suggestions=not suggestions,
         walks=keep("walks", walks),
         seed=DEFAULTS.seed if seed is None else seed,
     )

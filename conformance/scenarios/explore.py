@@ -107,6 +107,8 @@ class How:
     """Whether a search of whole states omits those that others cover. Its counts are then not the pinned ones."""
     keeps_result: bool = False
     """Whether a finished search of a failover is kept in the cache, and taken from there."""
+    suggests: bool = False
+    """Whether further searches try fixes for the hazards in a user's files."""
 
 
 class Counterexample(NamedTuple):

@@ -73,6 +73,7 @@ if TYPE_CHECKING:
     help="""For a failover: an invariant of every state, such as 'few=objects("pods").size() <= 3'. Repeatable.""",
 )
 @click.option("--eventually", multiple=True, metavar="NAME=CEL", help="The same for every converged state. Repeatable.")
+@click.option("--no-suggestions", is_flag=True, hidden=True, help="For a failover: do not try fixes for the hazards.")
 @click.option("--node", metavar="NODE", help="Explore this implementation: a name or a command.")
 @click.option("--model", "models", multiple=True, metavar="FILE.py[:NAME]", help="Explore a custom model. Repeatable.")
 @keep_steps_option

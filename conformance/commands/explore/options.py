@@ -31,6 +31,7 @@ class ExploreOptions(Options):
     keep_steps: bool = False
     walks: Positive | None = None
     seed: Count = 1
+    no_suggestions: bool = False
 
     kind = "exploration"
     patterns = ("scenarios", "files")

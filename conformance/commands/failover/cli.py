@@ -43,7 +43,7 @@ from kubeproof.conformance.run.releases import read_release
 
 _TIMERS = "--lease", "--renew", "--retry", "--clock-ratio", "--step-down", "--component", "--coordinated"
 _OF_PAGE = "--search", "--set", "--release", "--always", "--eventually"
-_OF_SEARCH = "--set", "--forbid", "--always", "--eventually", "--all", "--out"
+_OF_SEARCH = "--set", "--forbid", "--always", "--eventually", "--all", "--no-suggestions", "--out"
 _OF_TABLE = "--seeds", "--describe"
 
 
@@ -83,6 +83,7 @@ class _Failover(ExploringCommand):
 @click.option("--always", multiple=True, hidden=True, metavar="NAME=CEL", help="With --search: an invariant of every state.")
 @click.option("--eventually", multiple=True, hidden=True, metavar="NAME=CEL", help="The same for every converged state.")
 @click.option("--all", is_flag=True, hidden=True, help="With --search: a table of the hazards of all built-in workloads.")
+@click.option("--no-suggestions", is_flag=True, hidden=True, help="With --search: do not try fixes for the hazards.")
 @out_option
 @make_timer_options(hides_rare=True)
 @jobs_option

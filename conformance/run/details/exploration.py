@@ -129,6 +129,8 @@ class TriedFix(Struct):
     """The lines of YAML to add."""
     caveat: str = ""
     """What the change costs or leaves, such as a hazard that only the second search has."""
+    place: Place | None = None
+    """The line to change, or the closest one that exists."""
 
 
 class ExploredViolation(Struct):
