@@ -29,7 +29,7 @@ from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, syncs
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS
-from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS
+from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, QUOTAS
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE, DISCONNECT, RECONNECT, TICK
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers, Request, Step, Takeover
@@ -50,6 +50,7 @@ CONTROLLERS = {
     syncs.NODE_MONITOR: "node-lifecycle-controller",
     syncs.EVICTION: "taint-eviction-controller",
     BUDGETS: "disruption-controller",
+    QUOTAS: "resourcequota-controller",
     CLAIM_PROTECTION: "persistentvolumeclaim-protection-controller",
 } | dict.fromkeys(COLLECTORS, "garbage-collector-controller")
 """The name in `--controllers` of each controller of a Run."""

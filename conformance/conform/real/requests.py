@@ -28,6 +28,7 @@ RESOURCES = {
     "Job": requests.JOBS,
     "CronJob": requests.CRON_JOBS,
     "PodDisruptionBudget": requests.POD_DISRUPTION_BUDGETS,
+    "ResourceQuota": requests.RESOURCE_QUOTAS,
 }
 """The kinds that a Run may have. None of them makes the API server call another host."""
 COMPUTED_NAMES = (requests.REPLICA_SETS, requests.CONTROLLER_REVISIONS, requests.JOBS)

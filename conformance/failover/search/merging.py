@@ -118,6 +118,8 @@ def _list_reductions(done: Sequence[SearchResult]) -> Iterable[str]:
         assert search.owner is not None
         if scenario.given.get("pods_per_node", 1) == 1 < search.owner.placement.pods_per_node:
             yield f"a node has capacity for one pod of {workload}, not {search.owner.placement.pods_per_node}, as yours are full"
+        if slack_s := search.owner.slack_s:
+            yield f"each Job of {workload} ends before the next is due, unless a pause or an outage lasts {slack_s // 60} minutes"
         if scenario.given.get("name", NAME) != search.owner.ref.name and not owners[workload].same_as:
             yield f"the steps call {workload} {scenario.given['name']}"
 

@@ -2,6 +2,8 @@
 
     discovery   the workloads among the user's objects, and why others cannot be searched
     placement   where the pods of a workload can run
+    quotas      how many further pods its namespace admits
+    deadlines   whether the Jobs of a CronJob end in time
     owners      one workload at its real size, and what the model takes of it at a smaller one
     survey      a short search for the hazards of workloads, which `kubeproof failover` and `kubeproof manifests` print
 

@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json, Re
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, KINDS, UserWorkload, get_job_spec
 from kubeproof.conformance.systems.kubernetes.shrinking.placement import Surroundings, find_placement
+from kubeproof.conformance.systems.kubernetes.shrinking.quotas import measure_headroom
 
 JOB_CONTROLLER = "kubernetes.io/job-controller"
 Admit = Callable[[str, Json], Json | str]
@@ -49,7 +50,24 @@ def discover_owners(objects: Sequence[Json], admit: Admit) -> Discovery:
                 found.owners.append(owner)
             else:
                 found.idle[ref] = "it runs on no node"
+    for owner in found.owners:
+        if quotas := cluster.select("ResourceQuota", owner.ref.namespace):
+            has_claims = bool(owner.value["spec"].get("volumeClaimTemplates"))
+            owner.headroom = measure_headroom(owner.pod, quotas, _list_present(owner, found), has_claims=has_claims)
+            if any(ref.namespace == owner.ref.namespace for ref in found.unmodelled):
+                owner.headroom = owner.headroom._replace(is_complete=False)
     return found
+
+
+def _list_present(owner: UserWorkload, found: Discovery) -> list[tuple[Json, int]]:
+    """Return the pods in the namespace of a workload, each with its number. No other Job runs meanwhile."""
+    namespace = owner.ref.namespace
+    neighbours = [other for other in found.owners if other.ref.namespace == namespace]
+    present = [(other.pod, other.replicas) for other in neighbours if other is owner or other.ref.kind not in JOBS]
+    for pod in owner.cluster.select("Pod", namespace):
+        if not any(reference.get("kind") in KINDS for reference in fields.owners(pod)):
+            present.append((pod, 1))
+    return present
 
 
 def _is_idle(value: Json) -> bool:
@@ -73,7 +91,7 @@ def _place(value: Json, cluster: Surroundings, admit: Admit) -> UserWorkload | s
     if spec.get("managedBy", JOB_CONTROLLER) != JOB_CONTROLLER:
         return "the controller in its `managedBy` is not modelled"
     placement = find_placement(pod, template, cluster, is_daemon=value["kind"] == "DaemonSet")
-    owner = UserWorkload(value, placement, cluster)
+    owner = UserWorkload(value, placement, cluster, pod)
     if placement.capacity < owner.replicas and (placement.apart or placement.pods_per_node < PODS_PER_NODE_MAX):
         return f"only {placement.capacity} of its {format_count(owner.replicas, 'pod')} find a node (see `kubeproof manifests`)"
     return owner

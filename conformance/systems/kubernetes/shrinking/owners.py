@@ -13,6 +13,7 @@ from functools import cached_property
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.model.failover.given import (
     CREATION,
+    DEADLINE,
     DELETION,
     EVICTION,
     NAME,
@@ -23,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import (
     Activity,
     Budget,
     Given,
+    Quota,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.items import TOKEN
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import CONVERGES
@@ -30,16 +32,18 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import DE
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.systems.kubernetes.shrinking.deadlines import measure_slack
 from kubeproof.conformance.systems.kubernetes.shrinking.placement import PREFERRED, Placement, Surroundings
+from kubeproof.conformance.systems.kubernetes.shrinking.quotas import Headroom
 
 KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob")
 JOBS = ("Job", "CronJob")
 NAME_MAX = 52
 """The controllers of StatefulSets and CronJobs append 11 characters to a name, and put it into a label."""
 LOST_NODE = [{"key": f"node.kubernetes.io/{name}", "effect": "NoExecute"} for name in ("unreachable", "not-ready")]
-UNMODELLED_IN_JOBS = (
-    *("activeDeadlineSeconds", "ttlSecondsAfterFinished", "podFailurePolicy", "successPolicy", "backoffLimitPerIndex"),
-)
+UNMODELLED_IN_JOBS = (DEADLINE, "ttlSecondsAfterFinished", "podFailurePolicy", "successPolicy", "backoffLimitPerIndex")
+MODEL_DEADLINE_S = 3600
+"""The model has no durations, so all deadlines get this value."""
 
 
 @dataclass
@@ -65,6 +69,9 @@ class UserWorkload:
     value: Json
     placement: Placement
     cluster: Surroundings
+    pod: Json
+    """One of its pods after admission."""
+    headroom: Headroom = field(default_factory=Headroom)
 
     @property
     def ref(self) -> Ref:
@@ -115,7 +122,14 @@ class UserWorkload:
         elif not self._deletes_claims:
             return []
         most = min(most, self.placement.capacity)
+        if self.headroom.spare is not None:
+            most = min(most, self.replicas + self.headroom.spare)
         return [step for step in (-1, 1) if least <= self.replicas + step <= most]
+
+    @cached_property
+    def slack_s(self) -> int | None:
+        """For a CronJob whose deadline ends each Job well before the next is due, the time between the two."""
+        return measure_slack(self.value) if self.ref.kind == "CronJob" else None
 
     @property
     def _deletes_claims(self) -> bool:
@@ -142,6 +156,8 @@ class UserWorkload:
         spec = get_job_spec(self.value)
         names = self._list_obstacles(is_detailed=is_detailed)
         names += [name for name in UNMODELLED_IN_JOBS if name in spec]
+        if self.slack_s:
+            names.remove(DEADLINE)
         if self.budgets and (len(self.budgets) > 1 or self.ref.kind in JOBS or self._shares_budget()):
             names.append("a budget that it shares" if len(self.budgets) == 1 else "several budgets")
         if 0 in (self.value["spec"].get("successfulJobsHistoryLimit"), self.value["spec"].get("failedJobsHistoryLimit")):
@@ -155,7 +171,7 @@ class UserWorkload:
         return 1
 
     def count_budgets(self, activity: Activity, replicas: int) -> dict[str, int]:
-        """Return how often users delete or evict pods, and scale."""
+        """Return how often users delete or evict pods, and scale, and the delays if it needs more than one."""
         waits_for_user = fields.at(self.value, "spec", "updateStrategy", "type") == "OnDelete"
         deletions = 0
         if activity == EVICTION:
@@ -165,7 +181,10 @@ class UserWorkload:
         scalings = 0
         if activity == SCALING:
             scalings = 2 if self._deletes_claims else 1  # A claim is at risk only if its pod returns.
-        return {"deletions": deletions, "scalings": scalings}
+        budgets = {"deletions": deletions, "scalings": scalings}
+        if self.headroom.spare == 0:
+            budgets["delays"] = 2  # With one, a full quota would seem to stop a surplus pod: the other is its stale recount.
+        return budgets
 
     def shrink(self, activity: Activity, replicas: int, read_labels: set[str] | None) -> tuple[Given, int]:
         """Return it with so many replicas, and its number of nodes.
@@ -194,6 +213,8 @@ class UserWorkload:
             budget,
             [replicas + step for step in (0, *self.scale_steps)] if activity == SCALING else [],
             unchecked,
+            host_port=self.placement.has_host_port and bool(self.placement.apart),
+            quota=self._shrink_quota(replicas),
         )
         return given, nodes.count
 
@@ -215,7 +236,19 @@ class UserWorkload:
     def _list_obstacles(self, *, is_detailed: bool) -> list[str]:
         """Return what could keep a pod from running, and the model lacks."""
         is_spread = any(rule["whenUnsatisfiable"] == "DoNotSchedule" for rule in self.placement.spread)
-        return [*self.placement.other_rules, *(["topology spread"] if is_spread and not is_detailed else [])]
+        obstacles = [*self.placement.other_rules]
+        if not self.headroom.is_complete:
+            obstacles.append("the ResourceQuota")
+        if is_spread and not is_detailed:
+            obstacles.append("topology spread")
+        return obstacles
+
+    def _shrink_quota(self, replicas: int) -> Quota | None:
+        """Return its quota with as many pods to spare, unless that also admits a new version from each of two leaders."""
+        spare = self.headroom.spare
+        if spare is None or spare >= 2 * replicas:
+            return None
+        return Quota(escape_name(self.headroom.quota), replicas + spare)
 
     def _shrink_allowed(self, replicas: int) -> int:
         return max(1, min(self.allowed_evictions, replicas - 1))
@@ -262,7 +295,9 @@ class UserWorkload:
         elif completions is not None:
             completions = min(completions, replicas + 1)
         waits = spec.get("podReplacementPolicy") == "Failed" or "podFailurePolicy" in spec
+        deadline = {DEADLINE: MODEL_DEADLINE_S} if self.slack_s else {}
         return {
+            **deadline,
             "completions": completions,
             "backoffLimit": min(spec.get("backoffLimit", 1), 1),
             "completionMode": spec.get("completionMode", "NonIndexed"),
@@ -329,8 +364,8 @@ def _select_labels(node: Json, keys: set[str]) -> dict[str, str]:
 def omit_names(given: Json) -> Json:
     """Return a `Given` in JSON without the names of its objects, on which no step depends."""
     nameless = {key: value for key, value in given.items() if key != "name"}
-    if "budget" in given:
-        nameless["budget"] = given["budget"] | {"name": NAME}
+    for key in given.keys() & {"budget", "quota"}:
+        nameless[key] = given[key] | {"name": NAME}
     if "unchecked" in given:
         nameless["unchecked"] = dict.fromkeys(given["unchecked"], "")
     return nameless

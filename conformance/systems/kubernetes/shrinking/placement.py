@@ -55,6 +55,7 @@ class Placement(NamedTuple):
     spread: list[Json]
     other_rules: list[str]
     """The rules that the model lacks, and that could leave a pod without a node."""
+    has_host_port: bool
 
     @property
     def topology_keys(self) -> set[str]:
@@ -91,7 +92,8 @@ def find_placement(pod: Json, template: Json, cluster: Surroundings, *, is_daemo
             slots += min(count, PODS_PER_NODE_MAX)
     per_node = slots // max(1, len(nodes))
     # The scheduler and the kubelet treat a host port as they treat a resource of which a node has one.
-    if any(port.get("hostPort") for container in pod["spec"]["containers"] for port in container.get("ports", ())):
+    has_host_port = any(port.get("hostPort") for container in pod["spec"]["containers"] for port in container.get("ports", ()))
+    if has_host_port:
         per_node = 1
     required = fields.items(template, "spec", "affinity", "podAntiAffinity", fields.REQUIRED)
     preferred = fields.items(template, "spec", "affinity", "podAntiAffinity", PREFERRED)
@@ -102,7 +104,8 @@ def find_placement(pod: Json, template: Json, cluster: Surroundings, *, is_daemo
         [_rewrite(term) for term in required if _selects(term, pod)],
         [entry | {"podAffinityTerm": _rewrite(term)} for entry in preferred if _selects(term := entry["podAffinityTerm"], pod)],
         [_rewrite(rule, "maxSkew", "whenUnsatisfiable", "minDomains") for rule in spread if _selects(rule, pod)],
-        [*_list_other_rules(pod, template, cluster)],
+        [*_list_other_rules(pod, template)],
+        has_host_port,
     )
 
 
@@ -131,7 +134,7 @@ def _rewrite(term: Json, *kept: str) -> Json:
     return rewritten | {"matchLabelKeys": keys} if keys else rewritten
 
 
-def _list_other_rules(pod: Json, template: Json, cluster: Surroundings) -> Iterator[str]:
+def _list_other_rules(pod: Json, template: Json) -> Iterator[str]:
     spec = template["spec"]
     required = fields.items(spec, "affinity", "podAntiAffinity", fields.REQUIRED)
     if fields.items(spec, "affinity", "podAffinity", fields.REQUIRED):
@@ -144,5 +147,3 @@ def _list_other_rules(pod: Json, template: Json, cluster: Surroundings) -> Itera
         yield "resource claims"
     if any("persistentVolumeClaim" in volume or "ephemeral" in volume for volume in spec.get("volumes", ())):
         yield "volumes"
-    if cluster.select("ResourceQuota", fields.namespace(pod)):
-        yield "the ResourceQuota"

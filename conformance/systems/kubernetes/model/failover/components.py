@@ -233,7 +233,7 @@ def sync_pod(bugs: NodeBugs, node: str, uid: str, ask: Ask) -> SyncResult:
     if node_pod is None or run is None:
         return SyncResult()
     restart_policy = "Never" if node_pod.containers[0].how.ends_s == JOB_S else "Always"
-    container = make_container(node_pod.containers[0].image, _get_cpu(pod or known[uid]))
+    container = _reduce_container(pod or known[uid], node_pod.containers[0].image)
     spec = {"nodeName": node, "restartPolicy": restart_policy, "containers": [container]}
     status = {} if node_pod.is_running(session.now) else {"exitCode": run.exit_code}
     metadata = {"namespace": node_pod.namespace, "name": node_pod.name, "uid": uid}
@@ -243,6 +243,14 @@ def sync_pod(bugs: NodeBugs, node: str, uid: str, ask: Ask) -> SyncResult:
 def make_container(image: str, cpu: str = CAPACITY["cpu"]) -> Object:
     """Return the container of a pod, which by default needs a whole node."""
     return {"name": "c", "image": image, "resources": {"requests": {"cpu": cpu}}}
+
+
+def _reduce_container(pod: Object, image: str) -> Object:
+    """Return a container that takes as much of a node as that of a pod."""
+    container = make_container(image, _get_cpu(pod))
+    if ports := pod["spec"]["containers"][0].get("ports"):
+        container["ports"] = ports
+    return container
 
 
 def _get_cpu(pod: Object) -> str:
@@ -271,7 +279,7 @@ def reduce_to_placement(pod: Item) -> Item | None:
     """
     if not pod.node or has_ended(pod.value):
         return None
-    spec = {"nodeName": pod.node, "containers": [make_container("", _get_cpu(pod.value))]}
+    spec = {"nodeName": pod.node, "containers": [_reduce_container(pod.value, "")]}
     affinity = {name: terms for name, terms in pod.value["spec"].get("affinity", {}).items() if name != "nodeAffinity"}
     if not affinity and "topologySpreadConstraints" not in pod.value["spec"]:
         return Item.intern({"spec": spec, "status": {}})

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS, SLICES
+from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS, QUOTAS, SLICES
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PODS, REPLICA_SETS
 from kubeproof.impl.controllers.bugs import Bugs
@@ -23,6 +23,7 @@ from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.replica_set import replica_set
+from kubeproof.impl.controllers.resource_quota import resource_quota
 from kubeproof.impl.controllers.stateful_set import stateful_set
 
 
@@ -47,6 +48,8 @@ OWNERS: Mapping[str, Owner] = {
     "cronjobs": Owner(lambda _, fixes: cron_job(DEFAULT.time_zones, fixes), ("cronjobs", "jobs"), has_timeouts=False),
     # A watch lags for less than the two minutes after which this controller forgets an eviction.
     BUDGETS: Owner(lambda *_: DISRUPTION, (BUDGETS, "pods"), has_timeouts=False),
+    # A recount from a stale cache erases what the API server has charged for a new pod.
+    QUOTAS: Owner(lambda *_: resource_quota(DEFAULT), ("pods",), has_timeouts=False),
     "services": Owner(lambda bugs, _: endpoint_slices(DEFAULT, bugs=bugs), ("pods", SLICES)),
 }
 CLAIM_PROTECTION = "claim protection"

@@ -43,6 +43,8 @@ class Exchange(NamedTuple):
     request: Item
     before: Item | None
     served: Served
+    charges: tuple[Change, ...] = ()
+    """What admission has done to a quota."""
 
     @property
     def has_changed(self) -> bool:
@@ -80,7 +82,8 @@ def compute_effect(exchanges: tuple[Exchange, ...] = (), outside: tuple[Change, 
     writes = [exchange for exchange in exchanges if exchange.has_changed]
     removed = set[Item]()
     latest = dict[str, Item | None]()
-    for before, after in (*[(exchange.before, exchange.served.after) for exchange in writes], *outside):
+    charges = [charge for exchange in writes for charge in exchange.charges]
+    for before, after in (*[(exchange.before, exchange.served.after) for exchange in writes], *charges, *outside):
         if before is not None:
             removed.add(before)
             latest[before.key] = None

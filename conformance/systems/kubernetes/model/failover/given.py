@@ -15,6 +15,8 @@ NAME = "web"
 """The name of the built-in workloads."""
 PODS_PER_NODE_MAX = 10
 """No search is large enough to fill a node that has capacity for so many pods."""
+DEADLINE = "activeDeadlineSeconds"
+"""The field of a Job whose deadline can pass at any step, and has passed before the next scheduled time of its CronJob."""
 Activity = Literal["rollout", "creation", "run", "deletion", "eviction", "scaling"]
 """What happens to a workload during the search. An idle controller writes nothing, so a fault alone would show nothing."""
 ROLLOUT: Activity = "rollout"
@@ -31,6 +33,13 @@ class Budget(Struct, forbid_unknown_fields=True, frozen=True):
     name: str
     min_available: Annotated[int, Meta(ge=0)]
     unhealthy_policy: Literal["IfHealthyBudget", "AlwaysAllow"] | None = None
+
+
+class Quota(Struct, forbid_unknown_fields=True, frozen=True):
+    """A ResourceQuota, with the number of the workload's pods that it admits."""
+
+    name: str
+    pods: Annotated[int, Meta(ge=1)]
 
 
 class Given(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True):
@@ -55,6 +64,9 @@ class Given(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True)
     """The properties that depend on something that the model lacks, each with the reason."""
     originals: list[dict[str, Any]] = []
     """What invariants read: first the workload as the user wrote it, and then the objects that no step changes."""
+    host_port: bool = False
+    """Whether a host port limits a node to one of its pods, and not their size. Only an anti-affinity tells these apart."""
+    quota: Quota | None = None
     is_revised: bool = False
     """Whether it gets the model of a full search, with the rules of `placing` and further reductions.
 

@@ -33,6 +33,7 @@ CONTAINERS, OUTAGES, CLOCKS = NOT_STORED = "containers", "outages", "clocks"
 """Collections outside of etcd: what runs on the nodes, the nodes whose kubelets reach no API server, and a CronJob's time."""
 CLAIMS = "persistentvolumeclaims"
 BUDGETS = "poddisruptionbudgets"
+QUOTAS = "resourcequotas"
 SLICES = "endpointslices"
 ADDRESS = "address"
 """The annotation with the IP address that a pod has while it runs. Other pods have none, since no component would read it."""
@@ -242,6 +243,8 @@ def _reduce_status(kind: str, status: Object, is_owned: bool) -> Object:
         case "CronJob":
             active = [{name: job[name] for name in job if name != "resourceVersion"} for job in status.get("active") or ()]
             return {"active": active} if active else {}
+        case "ResourceQuota":
+            return pick("hard", "used")
         case "PodDisruptionBudget":
             return pick("observedGeneration", "currentHealthy", "desiredHealthy", "disruptionsAllowed")
     return pick("collisionCount")

@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import faults, step
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Change, Effect, Exchange
 from kubeproof.conformance.systems.kubernetes.model.failover.history import BUDGET_EXCEEDED, count_healthy_pods
-from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS, QUOTAS, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.maintenance import describe_change, list_consequences
 from kubeproof.conformance.systems.kubernetes.model.failover.names import TAKEOVERS, Names
 from kubeproof.conformance.systems.kubernetes.model.failover.server import EVICTION_PATH, rebuild_request
@@ -49,6 +49,7 @@ _KINDS = {
     "jobs": "Job",
     "cronjobs": "CronJob",
     BUDGETS: "PodDisruptionBudget",
+    QUOTAS: "ResourceQuota",
     "services": "Service",
 }
 _CASCADES = {"orphan": "orphan", "foregroundDeletion": "foreground"}

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import cache, lru_cache
+from functools import cache, lru_cache, partial
 from itertools import combinations, pairwise
 from math import inf
 from typing import NamedTuple
@@ -208,7 +208,7 @@ class Properties:
         if self._workload.given.pods_per_node < PODS_PER_NODE_MAX:
             absent["overcommitted_node"] = lambda state: not facts(state.named).is_overcommitted
         if fields.at(self._workload.given.pod, "affinity", "podAntiAffinity", fields.REQUIRED):
-            breaks = cache(_breaks_anti_affinity)
+            breaks = cache(partial(_breaks_anti_affinity, has_host_port=self._workload.given.host_port))
             absent["broken_anti_affinity"] = lambda state: not breaks(state.items)
         if isinstance(self._workload, Job):
             absent["miscounted_job"] = lambda state: self._job_facts(state.workloads).succeeded <= state.past.successes
@@ -338,11 +338,17 @@ def _has_all_completions(job: Item) -> bool:
     return bool(status.get("succeeded", 0) + len(uncounted) >= job.value["spec"].get("completions", inf))
 
 
-def _breaks_anti_affinity(items: Items) -> bool:
-    """Whether an active pod shares a domain with another one that it must avoid."""
+def _breaks_anti_affinity(items: Items, *, has_host_port: bool) -> bool:
+    """Whether an active pod shares a domain with another one that it must avoid.
+
+    With a host port, a binding does not decide that two pods share a node: its kubelet must also start both.
+    """
+    started = {(containers.uid, containers.node) for containers in list_running_containers(items)}
     labels = {node.name: fields.labels(node.value) for node in select_collection(items, "nodes")}
     pods = [pod for pod in select_collection(items, "pods") if pod.node and is_active(pod.value)]
     for one, other in combinations(pods, 2):
+        if has_host_port and one.node == other.node and not {(one.uid, one.node), (other.uid, other.node)} <= started:
+            continue
         for term in fields.items(one.value, "spec", "affinity", "podAntiAffinity", fields.REQUIRED):
             domain = labels[one.node].get(term["topologyKey"])
             is_together = domain is not None and domain == labels[other.node].get(term["topologyKey"])

@@ -1,8 +1,9 @@
 """The reference API server as a memoized function for the failover model: (request, object) -> (response, new object).
 
-No quota or webhook is installed, so the outcome of a request depends only on its target object; an eviction also depends on the
-disruption budget. `Api` therefore starts one server, and for each request stores the target, serves the request, and removes
-the target again. Pods and nodes are renumbered first, so that requests which differ only in these names are served once.
+No webhook is installed, so the outcome of a request depends only on its target object; an eviction also depends on the
+disruption budget, and the creation of a pod on a quota. `Api` therefore starts one server, and for each request stores these,
+serves the request, and removes them again.
+Pods and nodes are renumbered first, so that requests which differ only in these names are served once.
 """
 
 from __future__ import annotations
@@ -84,7 +85,7 @@ def _to_stored(value: Object) -> Object:
 
 
 class Api(Alone):
-    """Serves requests about single objects. The entry points are `serve` and `evict`, which are memoized."""
+    """Serves requests about single objects. The entry points are `serve`, `evict` and `admit`, which are memoized."""
 
     def __init__(self, bugs: Bugs, *, has_scalings: bool, release: Release = DEFAULT_RELEASE) -> None:
         self._has_scalings = has_scalings
@@ -94,6 +95,7 @@ class Api(Alone):
         self.serve = cache(self._serve_renamed)
         self._by_shape = cache(self._serve_uncached)
         self.evict = cache(self._evict)
+        self.admit = cache(self._admit)
 
     def context(self, webhooks: Webhooks = Webhooks.SKIPPED) -> Context:
         """Give each request the same random numbers, so that its outcome does not depend on earlier ones."""
@@ -126,6 +128,13 @@ class Api(Alone):
         """Serve an eviction, and also return the pod's budget after it."""
         code, body, changed = self._handle(request, [budget, pod])
         return Served(code, body, changed.get(make_storage_key(pod), pod)), changed.get(make_storage_key(budget), budget)
+
+    def _admit(self, request: Item, quota: Item) -> Item | Served:
+        """Return the quota after it is charged for a new pod, or else the rejection."""
+        code, body, changed = self._handle(request, [quota])
+        if code >= 400:
+            return Served(code, body, None)
+        return changed.get(make_storage_key(quota)) or quota
 
     def _handle(self, request: Item, objects: Sequence[Item]) -> tuple[int, Item, dict[str, Item | None]]:
         """Store the objects, the last of which is the target, serve the request, and empty the store again.

@@ -30,6 +30,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.controllers import 
 from kubeproof.conformance.systems.kubernetes.model.failover.delays import DelayCarrier
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, Outcome, Outcomes, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.expectations import Expectations, has_backlog
+from kubeproof.conformance.systems.kubernetes.model.failover.given import DEADLINE
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     CLOCKS,
     OUTAGES,
@@ -70,9 +71,9 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
     Workload,
     select_collection,
 )
-from kubeproof.conformance.systems.kubernetes.model.objects import READY, create_object
+from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT, READY, create_object
 from kubeproof.conformance.systems.kubernetes.model.users import send
-from kubeproof.impl.client.requests import NODES
+from kubeproof.impl.client.requests import NODES, RESOURCE_QUOTAS
 from kubeproof.impl.controllers.job import is_finished
 
 FAULTS = "faults"
@@ -220,6 +221,11 @@ class Steps:
             # Admission taints a new node as not ready, until a controller has seen that it is. It may have been renumbered.
             (new,) = [node for node in select_collection(items, "nodes") if node.value["spec"].get("taints")]
             items = self._set_up(items, send("PATCH", NODES.path("", new.name), {"spec": {"taints": None}}))
+        if quota := workload.given.quota:
+            hard = {"pods": str(quota.pods)}
+            items = self._set_up(items, create_object(RESOURCE_QUOTAS, quota.name, spec={"hard": hard}))
+            counted = {"status": {"hard": hard, "used": {"pods": "0"}}}
+            items = self._set_up(items, send("PATCH", f"{RESOURCE_QUOTAS.path(DEFAULT, quota.name)}/status", counted))
         if isinstance(workload, CronJob):
             items = self._before_faults.apply(items, compute_effect((), ((None, make_clock(1)),))).items
         while workload.is_running and (syncs := self.syncs.list_fresh(items)):
@@ -437,7 +443,7 @@ class Steps:
         """Return what the clock and the network of the nodes can do, for the objects of `select_environment`."""
         operations: list[tuple[str, str | None, Effect]] = []
         clock = next(iter(select_collection(items, CLOCKS)), None)
-        if clock is not None and clock.value["minutes"] < SCHEDULED_TIMES:
+        if clock is not None and clock.value["minutes"] < SCHEDULED_TIMES and not self._awaits_deadline(items):
             operations.append((TICK, UPDATES, compute_effect((), ((clock, make_clock(clock.value["minutes"] + 1)),))))
         if OUTAGES not in self.settings.allowed and not self.settings.has_node_faults:
             return tuple(operations)
@@ -448,6 +454,12 @@ class Steps:
             else:
                 operations.append((DISCONNECT, OUTAGES, compute_effect((), ((None, outage),))))
         return tuple(operations)
+
+    def _awaits_deadline(self, items: Items) -> bool:
+        """Whether a Job must end before the next scheduled time. Its deadline cannot stop a pod on an unreachable node."""
+        if DEADLINE not in self.settings.workload.given.job or select_collection(items, OUTAGES):
+            return False
+        return not any(map(_has_kept_deadline, items))
 
 
 def plan_delay_moves(delay: Delay, uses: Sequence[Sync]) -> list[Plan]:
@@ -471,8 +483,13 @@ def plan_delay_moves(delay: Delay, uses: Sequence[Sync]) -> list[Plan]:
 
 
 def select_environment(items: Items) -> Items:
-    """Return the clock, the nodes and their outages."""
-    return tuple([item for item in items if item.collection in (CLOCKS, "nodes", OUTAGES)])
+    """Return the clock, the nodes, their outages, and the finished Jobs for which the clock has waited."""
+    return tuple([item for item in items if item.collection in (CLOCKS, "nodes", OUTAGES) or _has_kept_deadline(item)])
+
+
+@cache
+def _has_kept_deadline(item: Item) -> bool:
+    return item.collection == "jobs" and DEADLINE in item.value["spec"] and is_finished(item.value)
 
 
 @cache

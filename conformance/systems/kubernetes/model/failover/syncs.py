@@ -43,12 +43,14 @@ from kubeproof.conformance.systems.kubernetes.model.failover.effects import (
     apply_difference,
     compute_effect,
 )
+from kubeproof.conformance.systems.kubernetes.model.failover.given import DEADLINE
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     BUDGETS,
     CLAIMS,
     CONTAINERS,
     NOT_STORED,
     OUTAGES,
+    QUOTAS,
     TOKEN,
     Item,
     Items,
@@ -90,6 +92,7 @@ REMOVAL_SYNCS = 2
 """A kubelet may report the status of a terminating pod before it stops its containers and deletes it."""
 FIRST_NEW = 500
 """The numbers of the pods that a step creates start here, until the state is renamed."""
+_ALL_QUOTAS = Select(QUOTAS, components.index_all, None)
 ALL_CACHED = frozenset([collection for owner in OWNERS.values() for collection in owner.collections])
 
 
@@ -139,6 +142,7 @@ class Syncs:
         self._anonymous = cache(lambda task: MemoizedByReads(self._make_sync_function(task)))
         self._exchange = cache(self._serve_request)
         self._of_tasks = cache(self._sync_all)
+        self._of_workloads = cache(self._sync_workloads)
         self._of_nodes = cache(self._sync_cluster)
         self._with_cache = lru_cache(1 << 18)(self._sync_stale)
         self._removal = cache(self._remove_from_node)
@@ -153,7 +157,7 @@ class Syncs:
 
     def list_for_workloads(self, scope: Items) -> tuple[Sync, ...]:
         """Return the fresh syncs of the workload controllers, for the objects that concern them."""
-        return self._of_tasks(_generate_workload_tasks, scope)
+        return self._of_workloads(scope)
 
     def list_for_cluster(self, scope: Items) -> tuple[Sync, ...]:
         """Return the fresh syncs of all other components, for the objects that concern them."""
@@ -198,7 +202,11 @@ class Syncs:
 
     def serve(self, items: Items, request: Item) -> Exchange:
         """Serve a single request, and return the exchange."""
-        return self._exchange(request, _find_by_key(items, request.key), 0)[0]
+        exchange, reply = self._exchange(request, _find_by_key(items, request.key), 0)
+        if _creates_pod(exchange):
+            for quota in select_collection(items, QUOTAS):
+                exchange, reply = self._charge(exchange, reply, quota)
+        return exchange
 
     def find_removals(self, items: Items) -> tuple[Effect, ...]:
         """Return the syncs by which kubelets remove the pods that are leaving."""
@@ -229,6 +237,15 @@ class Syncs:
             return tuple(effects) if all(item.uid != pod.uid for item in items) else ()
         return tuple(effects) if all(item.collection == "nodes" for item in items) else ()
 
+    def _sync_workloads(self, items: Items) -> tuple[Sync, ...]:
+        """Return the syncs of the workload controllers, followed by those that only the deadline of a Job causes."""
+        syncs = self._sync_all(_generate_workload_tasks, items)
+        for job in select_collection(items, "jobs"):
+            if DEADLINE in job.value["spec"]:
+                overdue = self._sync_stale(items, Task("jobs", job.name), "jobs", (_expire(job),))
+                syncs += tuple([sync for sync in overdue if _reports_deadline(sync.effect)])
+        return syncs
+
     def _sync_cluster(self, items: Items) -> tuple[Sync, ...]:
         """Return the syncs of the scheduler and the node lifecycle controller, followed by those for each node."""
         per_node = [
@@ -248,7 +265,10 @@ class Syncs:
 
     def _sync_with_lost_response(self, items: Items, sync: Sync, lost: Lost) -> Sync:
         """Run a fresh sync again, and withhold the response to one of its requests."""
-        reader = _Reader(items, _group_by_collection(items))
+        collections = _group_by_collection(items)
+        if _reports_deadline(sync.effect):
+            collections = collections | {"jobs": _make_collection(tuple(map(_expire, collections["jobs"].objects)))}
+        reader = _Reader(items, collections)
         reader = reader.replace_pods(_move_to_front(reader.pods, _list_deleted_pods(sync.effect)))
         return self._run_to_end(sync.task, reader.respond, lost)[0] or sync._replace(effect=compute_effect())
 
@@ -279,9 +299,12 @@ class Syncs:
             if before is not None and query.value["method"] == "DELETE" and (uid := read(_Replaced(before))):
                 query = Item.intern(query.value | {"about": uid})
             exchange, reply = self._exchange(query, before, len(exchanges))
+            if _creates_pod(exchange):
+                for quota in read(_ALL_QUOTAS):
+                    exchange, reply = self._charge(exchange, reply, _find_charged(exchanges, quota))
             if lost is not None and lost.number == len(exchanges):
                 served = NO_RESPONSE._replace(after=exchange.served.after if lost.is_applied else before)
-                exchange = Exchange(query, before, served)
+                exchange = exchange._replace(served=served)
                 reply = Reply(NO_RESPONSE, lost.is_applied)
             exchanges.append(exchange)
             if (after := exchange.served.after) is not before:
@@ -302,6 +325,13 @@ class Syncs:
         served = self._api.serve(request, before, f"pod-{FIRST_NEW + number}")
         has_changed = served.after is not before and served.code < 400
         return Exchange(request, before, served), Reply(served._replace(after=None), has_changed)
+
+    def _charge(self, creation: Exchange, reply: Reply, quota: Item) -> tuple[Exchange, Reply]:
+        """Return what becomes of the creation of a pod under a quota."""
+        admitted = self._api.admit(creation.request, quota)
+        if isinstance(admitted, Served):
+            return creation._replace(served=admitted), Reply(admitted, False)
+        return creation._replace(charges=((quota, admitted),)), reply
 
     def _run_with_aliases(self, task: Task, ask: Ask) -> SyncResult:
         # The scheduler rates all nodes, and the task says which of the best ones it takes.
@@ -330,6 +360,33 @@ class Syncs:
             _make_queue_key(task),
             has_timeouts=has_timeouts,
         )
+
+
+def _creates_pod(exchange: Exchange) -> bool:
+    return exchange.before is None and exchange.served.after is not None and exchange.served.after.collection == "pods"
+
+
+def _find_charged(exchanges: Sequence[Exchange], quota: Item) -> Item:
+    """Return a quota as the earlier requests of a sync have left it."""
+    versions = [after for exchange in exchanges if exchange.has_changed for _, after in exchange.charges if after]
+    return versions[-1] if versions else quota
+
+
+@cache
+def _expire(job: Item) -> Item:
+    """Return a Job as its controller reads it after its deadline. A state has no start time from which that could count."""
+    return Item.intern(job.value | {"spec": job.value["spec"] | {DEADLINE: 0}})
+
+
+@cache
+def _reports_deadline(effect: Effect) -> bool:
+    """Whether an effect is the first to mark a Job as overdue."""
+    return any(_is_overdue(exchange.served.after) and not _is_overdue(exchange.before) for exchange in effect.exchanges)
+
+
+def _is_overdue(job: Item | None) -> bool:
+    conditions = fields.items(job.value, "status", "conditions") if job else ()
+    return any(condition.get("reason") == "DeadlineExceeded" for condition in conditions)
 
 
 def _make_queue_key(task: Task) -> Hashable:
@@ -526,10 +583,10 @@ def select_relevant(items: Items, task: Task, collection: str) -> Items:
 
 
 def _select_owned(items: Items, task: Task, collection: str) -> Items:
-    """Return the owner that a key names, or what it owns. A budget or Service covers all pods; claims have one StatefulSet."""
+    """Return the owner that a key names, or what it owns. A budget, quota or Service covers all pods; claims have one owner."""
     if collection == task.kind:
         return tuple([item for item in items if item.collection == collection and item.name == task.name])
-    if task.kind in (BUDGETS, "services") or collection == CLAIMS:
+    if task.kind in (BUDGETS, QUOTAS, "services") or collection == CLAIMS:
         return tuple(select_collection(items, collection))
     return tuple([item for item in items if item.collection == collection and item.owner.partition(":")[2] == task.name])
 

@@ -84,6 +84,8 @@ class Workload:
         """Return the template of its pods, which share the one CPU of a node."""
         per_node = self.given.pods_per_node
         container = make_container(image) if per_node == 1 else make_container(image, f"{1000 // per_node}m")
+        if self.given.host_port:
+            container = make_container(image, "100m") | {"ports": [{"containerPort": 80, "hostPort": 80}]}
         return {
             "metadata": {"labels": LABELS},
             "spec": self.given.pod | {"containers": [container], "automountServiceAccountToken": False} | spec,
@@ -340,6 +342,8 @@ def build_workload(given: Given) -> Workload:
     waits = workload.recreates or given.job.get("podReplacementPolicy") == "Failed"
     workload.allows_shortcuts = not waits and given.kind != "DaemonSet"
     if not given.is_revised and (given.activity == EVICTION or given.node_labels):
+        workload.allows_shortcuts = False
+    if given.quota:  # The creation of a pod can fail.
         workload.allows_shortcuts = False
     return workload
 

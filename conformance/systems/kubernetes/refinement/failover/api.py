@@ -32,7 +32,7 @@ class Writes(Abstraction):
         old: list[Version] = []
         new: list[Version] = []
         calls: list[Proposal] = []
-        for revision, (request, before, served) in enumerate(exchanges, STORED + 1):
+        for revision, (request, before, served, _) in enumerate(exchanges, STORED + 1):
             written = served.after or before
             assert written is not None
             if before is not None and all(version.path != before.key for version in new):
