@@ -149,6 +149,7 @@ class Checker:
     """Checks the failures of one spec. Equal simulations run once."""
 
     def __init__(self, spec: ClusterSpec, seeds: int, limits: Limits) -> None:
+        spec = replace(spec, plane=replace(spec.plane, work_limits=limits))
         self._spec = spec
         self._slowest = _slow_down_addresses(spec)
         self._seeds = seeds

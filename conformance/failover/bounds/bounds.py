@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from functools import cache, cached_property
-from math import floor, inf
+from functools import cached_property, partial
+from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.bounds.coordinated import CoordinatedBounds
@@ -29,12 +29,12 @@ from kubeproof.conformance.failover.bounds.servers import (
     add_back_off,
     bound_retransmission,
 )
+from kubeproof.conformance.failover.bounds.succession import Succession
 from kubeproof.conformance.failover.inputs.faults import PAST_S, Fault, Schedule
 from kubeproof.conformance.failover.inputs.periods import (
     Period,
     drop_past,
     find_longest,
-    finish_work,
     format_seconds,
     intersect,
     subtract,
@@ -42,7 +42,7 @@ from kubeproof.conformance.failover.inputs.periods import (
 )
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, Endpoint, Process, point_to
-from kubeproof.conformance.systems.election.failover_time import Timing, compute_step_down_time, compute_takeover_time
+from kubeproof.conformance.systems.election.failover_time import compute_step_down_time
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 
@@ -62,6 +62,7 @@ class Bounds(ServerBounds):
 
     def __init__(self, plane: Plane, schedule: Schedule) -> None:
         super().__init__(plane, schedule)
+        self.is_slow = any(fault.manner.is_slow for fault in schedule)
         self._routes: dict[Endpoint, Route] = {}
 
     def list_recoveries(self) -> list[float]:
@@ -201,19 +202,46 @@ class Bounds(ServerBounds):
         if not candidates:
             yield Period(PAST_S, inf, f"no {component} runs")
         for leader, outages in candidates:
-            timing = leader.timers.election
-            retry_s = float(timing.request_timeout + timing.retry_period) + LATENCY_S
-            for outage in outages:
-                if not self._list_faults_during(leader, outage) and outage.length + retry_s < timing.renew_deadline:
-                    yield outage.extend(retry_s)
-                    continue
-                takeovers = [self._bound_takeover(leader, outage, successor, own) for successor, own in candidates]
-                if outage.end == inf and (restarted := self._reconnect(leader, outage)):
-                    takeovers.append(self._bound_takeover(leader, outage, leader, self._bound_candidate(restarted)))
-                takeover = min(takeovers, key=lambda period: period.end)
-                if takeover.end < inf:
-                    takeover = takeover._replace(cause="; then ".join(filter(None, (takeover.cause, _describe_wait(leader)))))
-                yield takeover
+            if outages:
+                yield from self._bound_departures(leader, outages, candidates)
+
+    def _bound_departures(
+        self, leader: Process, outages: list[Period], candidates: list[tuple[Process, list[Period]]]
+    ) -> Iterator[Period]:
+        """Yield the period from each outage of a leader until it has renewed its Lease, or a candidate has taken that."""
+        timing = leader.timers.election
+        retry_s = float(timing.request_timeout + timing.retry_period) + LATENCY_S
+        follow = partial(
+            Succession, timing, late_renewals=self._list_late_renewals(leader), restart_s=self.plane.durations.restart
+        )
+        successions = [(successor, follow(successor.timers.election, own)) for successor, own in candidates]
+        for outage in outages:
+            faults = self._list_faults_during(leader, outage)
+            if not faults and outage.length + retry_s < timing.renew_deadline:
+                yield outage.extend(retry_s)
+                continue
+            runs_on = not any(fault.manner.ends_processes for fault in faults)
+            is_released = self._is_released(leader, outage, faults)
+            takeovers = [
+                succession.bound(outage, is_released=is_released, must_exit=runs_on and successor is leader)
+                for successor, succession in successions
+            ]
+            if outage.end == inf and (restarted := self._reconnect(leader, outage)):
+                takeovers.append(follow(timing, self._bound_candidate(restarted)).bound(outage, must_exit=runs_on))
+            takeover = min(takeovers, key=lambda period: period.end)
+            if takeover.end < inf:
+                wait = "a candidate takes the released Lease at its next attempt" if is_released else _describe_wait(leader)
+                takeover = takeover._replace(cause="; then ".join(filter(None, (takeover.cause, wait))))
+            yield takeover
+
+    def _is_released(self, leader: Process, outage: Period, faults: list[Fault]) -> bool:
+        """Whether an outage of a leader is nothing but one SIGTERM, at which its release certainly succeeds."""
+        if not leader.timers.election.release_on_cancel or self.is_slow or len(faults) != 1 or not faults[0].manner.is_graceful:
+            return False
+        # After its restart it may take the Lease again, and lose it within the same outage.
+        moments = (Period(outage.start, faults[0].start + LATENCY_S), Period(faults[0].end, outage.end))
+        cuts = self.bound_access(leader)
+        return not any(cut.start <= own.end and own.start <= cut.end for own in moments if own.start < inf for cut in cuts)
 
     def _reconnect(self, leader: Process, outage: Period) -> Process | None:
         """Return a leader as if its endpoint closed connections, if its exit has that effect in the last outage.
@@ -229,20 +257,6 @@ class Bounds(ServerBounds):
             return None
         return replace(leader, endpoint=replace(endpoint, balancing=endpoint.balancing._replace(closes_connections=True)))
 
-    def _bound_takeover(self, leader: Process, outage: Period, successor: Process, obstacles: list[Period]) -> Period:
-        """Return the period from an outage of the leader until one candidate, with outages of its own, has the Lease."""
-        timing = successor.timers.election
-        # A candidate obeys the duration that the leader has written into the Lease.
-        takeover_s = bound_takeover_seconds(timing)
-        takeover_s += floor(leader.timers.election.lease_duration) - floor(timing.lease_duration)
-        # Whoever has been leader during an outage exits, and competes again only after its restart.
-        exit_s = float(compute_step_down_time(timing).last) + self.plane.durations.restart + LATENCY_S
-        earlier = [period for period in obstacles if period.start < outage.start]
-        if successor is leader and not any(fault.manner.ends_processes for fault in self._list_faults_during(leader, outage)):
-            earlier.append(outage)
-        exits = [Period(period.start, period.start + exit_s, period.cause) for period in earlier]
-        return finish_work(outage.start, takeover_s, [*obstacles, *exits, *self._list_late_renewals(leader)])
-
     def _list_late_renewals(self, leader: Process) -> list[Period]:
         """Return when a renewal that was held up may still be applied. The candidates then count the Lease anew."""
         held = [fault for fault in self.schedule if not fault.manner.ends_processes and fault.start < fault.end < inf]
@@ -252,21 +266,18 @@ class Bounds(ServerBounds):
             if leader.host in fault.hosts or not self.plane.workers.issuperset(fault.hosts)
         ]
 
-    def _bound_candidate(self, process: Process) -> list[Period]:
+    def bound_access(self, process: Process) -> list[Period]:
+        """Return the periods in which a healthy candidate may not reach its Lease or its session."""
         if process.members:
-            periods = [*self.bound_storage(process)]
-        else:
-            periods = [*self.bound_route(self.plane.get_endpoint(process)).outages]
+            return [*self.bound_storage(process)]
+        return [*self.bound_route(self.plane.get_endpoint(process)).outages]
+
+    def _bound_candidate(self, process: Process) -> list[Period]:
+        periods = self.bound_access(process)
         for fault in self.list_faults(process.host, process.component):
             end = fault.end + bound_retransmission(fault) + LATENCY_S
             periods.append(Period(fault.start, end, f"no other {process.component} can take over"))
         return unite(periods)
-
-
-@cache
-def bound_takeover_seconds(timing: Timing) -> float:
-    """Return the longest time in which a candidate that reaches the API takes a Lease that nobody renews."""
-    return float(compute_takeover_time(timing).last) + LATENCY_S
 
 
 def _describe_wait(leader: Process) -> str:

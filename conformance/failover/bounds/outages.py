@@ -7,12 +7,13 @@ from dataclasses import dataclass, replace
 from itertools import permutations
 from math import inf
 
-from kubeproof.conformance.failover.bounds.bounds import Bounds, bound_takeover_seconds
+from kubeproof.conformance.failover.bounds.bounds import Bounds
 from kubeproof.conformance.failover.bounds.outcomes import list_outcomes
 from kubeproof.conformance.failover.bounds.replacement import Replacements, Shortage
 from kubeproof.conformance.failover.bounds.routing import list_dead_backends
 from kubeproof.conformance.failover.bounds.servers import LATENCY_S
 from kubeproof.conformance.failover.bounds.slowness import REQUESTS_OF_RECOVERY, Slowness, find_slowness
+from kubeproof.conformance.failover.bounds.succession import bound_takeover_seconds
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.faults import Fault, Schedule
 from kubeproof.conformance.failover.inputs.periods import Period, drop_past, find_longest, finish_work, unite

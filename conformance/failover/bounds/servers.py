@@ -60,6 +60,7 @@ class ServerBounds:
 
     def list_faults(self, host: str, component: str) -> list[Fault]:
         """Return the faults of a process. One that is down already, or that the machine lacks, has a fault in the past."""
+        self.plane.work_limits.check_time()  # Each loop over a schedule comes by here.
         key = host, component
         if key not in self._faults:
             self._faults[key] = self._find_faults(host, component)

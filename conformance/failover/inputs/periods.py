@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right, insort
 from collections.abc import Iterable, Sequence
+from itertools import groupby
 from math import inf
-from operator import attrgetter
+from operator import attrgetter, itemgetter
 from typing import NamedTuple
 
 
@@ -27,6 +29,7 @@ class Period(NamedTuple):
 
 NO_OUTAGE = Period(0.0, 0.0)
 _get_start = attrgetter("start")
+_get_end = attrgetter("end")
 
 
 def unite(periods: Iterable[Period]) -> list[Period]:
@@ -48,10 +51,14 @@ def find_overlaps(parts: Sequence[Iterable[Period]], count: int) -> list[Period]
     """Return the periods in which at least `count` of the parts are unavailable."""
     periods = [period for part in parts for period in unite(part)]
     overlaps = []
-    for start in {period.start for period in periods}:
-        current = sorted((period for period in periods if period.start <= start < period.end), key=lambda period: -period.end)
-        if len(current) >= count:
-            overlaps.append(current[count - 1]._replace(start=start))
+    current: list[tuple[float, int]] = []  # The last to end comes first.
+    for start, numbers in groupby(sorted((own.start, number) for number, own in enumerate(periods)), itemgetter(0)):
+        for _, number in numbers:
+            insort(current, (-periods[number].end, number))
+        del current[count:]
+        decisive = periods[current[-1][1]]
+        if len(current) == count and decisive.end > start:
+            overlaps.append(decisive._replace(start=start))
     return unite(overlaps)
 
 
@@ -82,6 +89,28 @@ def finish_work(start: float, seconds: float, interruptions: Iterable[Period]) -
         if interruption.start <= work.end and interruption.end > start and work.end < inf:
             work = Period(start, interruption.end + seconds, interruption.cause)
     return work
+
+
+class Work:
+    """Answers `finish_work` for many starts, each in logarithmic time."""
+
+    def __init__(self, seconds: float, interruptions: Iterable[Period]) -> None:
+        self._seconds = seconds
+        self._blocked: list[Period] = []
+        """The interruptions, joined where the work does not fit between them."""
+        for interruption in unite(interruptions):
+            if self._blocked and interruption.start <= self._blocked[-1].end + seconds:
+                self._blocked[-1] = interruption._replace(start=self._blocked[-1].start)
+            else:
+                self._blocked.append(interruption)
+
+    def finish(self, wait: Period) -> Period:
+        """Return a period extended until the work is done, which starts at its end."""
+        number = bisect_right(self._blocked, wait.end, key=_get_end)
+        for blocked in self._blocked[number : number + 1]:
+            if blocked.start <= wait.end + self._seconds:
+                return Period(wait.start, blocked.end + self._seconds, blocked.cause)
+        return wait.extend(self._seconds)
 
 
 def find_longest(periods: Iterable[Period]) -> Period:

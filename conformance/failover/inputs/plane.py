@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.failover.inputs.records import COMPONENTS, ELECTED, KUBELET, Endpoint, Health, Host, Process, Timers
 from kubeproof.conformance.failover.inputs.versions import Version
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from kubeproof.impl.release import Release
@@ -45,6 +46,8 @@ class Plane:
     """The time after which something outside Kubernetes gives a dead node the taint `out-of-service`."""
     service: Endpoint | None = None
     """The Service `kubernetes`, if the outages of its clients are wanted."""
+    work_limits: Limits = field(default_factory=Limits, compare=False, repr=False, kw_only=True)
+    """Its bounds raise LimitReached when this time is over."""
 
     @property
     def release(self) -> Release:

@@ -184,7 +184,7 @@ class _Reader:
             self._add_steps(Action(verb), targets, given, (*keys, verb), is_ordered=is_ordered)
         else:
             time = self._advance(PAUSE_S)
-            voters = Membership(self.plane, tuple(self.entries)).find_members(time).voters
+            voters = Membership(self.plane, tuple(self.entries)).find_members(time).voters if given.partition else ()
             faults = read_faults(self.plane, given, verb, voters, keys)
             self.entries += [fault.delay(time)._replace(is_ordered=is_ordered) for fault in faults]
 

@@ -7,6 +7,7 @@ and stops once everything has recovered and each dead node has its taint. The re
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
@@ -268,7 +269,9 @@ class _Simulation(MaintainedPlane):
 
     def _find_recovery(self, name: str, start: float) -> float:
         """Return the first success after a fault. One that was in flight does not count."""
-        return next((time for time in self._successes[name] if time > start + IN_FLIGHT_S), inf)
+        successes = self._successes[name]
+        number = bisect_right(successes, start + IN_FLIGHT_S)
+        return successes[number] if number < len(successes) else inf
 
     def _has_recovered(self, name: str, start: float) -> bool:
         return start == -inf or self._find_recovery(name, start) < inf
