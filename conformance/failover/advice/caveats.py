@@ -116,6 +116,8 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
         probe = f"a liveness probe restarts an API server after {format_seconds(liveness)} without etcd"
     yield f"{join_with_and(durations)} (the key `durations` changes these)"
     yield probe
+    kill_s = max(server.timers.shutdown.kill_s for server in plane.list_processes(API_SERVER))
+    yield f"an API server has open watches, and is gone {format_seconds(kill_s)} after SIGTERM at the latest"
     yield "flags that are not set have their defaults; no server is overloaded; etcd elects a leader in two rounds at most"
     if spec.workloads and plane.fencing is None:
         yield "no administrator or cloud deletes a dead Node or its pods; if one does, set the key `fencing`"

@@ -9,12 +9,13 @@ from dataclasses import replace
 from fractions import Fraction
 from functools import partial
 from itertools import chain, count
-from math import inf
+from math import ceil, inf
 from typing import Any
 
 from kubeproof.conformance.failover.advice.caveats import name_some
 from kubeproof.conformance.failover.advice.overlaps import compare_overlaps
 from kubeproof.conformance.failover.inputs.expansion import spread_over_zones
+from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, RETRY_AFTER, WATCH_GRACE
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.reading import copy_node
 from kubeproof.conformance.failover.inputs.records import (
@@ -48,6 +49,9 @@ Change = Callable[[ClusterSpec], Changed]
 QUICK_CHECK = Balancing(2.0, 2, check_timeout_s=1.0)
 ELECTION_TIMEOUTS_MS = (1000, 2500, 5000)
 TRACKING_S = 4.0
+WATCH_GRACE_S = 5.0
+WATCH_GRACE_SINCE = 27
+RETRY_AFTER_SINCE = 23
 FENCING_S = 60.0
 TOLERATION_S = 30.0
 
@@ -55,7 +59,7 @@ TOLERATION_S = 30.0
 def list_changes(limit: str, faults: int) -> Iterator[Change]:
     """Yield the changes that may help a limit to hold under so many faults at once, the mildest first."""
     yield from (_repair, _add_candidates, _connect_members, _add_backends, _track_balancer, _enable_pre_vote)
-    yield from (_coordinate_servers, _stop_coordinating)
+    yield from (_coordinate_servers, _stop_coordinating, _end_watches)
     yield from (_add_balancer, _close_connections, _check_readiness, _delay_shutdown, _check_sooner, _use_local_server)
     yield from (_elect_sooner, partial(_add_members, 2 * faults + 1), _add_tiebreaker, _spread_members)
     yield partial(_add_servers, faults + 1)
@@ -225,7 +229,30 @@ def _delay_shutdown(spec: ClusterSpec) -> Changed:
     plane = spec.plane
     removal_s = plane.endpoint.balancing.check_failures * plane.endpoint.balancing.check_every_s
     delay = max(removal_s, *[server.timers.shutdown_delay for server in plane.list_processes(API_SERVER)])
-    return _change_timers(spec, f"give kube-apiserver --shutdown-delay-duration={delay:g}s", API_SERVER, shutdown_delay=delay)
+    sentence = f"give kube-apiserver --shutdown-delay-duration={delay:g}s"
+    if any(server.timers.shutdown.kill_s < delay for server in plane.list_processes(API_SERVER)):
+        longer = _change_shutdown(spec, f"{sentence} and {GRACE_PERIOD}: {ceil(delay)}", kill_s=ceil(delay))
+        if longer is None:
+            return None
+        sentence, spec = longer
+        return _change_timers(spec, sentence, API_SERVER, shutdown_delay=delay) or longer
+    return _change_timers(spec, sentence, API_SERVER, shutdown_delay=delay)
+
+
+def _end_watches(spec: ClusterSpec) -> Changed:
+    minor = spec.plane.version.minor or WATCH_GRACE_SINCE
+    if minor >= WATCH_GRACE_SINCE:
+        return _change_shutdown(spec, f"give kube-apiserver --{WATCH_GRACE}={WATCH_GRACE_S:g}s", watch_grace_s=WATCH_GRACE_S)
+    if minor >= RETRY_AFTER_SINCE:
+        return _change_shutdown(spec, f"give kube-apiserver --{RETRY_AFTER}=true", sends_retry_after=True)
+    return None
+
+
+def _change_shutdown(spec: ClusterSpec, sentence: str, **changes: Any) -> Changed:
+    def change(server: Process) -> Process:
+        return replace(server, timers=server.timers._replace(shutdown=server.timers.shutdown._replace(**changes)))
+
+    return None if spec.plane.version.is_one_process else _change_processes(spec, sentence, (API_SERVER,), change)
 
 
 def _check_sooner(spec: ClusterSpec) -> Changed:

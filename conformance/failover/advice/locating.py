@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.flags import GATES_FLAG
+from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, RETRY_AFTER, WATCH_GRACE
 from kubeproof.conformance.failover.inputs.lines import Lines
 from kubeproof.conformance.failover.inputs.readers.facts import Tree
 from kubeproof.conformance.failover.inputs.records import COMPONENTS, ENDPOINT, KUBELET, Endpoint, Process
@@ -21,6 +22,7 @@ FLAGS = {
     "etcd_heartbeat": ("heartbeat-interval",),
     "has_pre_vote": ("pre-vote",),
     "shutdown_delay": ("shutdown-delay-duration",),
+    "shutdown": (WATCH_GRACE, RETRY_AFTER, GRACE_PERIOD),
     "is_coordinated": (GATES_FLAG,),
 }
 """The flags that set each field of Timers."""

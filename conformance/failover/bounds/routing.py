@@ -28,7 +28,9 @@ PROXY_SYNC_S = 2.0
 
 def get_warning_seconds(server: Process, endpoint: Endpoint, fault: Fault) -> float:
     """Return for how long an API server fails its health checks before it stops (--shutdown-delay-duration)."""
-    return server.timers.shutdown_delay if fault.manner.is_graceful and endpoint.balancing.notices_shutdown else 0.0
+    if fault.manner.is_graceful and endpoint.balancing.notices_shutdown:
+        return min(server.timers.shutdown_delay, server.timers.shutdown.kill_s)
+    return 0.0
 
 
 def bound_empty_pool(bounds: ServerBounds, endpoint: Endpoint) -> list[Period]:

@@ -13,9 +13,10 @@ from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.membership import Members, Membership
 from kubeproof.conformance.failover.inputs.periods import (
     Period,
+    Work,
     find_longest,
     find_overlaps,
-    finish_work,
+    format_seconds,
     intersect,
     subtract,
     unite,
@@ -72,7 +73,11 @@ class ServerBounds:
             return [Fault(Manner.RESET, (host,), component, PAST_S)]
         if process.health is Health.UNREACHABLE:
             return [Fault(Manner.SILENT, (host,), None, PAST_S)]
-        return [*self.membership.list_faults(host, component), *[fault for fault in self.schedule if fault.hits(host, component)]]
+        own = [fault for fault in self.schedule if fault.hits(host, component)]
+        if component == API_SERVER:
+            least_s, _ = process.timers.shutdown.bound_exit(process.timers.shutdown_delay)
+            own = [fault._replace(end=max(fault.end, _find_exit(fault, least_s, own))) for fault in own]
+        return [*self.membership.list_faults(host, component), *own]
 
     def is_hidden(self, server: str, fault: Fault) -> bool:
         """Whether an API server does not run before a fault, nor after it."""
@@ -213,11 +218,17 @@ class ServerBounds:
         storage = self.storage[server]
         faults = self.list_faults(server, API_SERVER)
         yield from self.without_etcd_leader  # It comes first, as the deepest of equally long causes.
+        _, most_s = process.timers.shutdown.bound_exit(process.timers.shutdown_delay)
+        starting = Work(durations.apiserver_start, storage)
         for fault in faults:
             end = fault.end + bound_retransmission(fault)
+            exited = _find_exit(fault, most_s, faults)
             if fault.manner.ends_processes:
-                end = max(end, finish_work(fault.end, durations.apiserver_start, storage).end)
-            yield Period(fault.start, end, f"the API server on {server} is down")
+                end = max(end, starting.finish(Period(fault.start, max(fault.end, exited))).end)
+            cause = f"the API server on {server} is down"
+            if fault.start < exited and fault.end <= exited and end < inf:
+                cause = f"the stopped API server on {server} waits up to {format_seconds(exited - fault.start)} for its watches"
+            yield Period(fault.start, end, cause)
         for period in storage:
             starts = [fault.end for fault in faults if fault.manner.ends_processes and fault.start <= period.start <= fault.end]
             first_exit = min(starts) + STORAGE_WAIT_S if starts else period.start + process.timers.liveness
@@ -234,6 +245,14 @@ class ServerBounds:
     def find_recovery(self, server: str, time: float) -> float:
         """Return when an API server works again that does not at some time."""
         return next(period.end for period in self.servers[server] if period.start <= time <= period.end)
+
+
+def _find_exit(fault: Fault, seconds: float, faults: list[Fault]) -> float:
+    """Return when an API server is gone that outlives SIGTERM by some time, unless one of its other faults kills it."""
+    if not fault.manner.is_graceful:
+        return fault.start
+    kills = [other for other in faults if other.manner.ends_processes and not other.manner.is_graceful]
+    return min([fault.start + seconds, *[kill.start for kill in kills if kill.start > fault.start]])
 
 
 def _list_minorities(members: Members, absences: list[list[Period]]) -> list[Period]:

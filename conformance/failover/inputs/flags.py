@@ -12,6 +12,7 @@ from fractions import Fraction
 from functools import cache
 from math import isfinite
 
+from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, RETRY_AFTER, WATCH_GRACE, Shutdown
 from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, KUBELET, SERVING, Setting, Source, Timers
 from kubeproof.conformance.failover.inputs.versions import Version
 from kubeproof.conformance.run.durations import parse_duration
@@ -138,6 +139,7 @@ def read_timers(component: str, flags: Flags, version: Version) -> tuple[Timers,
         timers = Timers(
             toleration=reader.read("default-unreachable-toleration-seconds", timers.toleration),
             shutdown_delay=reader.read("shutdown-delay-duration", timers.shutdown_delay, parse_duration),
+            shutdown=_read_shutdown(reader, version),
         )
     elif component == CONTROLLER_MANAGER:
         qps = reader.read("kube-api-qps", timers.manager_qps, least=1)
@@ -162,6 +164,15 @@ def _read_etcd(reader: _Reader, version: Version) -> Timers:
         raise reader.reject(("election-timeout", "heartbeat-interval"), f"{problem}, got {election_ms:g} and {heartbeat_ms:g}")
     has_pre_vote = reader.read_switch("pre-vote", default=not version.has(Older.NO_PRE_VOTE))
     return Timers(etcd_election=election_ms / 1000, etcd_heartbeat=heartbeat_ms / 1000, has_pre_vote=has_pre_vote)
+
+
+def _read_shutdown(reader: _Reader, version: Version) -> Shutdown:
+    usual = Shutdown()
+    return Shutdown(
+        reader.read(GRACE_PERIOD, 0.0 if version.is_one_process else usual.kill_s),  # The API server of k3s is no pod.
+        reader.read(WATCH_GRACE, usual.watch_grace_s, parse_duration),
+        reader.read_switch(RETRY_AFTER, default=usual.sends_retry_after),
+    )
 
 
 def _read_controllers(reader: _Reader, version: Version) -> Options:

@@ -146,6 +146,8 @@ class _Reader:
         self._now = 0.0
         self._due: float | None = None
         """The time of the next entry, if one is given."""
+        self._exited = 0.0
+        """By when the API servers have exited that the procedure has started again."""
 
     def read(self, given: GivenStep, keys: Keys, *, is_story: bool) -> None:
         """Add one of the user's steps."""
@@ -154,6 +156,7 @@ class _Reader:
         if is_story and not given.run and (given.needs or given.ignore_refusal):
             raise reject_key(keys, "expected `needs` and `ignore-refusal` only in `procedures`: no step of a story waits")
         self._due = None
+        self._now = max(self._now, self._exited)
         if given.after is not None:
             self._due = self._now + self._read_pause(given.after, keys)
         elif is_story:
@@ -175,6 +178,7 @@ class _Reader:
         if verb == RUN:
             for target in targets:
                 self._run(target, given, keys)
+                self._now = max(self._now, self._exited)
         elif restarts and is_ordered and has_machines:
             self._add_steps(Action.STOP, targets, given, (*keys, verb), is_ordered=True)
             if given.length is not None:
@@ -220,10 +224,21 @@ class _Reader:
                 planned = step._replace(needs_api=bool(given.needs), ignores_refusal=given.ignore_refusal)
                 if action is Action.START and (given.restart or self._has_stopped_component(step)):
                     planned = planned._replace(is_restart=True)
+                if is_ordered and step.starts(API_SERVER):
+                    self._await_exit(step.host)
                 self.entries.append(plan_step(planned, time)._replace(is_ordered=is_ordered))
                 self.plane = add_machines(self.plane, [step])
                 if len(self.entries) > STEPS_MAX:
                     raise reject_key(keys, f"expected at most {STEPS_MAX} steps, with those of each `run` and each machine")
+
+    def _await_exit(self, host: str) -> None:
+        """Let the user's next step wait for the exit of a stopped API server, since its start does."""
+        server = self.plane.get(host, API_SERVER)
+        for entry in self.entries:
+            step = entry.step
+            if server and step and step.action is Action.STOP and step.host == host and step.component in (None, API_SERVER):
+                _, most_s = server.timers.shutdown.bound_exit(server.timers.shutdown_delay)
+                self._exited = max(self._exited, entry.start + most_s)
 
     def _has_stopped_component(self, start: Step) -> bool:
         """Whether the last step on a machine, apart from those for other components, has stopped just this component."""

@@ -12,6 +12,7 @@ from enum import StrEnum
 from math import inf
 from typing import Literal, NamedTuple
 
+from kubeproof.conformance.failover.inputs.lifecycle import Pod, Shutdown
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
@@ -93,6 +94,8 @@ class Timers(NamedTuple):
     """Without it, a member of etcd raises its term while it is cut off, and deposes the leader when it returns."""
     is_coordinated: bool = False
     """Whether it has the feature gate CoordinatedLeaderElection. The `election` of an API server is then its controller's."""
+    shutdown: Shutdown = Shutdown()
+    pod: Pod = Pod()
 
 
 class Vrrp(NamedTuple):

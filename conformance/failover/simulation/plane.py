@@ -16,6 +16,7 @@ from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETC
 from kubeproof.conformance.failover.inputs.steps import Action
 from kubeproof.conformance.failover.simulation.addresses import ElectedAddress, Keepalived, ServiceProxy, Session
 from kubeproof.conformance.failover.simulation.idling import LeanApiServer, QuiescentMember
+from kubeproof.conformance.failover.simulation.lifecycle import time_shutdown
 from kubeproof.conformance.failover.simulation.members import ChangingMember
 from kubeproof.impl.apiserver.server_endpoints import VALID_S
 from kubeproof.impl.client import candidate
@@ -97,6 +98,8 @@ class SimulatedPlane(Unobserved):
         self._active: list[Fault] = []
         self._exits: dict[str, float] = {}
         """When each API server ends if it has no etcd until then."""
+        self._lingering: dict[str, float] = {}
+        """When each API server exits that has got SIGTERM. Its kubelet starts no other until then."""
         self._nodes = {f"node-{number}": fault for number, fault in enumerate(goal.faults, 1)}
         self._processes: dict[tuple[str, str], Process] = {}
         self._steps = list_steps(schedule)
@@ -348,7 +351,7 @@ class SimulatedPlane(Unobserved):
         for fault, record, endpoint in product(self._schedule, self._plane.list_processes(API_SERVER), self._balancers):
             seconds = 0.0
             if fault.manner.is_graceful and endpoint.balancing.notices_shutdown:
-                seconds = record.timers.shutdown_delay
+                seconds = min(record.timers.shutdown_delay, record.timers.shutdown.kill_s)
             is_noticed = seconds > 0 or (fault.component is None and fault.manner.resets_connections)
             if endpoint.kind == "service":
                 is_noticed = fault.manner.is_graceful
@@ -360,6 +363,7 @@ class SimulatedPlane(Unobserved):
         self._active.append(fault)
         self._at(fault.end, self._heal, fault)
         self._update_latencies()
+        self._signal_servers(fault)
         for key in self._list_hit(fault):
             process = self._processes[key]
             if fault.manner.drops_packets:
@@ -373,6 +377,11 @@ class SimulatedPlane(Unobserved):
         for endpoint, balancer in self._balancers.items():
             if endpoint.kind == "vip" and endpoint.vrrp and fault.component is None:
                 self._at(fault.start + endpoint.vrrp.machine_s, self._leave_lost_machines, balancer)
+
+    def _signal_servers(self, fault: Fault) -> None:
+        for record in self._plane.list_running(API_SERVER):
+            if fault.manner.ends_processes and fault.hits(record.host, API_SERVER):
+                self._lingering[record.host] = self._now + (time_shutdown(record.timers) if fault.manner.is_graceful else 0.0)
 
     def _update_latencies(self) -> None:
         for host, member in self._members.items():
@@ -475,6 +484,7 @@ class SimulatedPlane(Unobserved):
 
     def _start_after(self, seconds: float, host: str, component: str) -> None:
         if component == API_SERVER:
+            seconds = max(seconds, self._lingering.get(host, -inf) - self._now)
             seconds += self._plane.durations.apiserver_start
         self._world.after(round(1000 * seconds), self._start, host, component)
 

@@ -14,6 +14,7 @@ from kubeproof.conformance.failover.inputs.flags import (
     is_modelled,
     split_gates,
 )
+from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD
 from kubeproof.conformance.failover.inputs.merging.machines import Inventory
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, parse_host, parse_hosts
 from kubeproof.conformance.failover.inputs.readers.facts import Extent, Facts, FlagSet, Machine
@@ -135,7 +136,9 @@ class FlagTable:
                     continue
                 if _normalize(name, first) != _normalize(name, flag):
                     self._facts.add_gap(name, f"different values for {name} of {component}, at {first.source} and {flag.source}")
-                elif name != LIVENESS and any(other.extent is Extent.WHOLE and name not in other.flags for other in sets):
+                elif name not in (LIVENESS, GRACE_PERIOD) and any(
+                    other.extent is Extent.WHOLE and name not in other.flags for other in sets
+                ):
                     self._facts.add_gap(
                         name, f"{name} of {component} at {first.source}, which only some of its files and pods have"
                     )
