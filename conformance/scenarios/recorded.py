@@ -60,6 +60,7 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     given: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
     """The user's workload, as the model of failover takes it."""
     invariants: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
+    plane: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
 
 
 def write(
@@ -79,6 +80,7 @@ def write(
     options.refines = [*refines] or msgspec.UNSET
     options.release = scenario.find_release() or msgspec.UNSET
     options.given = scenario.given or msgspec.UNSET
+    options.plane = scenario.plane or msgspec.UNSET
     options.invariants = scenario.invariants or msgspec.UNSET
     header = Header(system=scenario.system, source=source, options=msgspec.to_builtins(options))
     write_run(file, header, _make_events(model, way))
@@ -115,6 +117,7 @@ def read_header(header: Header, node: str | None = None, own: OwnModel | None = 
         node_options=options.node_options or {},
         release=options.release or (MIXED if header.system in OF_KUBERNETES else None),
         given=options.given or {},
+        plane=options.plane or {},
         invariants=options.invariants or {},
     )
     return validate_scenario("options", scenario), options.way

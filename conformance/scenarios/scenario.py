@@ -103,6 +103,8 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     """For the system `failover`, invariants in CEL, in the form of the configuration."""
     given: dict[str, Any] = {}
     """One workload of the `files`, as the model takes it. kubeproof writes this itself."""
+    plane: dict[str, Any] = {}
+    """The control plane of the `files`, likewise."""
 
     def format_settings(self) -> str:
         """Return the options and sizes that are in effect, as `--set` takes them."""
@@ -160,6 +162,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
             raise InvalidInput("files", None, "expected none: only `kubeproof explore` and `verify` read them")
         others = {
             "given": self.given,
+            "plane": self.plane,
             "invariants": self.invariants,
             "bugs": self.bugs,
             "node": self.node,
@@ -182,7 +185,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
             from kubeproof.conformance.nodes.catalogue import digest_program
 
             programs = digest_program(self.node)
-        inputs = self.given, self.invariants
+        inputs = self.given, self.plane, self.invariants
         release = self.find_release()
         return (self.system, self.size, self.options, self.bugs, self.node, self.node_options, programs, release, inputs)
 
@@ -402,7 +405,7 @@ def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     for field, given in (("bugs", scenario.bugs), ("node", scenario.node), ("leaves_out", _omit_goals(scenario.leaves_out))):
         if given and field not in known:
             raise InvalidInput(field, None, f"expected none for the system {scenario.system}")
-    for field in ("files", "invariants", "given"):
+    for field in ("files", "invariants", "given", "plane"):
         if getattr(scenario, field) and "given" not in known:
             raise InvalidInput(field, None, f"expected none for the system {scenario.system}")
     if scenario.node_options and "node" not in known and scenario.system != "raft":  # `compare` gives that one a node

@@ -20,6 +20,7 @@ GUARANTEES = {
     "no_lost_write": "no update is lost",
     "one_pod_per_ordinal": "no ordinal of a StatefulSet runs twice",
     "no_lost_pod": "the workload can recover",
+    "lease_taken_over": "an operator's standby can take over",
     "one_leader": "a coordinated election has at most one leader unless a clock is behind",
     "leader_returns": "a coordinated election can always get a leader again",
 }
@@ -59,6 +60,7 @@ HARMS = {
     "remaining_dependent": Harm("end a foreground deletion early", "wait for the pods too, with `kubectl wait --for=delete`"),
     "repeated_work": Harm("start a pod for a complete Job", "make the Job's work idempotent"),
     "broken_anti_affinity": Harm("break a required anti-affinity", "to keep the pods off one node, give them one `hostPort`"),
+    "stranded_pod": Harm("strand a pod until it returns", "shut it down and taint it `out-of-service`; keep a node to spare"),
     **OF_ELECTIONS,
 }
 
@@ -66,7 +68,10 @@ HARMS = {
 def state_guarantees(held: Sequence[str], hazards: Sequence[ExploredHazard]) -> Iterator[str]:
     """Yield what holds within the bounds. `hazards` are all that were looked for. Users' properties have only their names."""
     reached = {hazard.id for hazard in hazards if hazard.steps is not None}
-    clauses = [clause for name, clause in GUARANTEES.items() if name in held]
+    guarantees = dict(GUARANTEES)
+    if "stranded_pod" in reached:
+        guarantees["no_lost_pod"] += " if its nodes return"
+    clauses = [clause for name, clause in guarantees.items() if name in held]
     for name in held:
         if name not in GUARANTEES:
             clauses.append(f"the hazard {name} cannot happen" if name in HARMS else f"the property {name} holds")

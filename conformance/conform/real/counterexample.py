@@ -101,6 +101,8 @@ def read_counterexample(path: str, limits: Limits) -> Counterexample:
         raise InvalidInput(path, 2, "args.objects: expected a first step with the objects at the start")
     broken = plain.find_violated_invariant(model, way[-1][1])
     violated = broken.id if broken else next(iter(scenario.forbid), "")
+    if violated == faults.OUTAGE and any(action.name == faults.STOP for action, _ in way):
+        raise InvalidInput(path, 1, "expected an outage of etcd or of the last API server: a real replay has no address or zones")
     if violated == faults.OUTAGE and any(action.name == Action.BEGIN for action, _ in way):
         raise InvalidInput(path, 1, "expected an outage without maintenance: a real replay changes no members of etcd")
     return Counterexample(violated, steps, _count_members(scenario, way), _compile_invariant(scenario, violated))

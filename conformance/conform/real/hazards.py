@@ -250,6 +250,18 @@ def find_remaining_dependent(observed: Observation) -> str | None:
     return None
 
 
+def find_stranded_pod(observed: Observation) -> str | None:
+    """Find an owner that lacks a pod on the nodes that are not tainted as lost."""
+    healthy = {fields.name(node) for node in observed.select("Node") if not node["spec"].get("taints")}
+    for owner in (*observed.select("StatefulSet"), *observed.select("ReplicaSet"), *observed.select("Job")):
+        pods = observed.select_dependents("Pod", owner)
+        placed = [pod for pod in pods if pod["spec"].get("nodeName") in healthy and fields.is_active(pod)]
+        is_waiting = any(pod["spec"].get("nodeName") not in healthy for pod in pods)
+        if is_waiting and len(placed) < owner["spec"].get("replicas", 1):
+            return f"{format_kind_and_name(owner)} still lacks a pod on the nodes that are ready"
+    return None
+
+
 CHECKS: dict[str, Callable[[Observation], str | None]] = {
     "more_pods": find_surplus_pods,
     "two_leaders": find_two_leaders,
@@ -271,6 +283,7 @@ CHECKS: dict[str, Callable[[Observation], str | None]] = {
     "exceeded_budget": find_exceeded_budget,
     "deleted_orphan": find_deleted_orphan,
     "remaining_dependent": find_remaining_dependent,
+    "stranded_pod": find_stranded_pod,
 }
-LASTING = ("missing_pod", "unexpected_job")
+LASTING = ("missing_pod", "unexpected_job", "stranded_pod")
 """The hazards which say that a state lasts, although the leaders run."""

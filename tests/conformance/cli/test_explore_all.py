@@ -39,7 +39,7 @@ def test_the_table_has_the_rows_of_the_manual_and_explains_its_hazards(tmp_path)
 
 
 def test_the_manual_has_each_hazard_of_the_built_in_workloads():
-    assert [*dict.fromkeys(row[0] for row in documented_rows()), "broken_anti_affinity"] == [*HAZARDS]
+    assert [*dict.fromkeys(row[0] for row in documented_rows()), "broken_anti_affinity", "stranded_pod"] == [*HAZARDS]
 
 
 @pytest.mark.slow

@@ -262,7 +262,7 @@ def test_a_search_by_hand_agrees_with_the_explorer(workload, fault):
 
 
 def test_each_documented_hazard_is_listed():
-    assert {hazard.id for hazard in documented.list_hazards()} == HAZARDS.keys() - {"broken_anti_affinity"}
+    assert {hazard.id for hazard in documented.list_hazards()} == HAZARDS.keys() - {"broken_anti_affinity", "stranded_pod"}
     assert documented.WORKLOADS.keys() == WORKLOADS.keys()
     assert documented.FAULTS.keys() == {*faults.NAMES}
 

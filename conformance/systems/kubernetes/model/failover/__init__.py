@@ -15,6 +15,7 @@ component, a user's request, or a fault. Start reading at `system`, `state` and 
     sharing                           memos that several models have in common
     gates                             the feature gates that change a failover
     given                             a user's workload, reduced to what components act on
+    given_plane  stranding            a user's timers and fatal losses, and what a node leaves that never returns
     workloads  users  controllers     the objects of each workload, and who acts on them
     syncs  effects                    the syncs that components can run, and the objects after them
     steps  faults  delays             the transitions, and what they do to delays

@@ -21,6 +21,7 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, compute_effect
+from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane, Loss
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Items, intern_value
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
@@ -78,6 +79,7 @@ LEADERS = {MANAGER: Task("replicasets", NAME), SCHEDULER: Task(SCHEDULER)}
 OUTAGE, WRITES_LOST = "outage", "writes lost"
 """Marks of a state: the last step made the API unavailable, or lost writes."""
 REPLACE = "replace the machine"
+STOP = "stop the cluster"
 
 
 def read_faults(text: str) -> tuple[str, ...]:
@@ -124,11 +126,17 @@ class Strike(NamedTuple):
 class Faults:
     """Makes the moves of these kinds of fault. Those of the kind NODE are made by `Steps`."""
 
-    def __init__(self, steps: Steps, kinds: tuple[str, ...], masters: int, etcd: str) -> None:
+    def __init__(self, steps: Steps, kinds: tuple[str, ...], masters: int, etcd: str, plane: GivenPlane) -> None:
         self.kinds = kinds
+        self.plane = plane
         # A paused leader needs a standby to take over.
         possible = [kind for kind in kinds if kind != NODE and (kind != PAUSE or masters > 1)]
-        self._possible = tuple([share(Fault, steps, kind, masters, etcd) for kind in possible])
+        faults = [share(Fault, steps, kind, masters, etcd) for kind in possible]
+        if PARTITION in kinds and masters > 1 and (overlapping := plane.list_overlapping()):
+            faults.insert(possible.index(PARTITION) + 1, share(Overlap, steps, masters, etcd, overlapping))
+        if MACHINE in kinds:
+            faults += [share(FatalLoss, steps, masters, etcd, loss) for loss in plane.losses]
+        self._possible = tuple(faults)
         self._over_budget = [make_dropped_move(kind, FAULTS, kind) for kind in possible]
 
     def generate_moves(self, state: State) -> list[Move]:
@@ -318,6 +326,44 @@ class Fault:
         if delay.holder == REPLICA and self._accepts_stale_list:
             return delay._replace(holder=CURRENT)
         return delay
+
+
+class Overlap(Fault):
+    """A partition in which a leader of these processes outlasts its Lease. If it ends, that leader acts like a paused one."""
+
+    def __init__(self, steps: Steps, masters: int, etcd: str, processes: frozenset[str]) -> None:
+        super().__init__(steps, PAUSE, masters, etcd)
+        self._processes = processes
+
+    def list_moves(self, state: State) -> list[Move]:
+        """Return the moves of a pause, with the partition as their fault."""
+        return [replace(move, fault=PARTITION) for move in super().list_moves(state)]
+
+    def _plan_takeovers(self, after: State) -> Iterator[Strike]:
+        return (strike for strike in super()._plan_takeovers(after) if strike.plan.task.process in self._processes)
+
+
+class FatalLoss(Fault):
+    """A loss that stops a user's cluster, with its repair. What it does to leaders and requests is that of any lost machine."""
+
+    def __init__(self, steps: Steps, masters: int, etcd: str, loss: Loss) -> None:
+        super().__init__(steps, MACHINE, masters, etcd)
+        self._loss = loss
+
+    def _plan_strikes(self, delays: Delays, left: Left, _past: Past) -> tuple[Strike, ...] | None:
+        # Without a restore it changes no object, and so adds nothing to a delay.
+        if left.faults < self._loss.faults or (delays and not self._loss.needs_restore):
+            return ()
+        return None
+
+    def _generate_other_moves(self, state: State) -> Iterator[Move]:
+        left = state.left._replace(faults=state.left.faults - self._loss.faults)
+        after = State(state.items, state.delays, left, state.past)
+        if self._loss.needs_restore:
+            yield replace(self._restore_backup(after), loss=self._loss)
+            return
+        move = self._steps.complete_move(Move(STOP, after, A_USER, NO_EFFECT, costs=FAULTS, loss=self._loss))
+        yield replace(move, after=replace(move.after, marks=frozenset([OUTAGE])))
 
 
 def loses_quorum(masters: int, lost: int, etcd: str) -> bool:

@@ -103,6 +103,8 @@ def _word_step(names: Names, move: Move) -> Label | None:
 
 
 def _word_fault(names: Names, move: Move) -> Label:
+    if move.loss:
+        return Label(MACHINES, f"{move.loss.cause}; {move.loss.effect}", "and an old backup is restored" if move.ended else "")
     if move.name in TAKEOVERS:
         return _word_takeover(names, move)
     if move.name == faults.RESTORE:
@@ -124,7 +126,7 @@ def _word_takeover(names: Names, move: Move) -> Label:
     new = names.name_successor(move)
     cause = {
         faults.CRASH: f"{old} crashes",
-        faults.PAUSE: f"{old} is paused",
+        faults.PAUSE: f"{old} is cut off but stays active" if move.fault == faults.PARTITION else f"{old} is paused",
         faults.PARTITION: f"{old} is cut off",
         faults.MACHINE: f"the node of {old} is lost",
         faults.REPLACE: f"the last node is lost with {old}",

@@ -109,7 +109,8 @@ def _shorten_move(names: Names, state: State, move: Move) -> str:
         if move.fault == faults.MACHINE:
             text = f"{describe_quorum_loss(names, state, move)}; {text}"
     elif move.name == faults.PAUSE and not writes:
-        text = f"{names.name_process(move.task)} is paused until {names.name_successor(move)} takes over; nothing fences it"
+        fault = "is cut off, and stays active" if move.fault == faults.PARTITION else "is paused"
+        text = f"{names.name_process(move.task)} {fault} until {names.name_successor(move)} takes over; nothing fences it"
     elif move.name in (faults.API_SERVER, faults.ETCD_LEADER) and writes:
         text = compose_sentence(name_role(move.task), writes)
     elif move.name == steps.STALE and writes and not state.past.former:
@@ -196,6 +197,9 @@ def describe_move(names: Names, state: State, move: Move) -> tuple[str, str]:
             return process, text
         case faults.API_SERVER | faults.ETCD_LEADER:
             return _describe_lost_response(names, move, action if writes else "", state)
+        case faults.STOP:
+            assert move.loss is not None
+            return "apiserver", f"{move.loss.cause}; {move.loss.effect}"
         case faults.RESTORE:
             return "etcd", f"{describe_quorum_loss(names, state, move)}; {_describe_restore(move.effect.outside)}"
     return process, action
@@ -203,6 +207,8 @@ def describe_move(names: Names, state: State, move: Move) -> tuple[str, str]:
 
 def describe_quorum_loss(names: Names, state: State, move: Move) -> str:
     """Return why etcd has to be restored."""
+    if move.loss:
+        return f"{move.loss.cause}; {move.loss.effect}"
     if state.past.roster and state.past.roster.leader is None:
         return "etcd has no quorum"
     if move.fault != faults.MACHINE:
@@ -220,6 +226,8 @@ def _describe_takeover(names: Names, move: Move) -> str:
     new = names.name_successor(move)
     if move.name == faults.REPLACE:
         return f"the last control-plane node is lost with {old}; no API server responds until an administrator replaces it"
+    if (move.name, move.fault) == (faults.PAUSE, faults.PARTITION):
+        return f"{old} is cut off from the API servers; its Lease expires, and {new} becomes leader before {old} steps down"
     cause = {
         faults.CRASH: f"{old} crashes",
         faults.PAUSE: f"{old} is paused",

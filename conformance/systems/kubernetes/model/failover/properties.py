@@ -28,10 +28,12 @@ from kubeproof.conformance.systems.kubernetes.model.failover.faults import (
     stops_cluster,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
+from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import Loss, LostNodes
 from kubeproof.conformance.systems.kubernetes.model.failover.history import BUDGET_EXCEEDED, COLLECTED_AFTER_OWNER
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CLOCKS, OUTAGES, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Steps
+from kubeproof.conformance.systems.kubernetes.model.failover.stranding import is_stranded
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
     DELETE,
     ORPHAN,
@@ -129,6 +131,10 @@ HAZARDS = {
         "Two pods share a node or zone, although a required anti-affinity forbids that.",
         "nothing in the control plane; to keep pods off the same node, give them one `hostPort`, which the kubelet checks",
     ),
+    "stranded_pod": Hazard(
+        "A workload lacks a pod for as long as a lost node does not return.",
+        "the taint `node.kubernetes.io/out-of-service` on a node that is shut down, if another node has capacity for the pod",
+    ),
 }
 PREVENTIONS = {name: hazard.prevention for name, hazard in HAZARDS.items()}
 CONVERGES = "no_lost_pod"
@@ -136,9 +142,11 @@ KEEPS_WRITES = "no_lost_write"
 GUARANTEES = ("bound_once", KEEPS_WRITES, "one_pod_per_ordinal", CONVERGES)
 
 
-def list_preventions(kinds: Sequence[str], masters: int, faults: int, etcd: str) -> dict[str, str]:
+def list_preventions(kinds: Sequence[str], masters: int, faults: int, etcd: str, losses: Sequence[Loss]) -> dict[str, str]:
     """Return what prevents each hazard. For an outage, that depends on how the control plane fails, and how often."""
-    if RESTORE in kinds and not (MACHINE in kinds and stops_cluster(masters, faults, etcd)):
+    if MACHINE in kinds and losses:
+        outage = losses[0].prevention
+    elif RESTORE in kinds and not (MACHINE in kinds and stops_cluster(masters, faults, etcd)):
         outage = "nothing, as the fault `restore` assumes that etcd loses its quorum, however large the cluster is"
     elif etcd == STACKED:
         outage = f"{2 * faults + 1} or more control-plane nodes, so that a majority of etcd's members survives"
@@ -198,7 +206,7 @@ class Properties:
             invariants.append(ordinals)
         return tuple(invariants)
 
-    def define_hazards(self, *, may_stop: bool) -> tuple[Property, ...]:
+    def define_hazards(self, *, may_stop: bool, lost_nodes: LostNodes) -> tuple[Property, ...]:
         """Return the applicable hazards, each as the property that it is absent. `may_stop` adds those of a total outage."""
         facts = self._facts
         absent: dict[str, Callable[[State], bool]] = {
@@ -216,6 +224,9 @@ class Properties:
             absent["outage"] = lambda state: OUTAGE not in state.marks
             absent["lost_write"] = lambda state: WRITES_LOST not in state.marks
             absent["duplicate_pod"] = lambda state: not (state.past.is_restored and facts(state.named).name_runs_twice)
+        if lost_nodes != "return" and self._may_strand_pods():
+            strands = cache(partial(is_stranded, self._workload, self._steps.syncs, is_fenced=lost_nodes == "are fenced"))
+            absent["stranded_pod"] = lambda state: bool(state.delays) or not strands(state.items)
         for name, is_present in self._define_workload_hazards():
             absent[name] = _negate(is_present)
         return tuple([Property(name, HAZARDS[name].sentence, holds) for name, holds in absent.items()])
@@ -264,6 +275,12 @@ class Properties:
                 yield "deleted_orphan", lambda state: COLLECTED_AFTER_OWNER in state.marks
             case DeletedReplicaSet():
                 yield "remaining_dependent", lambda state: state.past.has_left_dependents
+
+    def _may_strand_pods(self) -> bool:
+        """Whether a node can be lost with a pod that is needed elsewhere."""
+        settings = self._steps.settings
+        loses_nodes = OUTAGES in settings.allowed or settings.has_node_faults
+        return loses_nodes and not isinstance(self._workload, DaemonSet | DeletedReplicaSet)
 
     def _has_deleted_claim(self, state: State) -> bool:
         """Whether a claim is being deleted although no user has ever scaled down."""

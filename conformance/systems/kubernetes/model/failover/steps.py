@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.delays import Delay
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, Outcome, Outcomes, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.expectations import Expectations, has_backlog
 from kubeproof.conformance.systems.kubernetes.model.failover.given import DEADLINE
+from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import Loss
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     CLOCKS,
     OUTAGES,
@@ -114,6 +115,7 @@ class Move(Struct, frozen=True, gc=False):
     - `change` is that of a move of `maintenance`.
     - `kept` is what remains of `ended`: the other requests of its sync, or its cache in a later state that is still stale.
     - `observed` counts the new pods that the watch has delivered up to that state.
+    - `loss` has the machines of a user's control plane whose loss stops it.
     """
 
     name: str
@@ -131,6 +133,7 @@ class Move(Struct, frozen=True, gc=False):
     change: Change | None = None
     kept: Delay | None = None
     observed: int = 0
+    loss: Loss | None = None
 
 
 class Plan(Struct, frozen=True, gc=False):

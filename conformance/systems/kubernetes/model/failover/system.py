@@ -21,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.faults import Fault
 from kubeproof.conformance.systems.kubernetes.model.failover.forgetting import Forgetting
 from kubeproof.conformance.systems.kubernetes.model.failover.gates import apply_gates
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
+from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.model.failover.history import History
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
@@ -73,6 +74,7 @@ class Cluster:
         self._left = left
         self.settings = steps.settings
         self.kinds = faults.kinds
+        self.plane = faults.plane
         self.fault = ",".join(faults.kinds) or of_faults.NONE
         self._history = share(History, self.settings.workload)
         self._list_ordinary_moves = share(_memoize_ordinary_moves, steps, self._history)
@@ -171,10 +173,12 @@ def model(
     given: Mapping[str, Any] | None = None,
     invariants: Mapping[str, Any] | None = None,
     prefers_informers: bool = False,
+    plane: Mapping[str, Any] | None = None,
 ) -> Model:
     """Build the model. docs/reference/failover.md explains the settings.
 
-    A workload that is `given` takes the place of a built-in one. `invariants` have the form of the configuration.
+    A workload that is `given` takes the place of a built-in one. `invariants` have the form of the configuration. `plane` is
+    a `GivenPlane`.
     """
     from kubeproof.conformance.systems.kubernetes.model.model import KNOWN_BUGS  # It loads all other models of Kubernetes.
 
@@ -197,6 +201,8 @@ def model(
     # Scenario files of the mix pin their numbers of states in the model with informers, and Runs their steps.
     has_informers = allows_informers and (prefers_informers or release is MIXED)
     workload = workload or "replicaset"
+    if plane:
+        has_informers = False
     if given or invariants or feature_gates:
         has_informers = False
         if every_order or CACHE_BUGS.intersection(bugs):
@@ -220,7 +226,9 @@ def model(
         return informers.model(*sizes, fault, symmetry=symmetry, every_order=every_order, bugs=bugs, release=release)
     is_node_fault = kinds == (of_faults.NODE,)
     left = Left(faults, delays, deletions, scalings, outages + faults if is_node_fault else outages)
-    may_restore = of_faults.RESTORE in kinds or (of_faults.MACHINE in kinds and of_faults.loses_quorum(masters, faults, etcd))
+    own_plane = convert(plane or {}, GivenPlane)
+    may_lose_quorum = of_faults.loses_quorum(masters, faults, etcd) or own_plane.may_lose_quorum
+    may_restore = of_faults.RESTORE in kinds or (of_faults.MACHINE in kinds and may_lose_quorum)
     keepers: tuple[str, ...] = ()
     if may_restore:
         keepers += (BACKUP,)
@@ -240,7 +248,11 @@ def model(
     has_priorities = is_node_fault and chosen is WORKLOADS["disruption-budget"] and not invariants
     forgetting = Forgetting(steps, kinds, has_invariants=bool(invariants)) if chosen.given.is_revised else None
     cluster = Cluster(
-        steps, Faults(steps, kinds, masters, etcd), left, Priorities(steps.syncs) if has_priorities else None, forgetting
+        steps,
+        Faults(steps, kinds, masters, etcd, own_plane),
+        left,
+        Priorities(steps.syncs) if has_priorities else None,
+        forgetting,
     )
     properties = share(Properties, steps, injected.fixes)
     may_stop = of_faults.MACHINE in kinds or of_faults.RESTORE in kinds
@@ -251,11 +263,11 @@ def model(
         messages_max=0,
         budgets=dict.fromkeys(budgets),
         always=(*share(properties.define_guarantees), *_define_invariants(invariants, chosen)),
-        observable=share(properties.define_hazards, may_stop=may_stop),
+        observable=share(properties.define_hazards, may_stop=may_stop, lost_nodes=own_plane.lost_nodes),
         recoverable=(share(properties.define_convergence, budgets),),
         bounds={**left._asdict(), LAG: lag},
         set_by={OUTAGES: FAULTS} if is_node_fault and not outages else {},
-        preventions=list_preventions(kinds, masters, faults, etcd),
+        preventions=list_preventions(kinds, masters, faults, etcd, own_plane.losses),
         not_guaranteed=properties.list_exceptions(),
         describe=describe,
         # A result needs the narration of a path three times: for its Run, its steps and its last actor.

@@ -91,8 +91,9 @@ class UnboundedCluster:
         self.bounded = bounded
         self._full = full
         self.names = names
-        self._with_own_faults = Cluster(full.steps, faults.Faults(full.steps, bounded.kinds, names.masters, names.etcd), PLENTY)
-        self._without_faults = Cluster(full.steps, faults.Faults(full.steps, (), names.masters, names.etcd), PLENTY)
+        plane = names.masters, names.etcd, bounded.plane
+        self._with_own_faults = Cluster(full.steps, faults.Faults(full.steps, bounded.kinds, *plane), PLENTY)
+        self._without_faults = Cluster(full.steps, faults.Faults(full.steps, (), *plane), PLENTY)
 
     def list_moves(self, state: State) -> list[Move]:
         """Return all moves of a state."""
@@ -141,7 +142,7 @@ class UnboundedCluster:
             return state.left.faults > 0 and REPLICA in self.bounded.settings.keepers
         if holder == BACKUP:
             lost = state.past.lost_machines + state.left.faults
-            may_lose_quorum = faults.loses_quorum(self.names.masters, lost, self.names.etcd)
+            may_lose_quorum = faults.loses_quorum(self.names.masters, lost, self.names.etcd) or self.bounded.plane.may_lose_quorum
             return state.left.faults > 0 and (faults.RESTORE in kinds or (faults.MACHINE in kinds and may_lose_quorum))
         return True
 
@@ -149,6 +150,8 @@ class UnboundedCluster:
         costs = [move.costs] if move.costs in Left._fields else []
         if move.costs == OUTAGES and not state.left.outages and self.bounded.settings.has_node_faults:
             costs = [FAULTS]
+        if move.loss:
+            costs *= move.loss.faults
         if move.begun is not None:
             costs.append(DELAYS)
         return costs

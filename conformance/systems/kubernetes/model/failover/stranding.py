@@ -1,0 +1,45 @@
+"""Finds what a lost node leaves behind if it never returns.
+
+That needs no further states. Such a run ends where the node is still disconnected, and no component has anything left to do.
+"""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Syncs, is_healthy
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Job, Workload, select_collection
+from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.impl.controllers.job import is_finished
+from kubeproof.impl.controllers.pods import has_ended, is_active, is_ready
+
+
+def is_stranded(workload: Workload, syncs: Syncs, items: Items, *, is_fenced: bool) -> bool:
+    """Whether a workload lacks a pod for as long as one node stays lost. The small cluster has no second node to spare."""
+    outages = select_collection(items, OUTAGES)
+    nodes = select_collection(items, "nodes")
+    if len(outages) != 1 or all(map(is_healthy, nodes)):
+        return False
+    elsewhere = [pod for pod in select_collection(items, "pods") if pod.node and pod.node != outages[0].name]
+    running = [pod for pod in elsewhere if not has_ended(pod.value)]
+    if not all(map(_is_settled, running)):  # Most states end here, before their syncs are needed.
+        return False
+    wanted = _count_wanted(workload, items)
+    if is_fenced and (len(nodes) - 1) * _count_slots(workload) >= wanted:
+        return False  # The taint out-of-service deletes the pods of the lost node, and their replacements fit.
+    return len(running) < wanted and not syncs.list_fresh(items)
+
+
+def _is_settled(pod: Item) -> bool:
+    return is_active(pod.value) and is_ready(pod.value)
+
+
+def _count_wanted(workload: Workload, items: Items) -> int:
+    """Count the pods that must run. One is enough for a Job to make progress."""
+    if isinstance(workload, Job):
+        return int(not all(is_finished(job.value) for job in select_collection(items, "jobs")))
+    return sum(owner.value["spec"]["replicas"] for owner in select_collection(items, workload.resource.plural))
+
+
+def _count_slots(workload: Workload) -> int:
+    terms = fields.items(workload.given.pod, "affinity", "podAntiAffinity", fields.REQUIRED)
+    return 1 if any(term["topologyKey"] == fields.HOSTNAME for term in terms) else workload.given.pods_per_node
