@@ -176,6 +176,7 @@ class Checker:
             hazards=[],
             assumptions_made=[],
             not_modelled=[],
+            clients=[*spec.plane.clients],
             operators=spec.plane.operators,
         )
 
@@ -206,7 +207,7 @@ class Checker:
             if failure.procedure.is_requested and not failure.is_story and any(map(may_fail, failure.schedule)):
                 account.checked.append(STEPS_ACCEPTED)
                 objections = [*self._check_progress(failure), *objections]
-        if unread := [*spec.unmodelled, *spec.unresolved]:
+        if unread := [*spec.unmodelled, *spec.unresolved, *spec.unread_clients]:
             account.gaps.append(Gap(GapKind.UNREAD, shortened(f"not modelled: {'; '.join(unread)}")))
         account.findings += [Finding(defect.property, defect.reasons[0]) for defect in self._defects if defect.property]
         objections.sort(key=lambda objection: objection.gap is not None)
@@ -233,6 +234,7 @@ class Checker:
             limits={name: limit for name, limit in spec.limits.items() if limit < inf},
             layout=summarize_plane(spec) if with_layout else None,
             operators=spec.plane.operators,
+            clients=[*spec.plane.clients],
             versions=[f"1.{minor}" for minor in list_minors(spec.plane)],
             procedure=walk_through(spec.plane, failure, self._limits),
             latency=slowness.summarize() if slowness else None,
@@ -312,7 +314,7 @@ class Checker:
                 elif outage.doubt:
                     effect = f"the outage of {outage.name} has no known maximum"
                     yield Objection(name, GapKind.UNSETTLED, [outage.name], effect, outage.doubt)
-                elif limit < inf and (doubt := doubt_times(spec, outage)):
+                elif doubt := doubt_times(spec, outage):
                     yield Objection(name, GapKind.UNSETTLED, [outage.name], f"the outage of {outage.name} may be longer", doubt)
                 elif slowest and slowest[outage.name].worst.length > limit:
                     yield object_to_untimed_address(spec, outage)
@@ -352,13 +354,13 @@ class Checker:
         causes = [longest.worst.cause]
         if failure.procedure and longest.worst.end < inf:
             causes = [period.cause for period in longest.periods if period.length > limit]
-        lack = _describe_lack(longest.limit, names)
+        lack = _describe_lack(spec.plane, longest.limit, names)
         reason = "; later ".join(dict.fromkeys(causes))
         fix = None
         if failure.name not in spec.accepted and (is_certain or is_understood):
             fix = find_latency_fix(spec, failure, longest.limit, self._limits) or self._find_fix(failure, group)
         gap = None if is_certain else GapKind.UNSETTLED
-        headline = f"{_state_lack(longest.limit, names, is_certain=is_certain)} {brief}"
+        headline = f"{_state_lack(spec.plane, longest.limit, names, is_certain=is_certain)} {brief}"
         return Objection(longest.limit, gap, names, f"{lack} {extent}", reason, fix, headline, doubt)
 
     def _find_fix(self, failure: Failure, group: Sequence[OutageBound]) -> Advice | None:
@@ -388,10 +390,10 @@ class Checker:
         fix = find_latency_fix(spec, failure, outage.limit, self._limits)
         if limit < observed < inf and not (spec.unmodelled or spec.unresolved):
             extent = f"for {format_seconds(observed)} in a simulation (your limit is {format_seconds(limit)})"
-            effect = f"{_describe_lack(outage.limit, names)} {extent}"
-            headline = f"{_state_lack(outage.limit, names, is_certain=True)} {extent}"
+            effect = f"{_describe_lack(spec.plane, outage.limit, names)} {extent}"
+            headline = f"{_state_lack(spec.plane, outage.limit, names, is_certain=True)} {extent}"
             return Objection(outage.limit, None, names, effect, outage.doubt, fix, headline)
-        effect = f"there may be {_describe_lack(outage.limit, names)} while the latency lasts"
+        effect = f"there may be {_describe_lack(spec.plane, outage.limit, names)} while the latency lasts"
         return Objection(outage.limit, GapKind.UNSETTLED, names, effect, outage.doubt, fix)
 
     def _find_witness(
@@ -475,21 +477,27 @@ def _agree(runs: Sequence[Outages]) -> bool:
     return all(max(own) - min(own) <= max(AGREEMENT_S, min(own) / 20) for own in lengths)
 
 
-def _describe_lack(limit: str, names: Sequence[str]) -> str:
+def _describe_lack(plane: Plane, limit: str, names: Sequence[str]) -> str:
     if limit == API_WRITES:
         return "no API writes"
     if limit == SERVICE_WRITES:
         return "no API writes through the Service `kubernetes`"
+    if limit in plane.clients:
+        return f"no API writes of {limit}"
     return f"{'too few pods' if limit == PODS_REPLACED else 'no leader'} of {name_some(names)}"
 
 
-def _state_lack(limit: str, names: Sequence[str], *, is_certain: bool) -> str:
+def _state_lack(plane: Plane, limit: str, names: Sequence[str], *, is_certain: bool) -> str:
     """Return the start of a sentence, which a duration completes."""
     may = "" if is_certain else "may "
     if limit == API_WRITES:
         return f"API writes {may}stop"
     if limit == SERVICE_WRITES:
         return f"API writes from pods {may}stop"
+    if limit in plane.clients:
+        return f"API writes of {limit} {may}stop"
+    if limit in plane.announcers:
+        return f"the addresses that {limit} announces {may}lack a leader"
     subject = "controllers and scheduler" if names == [*ELECTED] else name_some(names)
     verb = "lacks" if is_certain and len(names) == 1 else f"{may}lack"
     return f"{subject} {verb} {'pods' if limit == PODS_REPLACED else 'a leader'}"

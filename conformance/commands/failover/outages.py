@@ -93,7 +93,7 @@ def tabulate_outages(rows: Sequence[FailoverDetails], *, joins_leaders: bool = F
 
 def _choose_columns(rows: Sequence[FailoverDetails], *, joins_leaders: bool = False) -> dict[str, list[str]]:
     """Return the keys of `times` under each head. Of many workloads, those that fare alike share a column."""
-    others = [name for name in rows[0].times if name in SUBJECTS or name in rows[0].operators]
+    others = [name for name in rows[0].times if name in (*SUBJECTS, *rows[0].operators, *rows[0].clients)]
     workloads = [name for name in rows[0].times if name not in others]
     groups: dict[object, list[str]] = {}
     for name in workloads:
@@ -114,6 +114,8 @@ def name_column(row: FailoverDetails, name: str) -> str:
     """Return the head for a key of `times`: what is lacking during its outage."""
     if name in row.operators:
         return f"leader of {name}"
+    if name in row.clients:
+        return f"API writes of {name}"
     return SUBJECTS.get(name, f"pods of {name}")
 
 

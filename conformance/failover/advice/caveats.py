@@ -17,7 +17,6 @@ from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
-from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 from kubeproof.impl.release import Older
 
@@ -38,7 +37,10 @@ def list_notes(spec: ClusterSpec, failure: Failure, outages: Mapping[str, Outage
     writes = outages[API_WRITES]
     bounds = Bounds(plane, writes.schedule)
     if outages[CONTROLLER_MANAGER].worst.end == inf:
-        yield "pods on healthy nodes keep running and serving, but none is scaled or replaced"
+        yield f"pods on healthy nodes keep running{'' if plane.announcers else ' and serving'}, but none is scaled or replaced"
+    for name in plane.announcers:
+        if outages[name].periods:
+            yield f"the Services that {name} announces are unreachable from when its leader fails or steps down until it has another"
     if exiting := [name for name in (*ELECTED, *plane.operators) if Bounds(plane, outages[name].schedule).may_exit(name)]:
         yield f"a healthy leader of {' or '.join(exiting)} may miss its renew deadline, exit and restart"
     if plane.endpoint.is_elected and bounds.may_exit(ENDPOINT):
@@ -170,6 +172,8 @@ def _group_clients(plane: Plane) -> dict[Endpoint, list[str]]:
     clients = {plane.endpoint: {"users": None}}
     if plane.service:
         clients[plane.service] = {"pods": None}
+    for name, endpoint in plane.clients.items():
+        clients.setdefault(endpoint, {})["kubelets" if name == KUBELET else f"replicas of {name}"] = None
     for component in (KUBELET, *ELECTED, *plane.operators):
         for process in plane.list_running(component):
             if not process.is_local:
@@ -189,27 +193,35 @@ def _describe_endpoint(plane: Plane, endpoint: Endpoint) -> str:
     if endpoint.kind == "dns":
         return "a DNS name with all addresses; each new connection may first wait for a silent one"
     if endpoint.kind == "service":
-        return "the Service `kubernetes`, whose changes kube-proxy learns through the endpoint of the kubelets"
+        address = "the endpoint of the kubelets" if plane.proxy_endpoint == plane.node_endpoint else "its own address"
+        return f"the Service `kubernetes`, whose changes kube-proxy learns through {address}"
     if endpoint.is_elected:
         duration = max(holder.timers.election.lease_duration for holder in plane.list_processes(ENDPOINT))
         claim = "Lease" if endpoint.kind == "lease" else "session of etcd"
         return f"an address that follows a {claim} of {format_seconds(float(duration))}"
     hosts = _list_endpoint_hosts(plane)
     traits = [f"runs on {join_with_and(hosts)}" if endpoint.is_hosted and hosts else "never fails by itself"]
+    if endpoint.learns:
+        traits.append("learns its servers from the API")
+    if endpoint.fallback:
+        traits.append(f"never forgets {join_with_and(endpoint.fallback)}")
     if endpoint.vrrp:
         traits.append(f"leaves a lost machine within {format_seconds(endpoint.vrrp.machine_s)}")
     if {*endpoint.backends} != {*plane.list_hosts(API_SERVER)}:
         traits.append(f"leads only to {join_with_and(endpoint.backends)}")
-    return f"{ENDPOINTS.get(endpoint.kind, 'an endpoint')} that {', '.join([*traits, *_describe_balancing(endpoint.balancing)])}"
+    return f"{ENDPOINTS.get(endpoint.kind, 'an endpoint')} that {', '.join([*traits, *_describe_balancing(endpoint)])}"
 
 
-def _describe_balancing(balancing: Balancing) -> Iterator[str]:
+def _describe_balancing(endpoint: Endpoint) -> Iterator[str]:
+    balancing = endpoint.balancing
     if not balancing.has_check:
         yield "and has no health check"
         return
     checked = "the port" if balancing.checks_port else "only the machine"
     if balancing.checks_readiness:
         checked = "health"
+    if endpoint.has_tunnel:
+        checked = "a tunnel"
     every = format_seconds(balancing.check_every_s)
     yield f"checks {checked} every {every} with a timeout of {format_seconds(balancing.check_timeout_s)}"
     yield f"takes a server out after {format_count(balancing.check_failures, 'failure')}"

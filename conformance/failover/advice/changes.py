@@ -23,6 +23,7 @@ from kubeproof.conformance.failover.inputs.records import (
     ELECTED,
     ENDPOINT,
     ETCD,
+    KUBE_PROXY,
     KUBELET,
     SERVING,
     Endpoint,
@@ -59,6 +60,7 @@ TOLERATION_S = 30.0
 def list_changes(limit: str, faults: int) -> Iterator[Change]:
     """Yield the changes that may help a limit to hold under so many faults at once, the mildest first."""
     yield from (_repair, _add_candidates, _connect_members, _add_backends, _track_balancer, _enable_pre_vote)
+    yield from (_add_fallback, partial(_redirect_client, limit), partial(_redirect_client, KUBE_PROXY))
     yield from (_coordinate_servers, _stop_coordinating, _end_watches)
     yield from (_add_balancer, _close_connections, _check_readiness, _delay_shutdown, _check_sooner, _use_local_server)
     yield from (_elect_sooner, partial(_add_members, 2 * faults + 1), _add_tiebreaker, _spread_members)
@@ -105,7 +107,7 @@ def _swap_endpoint(spec: ClusterSpec, sentence: str, endpoint: Endpoint) -> Chan
 
 def _change_endpoint(spec: ClusterSpec, sentence: str, **changes: Any) -> Changed:
     endpoint = spec.plane.endpoint
-    if endpoint.kind not in ("balancer", "vip", "local"):  # The others have no such settings.
+    if endpoint.kind not in ("balancer", "vip", "local") or endpoint.has_tunnel:  # The others have no such settings.
         return None
     return _swap_endpoint(spec, sentence, replace(endpoint, balancing=endpoint.balancing._replace(**changes)))
 
@@ -160,7 +162,7 @@ def _add_replica(operator: str, spec: ClusterSpec) -> Changed:
     plane = spec.plane
     zones = {plane.by_name[host].zone for host in plane.list_hosts(operator)}
     free = [node for node in spread_over_zones(plane) if not plane.get(node, operator)]
-    if not free:
+    if not free or operator not in plane.operators:
         return None
     node = min(free, key=lambda node: plane.by_name[node].zone in zones)
     processes = (*plane.processes, _copy_process(plane, operator, node))
@@ -188,6 +190,28 @@ def _add_backends(spec: ClusterSpec) -> Changed:
         return None
     backends = tuple(spec.plane.list_hosts(API_SERVER))
     return _swap_endpoint(spec, "let the endpoint lead to all API servers", replace(endpoint, backends=backends))
+
+
+def _add_fallback(spec: ClusterSpec) -> Changed:
+    endpoint = spec.plane.endpoint
+    if not endpoint.learns:
+        return None
+    sentence = "give the proxy a fallback address that leads to all API servers (k3s: `server`)"
+    return _swap_endpoint(spec, sentence, replace(endpoint, fallback=endpoint.backends))
+
+
+def _redirect_client(name: str, spec: ClusterSpec) -> Changed:
+    """Move an operator or another client from an address of its own to that of the nodes."""
+    plane = spec.plane
+    shared = plane.node_endpoint
+    replicas = plane.list_processes(name) if name in plane.operators else []
+    own = plane.get_endpoint(replicas[0]) if replicas else plane.clients.get(name)
+    if own is None or own == plane.endpoint or own.kind == "service":
+        return None
+    sentence = f"point {name} to the address that the kubelets use"
+    if replicas:
+        return _change_processes(spec, sentence, (name,), lambda replica: replace(replica, endpoint=shared))
+    return _change_plane(spec, sentence, clients={**plane.clients, name: shared})
 
 
 def _track_balancer(spec: ClusterSpec) -> Changed:
@@ -300,7 +324,7 @@ def _add_host(plane: Plane, host: Host, components: tuple[str, ...]) -> Plane:
         processes = [replace(own, members=(*own.members, host.name)) if own.component == API_SERVER else own for own in processes]
     plane = replace(plane, hosts=(*plane.hosts, host), processes=tuple(processes))
     if API_SERVER in components:
-        for endpoint in dict.fromkeys([plane.endpoint, plane.service, *[process.endpoint for process in processes]]):
+        for endpoint in dict.fromkeys([*plane.writers.values(), *[process.endpoint for process in processes]]):
             if endpoint and endpoint.kind != "single":
                 plane = plane.swap_endpoint(endpoint, replace(endpoint, backends=(*endpoint.backends, host.name)))
     return plane

@@ -96,7 +96,7 @@ def list_stranded_nodes(spec: ClusterSpec, writes: OutageBound) -> Iterator[Conc
     if writes.worst.end == inf:
         return
     for endpoint, nodes in spec.plane.node_endpoints.items():
-        if endpoint == spec.plane.endpoint:
+        if endpoint in (spec.plane.endpoint, spec.plane.clients.get(KUBELET)):
             continue
         bounds = Bounds(spec.plane, writes.schedule)
         healthy = [node for node in nodes if all(fault.end < inf for fault in bounds.list_faults(node, KUBELET))]
@@ -107,12 +107,12 @@ def list_stranded_nodes(spec: ClusterSpec, writes: OutageBound) -> Iterator[Conc
         assert kubelet
         address = bounds.plane.get_endpoint(kubelet)
         outage = find_longest([*list_dead_backends(bounds, address), *bounds.bound_writes(address)])
-        if outage.end == inf:
+        if cause := (outage.cause if outage.end == inf else bounds.bound_route(address).doubt):
             own = spec.lines.locate_key("machines", healthy[0], "uses", KUBELET)
             has_own = KUBELET in spec.lines.tree["machines"].get(healthy[0], {}).get("uses", ())
             yield Concern(
                 f"{format_count(len(healthy), 'healthy node')} can lose the API permanently",
-                [outage.cause, "such a node becomes NotReady, its pods leave their Services, and it starts no new ones"],
+                [cause, "such a node becomes NotReady, its pods leave their Services, and it starts no new ones"],
                 [own if has_own else spec.lines.locate_key("node-endpoint")],
                 "point the kubelets to the `endpoint` of your users, which recovers",
                 is_effect=True,

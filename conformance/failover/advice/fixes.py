@@ -15,7 +15,7 @@ from kubeproof.conformance.failover.bounds.outages import OutageBound, bound_fai
 from kubeproof.conformance.failover.inputs.failures import Failure, read_scripted, revise
 from kubeproof.conformance.failover.inputs.faults import list_steps
 from kubeproof.conformance.failover.inputs.periods import format_latency
-from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
+from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, Host
 from kubeproof.conformance.failover.inputs.revisions import list_revisions
 from kubeproof.conformance.failover.inputs.spec import PODS_REPLACED, ClusterSpec
@@ -64,7 +64,8 @@ def find_fix(
     limit = outages[0].limit
     spec = replace(spec, kinds=tuple(kind for kind in spec.kinds if kind.name in failure.kinds), scripted=())
     endpoint = ENDPOINT
-    if limit != API_WRITES and spec.plane.endpoint != spec.plane.node_endpoint:
+    used = [spec.plane.writers.get(limit), *[replica.endpoint for replica in spec.plane.list_processes(limit)]]
+    if spec.plane.endpoint not in (*used, spec.plane.node_endpoint):
         endpoint = "node-endpoint"
         spec = replace(spec, plane=replace(spec.plane, endpoint=spec.plane.node_endpoint))
     if limit != PODS_REPLACED:
@@ -223,7 +224,7 @@ def _bound_longest(spec: ClusterSpec, failures: Sequence[Failure], names: Collec
         limits.check()
         for name, outage in bound_failure(spec, failure).items():
             if name in names:
-                longest = max(longest, inf if outage.doubt else outage.worst.length)
+                longest = max(longest, inf if outage.doubt or outage.delay else outage.worst.length)
         if longest == inf:
             break
     return longest

@@ -40,7 +40,12 @@ def locate_change(before: ClusterSpec, after: ClusterSpec, endpoint: str, worklo
     lines = before.lines
     if place := next(_locate_machines(before, after), None):
         return [place]
+    redirected = [name for name, own in before.plane.clients.items() if own != after.plane.clients[name]]
+    if redirected and before.plane.endpoint == after.plane.endpoint:
+        return [lines.locate_key("clients", name) for name in redirected]
     if before.plane.endpoint != after.plane.endpoint:
+        if endpoint != ENDPOINT and KUBELET in lines.tree.get("clients", ()):
+            return [lines.locate_key("clients", KUBELET)]
         keys = _name_setting(before.plane.endpoint, after.plane.endpoint, lines.tree[ENDPOINT])
         return [lines.locate_endpoint(*keys, of=endpoint)]
     if before.plane.processes != after.plane.processes:
@@ -87,6 +92,8 @@ def _name_setting(old: Endpoint, new: Endpoint, written: Tree) -> tuple[str, ...
         return (next((key for key in ("machines", "zone") if key in written), "kind"),)
     if old.backends != new.backends:
         return ("backends",)
+    if old.fallback != new.fallback:
+        return ("fallback",)
     if old.vrrp != new.vrrp:
         return ("vrrp",)
     return next((KEYS[name] for name in _list_changed(old.balancing, new.balancing) if name in KEYS), ("check", "path"))
@@ -95,6 +102,8 @@ def _name_setting(old: Endpoint, new: Endpoint, written: Tree) -> tuple[str, ...
 def _locate_setting(lines: Lines, old: Process, new: Process) -> Place:
     if old.health != new.health:
         return lines.locate(old.source)
+    if old.endpoint != new.endpoint and old.component in lines.tree.get("clients", ()):
+        return lines.locate_key("clients", old.component)
     if old.component == ENDPOINT:
         return lines.locate_endpoint("election")
     if old.component not in COMPONENTS:

@@ -14,6 +14,7 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.bounds.coordinated import CoordinatedBounds
+from kubeproof.conformance.failover.bounds.learning import bound_forgetting
 from kubeproof.conformance.failover.bounds.routing import (
     bound_empty_pool,
     bound_empty_service,
@@ -68,8 +69,8 @@ class Bounds(ServerBounds):
     def list_recoveries(self) -> list[float]:
         """Return the times by which API servers have etcd again, work, and are reached."""
         clients = [process for name in (*ELECTED, *self.plane.operators) for process in self.plane.list_processes(name)]
-        endpoints = [self.plane.endpoint, self.plane.service, *self.plane.node_endpoints, *map(self.plane.get_endpoint, clients)]
-        misrouted = [self.bound_route(endpoint).misrouted for endpoint in endpoints if endpoint]
+        endpoints = [*self.plane.writers.values(), *self.plane.node_endpoints, *map(self.plane.get_endpoint, clients)]
+        misrouted = [self.bound_route(endpoint).misrouted for endpoint in endpoints]
         return [period.end for periods in (*self.storage.values(), *self.servers.values(), *misrouted) for period in periods]
 
     # ---- clients
@@ -89,8 +90,18 @@ class Bounds(ServerBounds):
                 misrouted = unite(bound_misrouting(self, endpoint))
                 doubt = find_longest(list_dead_backends(self, endpoint)).cause
                 route = Route(unite([*bound_empty_pool(self, endpoint), *misrouted]), misrouted, doubt)
+            if endpoint.learns:
+                route = self._add_forgetting(endpoint, route)
             self._routes[endpoint] = route
         return self._routes[endpoint]
+
+    def _add_forgetting(self, endpoint: Endpoint, route: Route) -> Route:
+        periods = bound_forgetting(self, endpoint, route.outages)
+        longest = find_longest(periods)
+        if endpoint.fallback is None and longest.end == inf:
+            route = route._replace(doubt=f"{longest.cause}; your files name no `fallback` (k3s: `server`)")
+            periods = [period for period in periods if period.end < inf]
+        return route._replace(outages=unite([*route.outages, *periods]), misrouted=unite([*route.misrouted, *periods]))
 
     def _bound_elected_address(self) -> Route:
         """Bound an address that is on the machine of a leader, and leads to the API server there."""
@@ -107,7 +118,7 @@ class Bounds(ServerBounds):
 
     def _bound_service(self, endpoint: Endpoint) -> Route:
         """Bound the Service `kubernetes`, whose changes each kube-proxy learns through the endpoint of its node."""
-        of_nodes = self.plane.node_endpoint
+        of_nodes = self.plane.proxy_endpoint
         if of_nodes.is_elected and any(holder.endpoint == endpoint for holder in self.plane.list_processes(ENDPOINT)):
             # Each waits for the other, until a candidate happens to connect to a server that works.
             stale = [Period(0.0, inf)] if self._is_any_hit(endpoint) else []

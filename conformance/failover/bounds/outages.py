@@ -17,7 +17,7 @@ from kubeproof.conformance.failover.bounds.succession import bound_takeover_seco
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.faults import Fault, Schedule
 from kubeproof.conformance.failover.inputs.periods import Period, drop_past, find_longest, finish_work, unite
-from kubeproof.conformance.failover.inputs.plane import API_WRITES, SERVICE_WRITES, Plane
+from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET, Timers
 from kubeproof.conformance.failover.inputs.spec import LEADER, PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.failover.inputs.steps import Action
@@ -127,12 +127,12 @@ def _list_variants(spec: ClusterSpec, failure: Failure) -> Iterator[Schedule]:
 def _bound_variant(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> Iterator[OutageBound]:
     slowness = find_slowness(spec.plane, schedule)
     for outage in _bound_outages(spec, failure, schedule):
-        yield _add_latency(replace(outage, schedule=schedule), slowness) if slowness else outage
+        yield _add_latency(spec.plane, replace(outage, schedule=schedule), slowness) if slowness else outage
 
 
-def _add_latency(outage: OutageBound, slowness: Slowness) -> OutageBound:
+def _add_latency(plane: Plane, outage: OutageBound, slowness: Slowness) -> OutageBound:
     """Add the time of slow requests to a bound. For a client, the wait for a single write is an outage too."""
-    is_of_writes = outage.limit in (API_WRITES, SERVICE_WRITES)
+    is_of_writes = outage.limit in plane.writers
     if slowness.is_stall:
         # Unlike a stalled member, it still forwards a renewal after two syncs. The candidates then count the Lease anew.
         late_s = 0.0 if is_of_writes else 2 * max(fault.latency for fault in slowness.faults)
@@ -151,10 +151,9 @@ def _add_latency(outage: OutageBound, slowness: Slowness) -> OutageBound:
 def _bound_outages(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> Iterator[OutageBound]:
     plane = spec.plane
     bounds = Bounds(plane, schedule)
-    for name, endpoint in ((API_WRITES, plane.endpoint), (SERVICE_WRITES, plane.service)):
-        if endpoint:
-            periods = bounds.blame_etcd(drop_past([*list_dead_backends(bounds, endpoint), *bounds.bound_writes(endpoint)]))
-            yield OutageBound(name, name, periods, schedule, delay=bounds.bound_route(endpoint).doubt)
+    for name, endpoint in plane.writers.items():
+        periods = bounds.blame_etcd(drop_past([*list_dead_backends(bounds, endpoint), *bounds.bound_writes(endpoint)]))
+        yield OutageBound(name, name, periods, schedule, delay=bounds.bound_route(endpoint).doubt)
     for name in ELECTED:
         yield OutageBound(
             name, LEADER, bounds.without_leader[name], schedule, bounds.doubt_election(name), delay=bounds.doubt_leader(name)

@@ -41,7 +41,9 @@ def bound_empty_pool(bounds: ServerBounds, endpoint: Endpoint) -> list[Period]:
     earliest_removal = (balancing.check_failures - 1) * balancing.check_every_s
     if endpoint.kind == "vip" and endpoint.vrrp:
         earliest_removal = 0.0
-    rise = balancing.check_successes * balancing.check_every_s + balancing.check_timeout_s
+    # A tunnel waits for pings only while it is open.
+    pending_s = LATENCY_S if endpoint.has_tunnel else balancing.check_timeout_s
+    rise = balancing.check_successes * balancing.check_every_s + pending_s
     pool = []
     for host in endpoint.backends:
         outages = [period.extend(rise if period.length >= earliest_removal else 0.0) for period in bounds.bound_server(host)]
@@ -141,6 +143,9 @@ def bound_removal(endpoint: Endpoint, *, times_out: bool, is_machine: bool = Fal
 
 
 def _describe_removal(endpoint: Endpoint, host: str) -> str:
+    if endpoint.has_tunnel:
+        wait = format_seconds(endpoint.balancing.check_timeout_s)
+        return f"the proxy uses {host} until its tunnel is reset, or has had no ping for {wait}"
     if endpoint.kind == "vip" and endpoint.vrrp:
         return f"the address stays on {host} until keepalived notices the failure"
     return f"the endpoint uses {host} until it has failed {format_count(endpoint.balancing.check_failures, 'health check')}"

@@ -109,7 +109,7 @@ class Slowness:
         if not self._keeps_leader and not self._is_minority:
             timeout = format_latency(min(self._elections))
             return f"etcd may elect one leader after the other, as its --election-timeout is only {timeout}"
-        for endpoint in (plane.endpoint, *plane.node_endpoints):
+        for endpoint in (plane.endpoint, *plane.clients.values(), *plane.node_endpoints):
             servers = [server for server in plane.list_running(API_SERVER) if server.host in endpoint.backends]
             if servers and all(self._may_drop(endpoint, server) for server in servers):
                 return "each API server may fail its health checks"

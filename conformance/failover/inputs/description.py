@@ -79,6 +79,7 @@ class GivenOperator(Struct):
     machines: list[str] = []
     election: GivenElection = field(default_factory=GivenElection)
     toleration: Duration | None = None
+    announces: bool = False
 
 
 class GivenEndpoint(Struct, rename="kebab"):
@@ -95,6 +96,8 @@ class GivenEndpoint(Struct, rename="kebab"):
     vrrp: GivenVrrp | None = None
     election: GivenElection | None = None
     through: Literal["local", "service"] | None = None
+    learns: bool | None = None
+    fallback: list[str] | None = None
 
 
 class GivenStep(Struct, rename="kebab"):
@@ -152,6 +155,7 @@ class Description(Struct, rename="kebab"):
     fencing: Duration | None = None
     workloads: list[str] = []
     operators: dict[str, GivenOperator] = {}
+    clients: dict[str, str | GivenEndpoint] = {}
     service_clients: bool = False
     failures: list[str] | None = None
     stories: dict[str, list[GivenStep]] = {}

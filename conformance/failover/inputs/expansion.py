@@ -9,6 +9,8 @@ from fractions import Fraction
 from itertools import zip_longest
 from math import inf
 
+from msgspec import structs
+
 from kubeproof.conformance.failover.inputs.description import (
     Check,
     Description,
@@ -36,7 +38,6 @@ from kubeproof.conformance.failover.inputs.records import (
     point_to,
 )
 from kubeproof.conformance.failover.inputs.spec import LIMITS
-from kubeproof.conformance.failover.inputs.versions import Version
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.election.failover_time import Timing
@@ -54,12 +55,17 @@ BALANCING = {
     "dns": Balancing(1.0, 1, check_timeout_s=1.0, checks_readiness=False, notices_shutdown=False),
 }
 """The defaults of each kind that checks its servers."""
-CHECKS = ("/readyz", "/healthz", "/livez", "tcp", "ping", "none")
+CHECKS = ("/readyz", "/healthz", "/livez", "tcp", "tunnel", "ping", "none")
+TUNNEL_WAIT_S = 60.0
+"""A tunnel of k3s counts as healthy until it has had no ping for so long (rancher/remotedialer, PingWaitDuration)."""
+NAME = re.compile(r"[a-z0-9]([-.a-z0-9]{0,61}[a-z0-9])?")
 KINDS_OF_KEYS = {
     "vrrp": ("balancer", "vip"),
     "machines": ("balancer", "lease", "etcd-session"),
     "election": ("lease", "etcd-session"),
     "through": ("lease",),
+    "learns": ("local",),
+    "fallback": ("local",),
 }
 """The keys that only some kinds of endpoints have."""
 KUBE_VIP = Timing(release_on_cancel=True)
@@ -91,44 +97,57 @@ def connect_clients(plane: Plane, given: Description, of_users: GivenEndpoint) -
     processes = [*map(connect, plane.processes)]
     for name, operator in given.operators.items():
         processes += _list_replicas(plane, name, operator)
-    plane = replace(plane, processes=tuple(processes), endpoint=endpoint)
+    announcers = tuple(name for name, operator in given.operators.items() if operator.announces)
+    plane = replace(plane, processes=tuple(processes), endpoint=endpoint, announcers=announcers)
     if given.service_clients or SERVICE_WRITES in given.require:
-        plane = replace(plane, service=_make_service(plane))
+        plane = replace(plane, service=make_service(plane))
     if endpoint.is_hosted:
         plane = _add_providers(plane, of_users)
     return plane
 
 
-def read_endpoint(plane: Plane, given: GivenEndpoint, key: str) -> Endpoint:
+def read_endpoint(plane: Plane, given: GivenEndpoint, *keys: str) -> Endpoint:
     """Return the record of an endpoint in front of the API servers of a plane. Raises InvalidKey."""
     if given.kind == "service":
-        raise reject_key((key,), "expected an address outside the cluster: for the Service, write `service-clients: true`")
+        raise reject_key(keys, "expected an address outside the cluster: for the Service, write `service-clients: true`")
     for name, kinds in KINDS_OF_KEYS.items():
         if getattr(given, name) and given.kind not in kinds:
-            raise reject_key((key, name), f"expected this key only with the kind {' or '.join(kinds)}, got {given.kind}")
+            raise reject_key((*keys, name), f"expected this key only with the kind {' or '.join(kinds)}, got {given.kind}")
     servers = plane.list_hosts(API_SERVER)
-    _require_known(given.backends, servers, (key, "backends"))
+    _require_known(given.backends, servers, (*keys, "backends"))
     backends = tuple(server for server in servers if server in (given.backends or servers))
     endpoint = Endpoint(given.kind, backends, is_hosted=given.zone is not None or bool(given.machines))
     if endpoint.is_elected:
         if workers := plane.workers.intersection(given.machines):
-            problem = f"expected machines with an API server, got {min(workers)!r}: addresses of Services are not modelled"
-            raise reject_key((key, "machines"), problem)
-        _require_known(given.machines, servers, (key, "machines"))
+            problem = (
+                f"expected machines with an API server, got {min(workers)!r}: for Services, write `announces` in `operators`"
+            )
+            raise reject_key((*keys, "machines"), problem)
+        _require_known(given.machines, servers, (*keys, "machines"))
         if given.check != Check():
-            raise reject_key((key, "check"), f"expected `election` instead: the kind {given.kind} checks no server")
+            raise reject_key((*keys, "check"), f"expected `election` instead: the kind {given.kind} checks no server")
         return replace(endpoint, backends=tuple(dict.fromkeys(given.machines)) or backends, is_hosted=True)
     if given.kind == "single":
         if len(given.backends) > 1:
-            raise reject_key((key, "backends"), f"expected one machine for the kind single, got {len(given.backends)}")
+            raise reject_key((*keys, "backends"), f"expected one machine for the kind single, got {len(given.backends)}")
         return replace(endpoint, backends=backends[:1])
     if given.vrrp or len(given.machines) > 1:
-        endpoint = replace(endpoint, vrrp=_read_vrrp(given.vrrp or GivenVrrp(), (key, "vrrp")))
+        endpoint = replace(endpoint, vrrp=_read_vrrp(given.vrrp or GivenVrrp(), (*keys, "vrrp")))
     if given.idle_timeout is not None:
         # For HAProxy, 0 means no timeout.
-        endpoint = replace(endpoint, idle_timeout_s=read_seconds(given.idle_timeout, (key, "idle-timeout")) or inf)
+        endpoint = replace(endpoint, idle_timeout_s=read_seconds(given.idle_timeout, (*keys, "idle-timeout")) or inf)
     is_timed = given.kind != "vip" or given.check != Check() or given.vrrp is not None
-    return replace(endpoint, balancing=_read_balancing(given, key, plane.version), is_timed=is_timed)
+    if given.kind == "local" and given.check == Check() and plane.version.distribution in ("k3s", "rke2"):
+        given = structs.replace(given, check=Check("tunnel"))  # k3s, pkg/agent/tunnel/tunnel.go
+    has_tunnel = given.check.path == "tunnel"
+    learns = has_tunnel if given.learns is None else given.learns
+    if given.fallback is not None:
+        if not learns:
+            raise reject_key((*keys, "fallback"), "expected this key only with `learns: true`")
+        _require_known(given.fallback, backends, (*keys, "fallback"))
+        endpoint = replace(endpoint, fallback=tuple(given.fallback))
+    balancing = _read_balancing(given, (*keys, "check"))
+    return replace(endpoint, balancing=balancing, is_timed=is_timed, has_tunnel=has_tunnel, learns=learns)
 
 
 def _require_known(names: Sequence[str], known: Sequence[str], keys: Keys) -> None:
@@ -137,22 +156,22 @@ def _require_known(names: Sequence[str], known: Sequence[str], keys: Keys) -> No
             raise reject_key(keys, explain_unknown_value(name, known))
 
 
-def _make_service(plane: Plane) -> Endpoint:
+def make_service(plane: Plane) -> Endpoint:
+    """Return the record of the Service `kubernetes`."""
     return Endpoint("service", tuple(plane.list_hosts(API_SERVER)))
 
 
-def _read_balancing(given: GivenEndpoint, key: str, version: Version) -> Balancing:
+def _read_balancing(given: GivenEndpoint, keys: Keys) -> Balancing:
     check = given.check
-    keys = (key, "check")
     balancing = BALANCING[given.kind]._replace(is_sequential=check.sequential)
-    if given.kind == "local" and version.distribution in ("k3s", "rke2"):
-        balancing = balancing._replace(closes_connections=True)  # k3s, pkg/agent/loadbalancer/servers.go
     balancing = balancing._replace(check_failures=check.failures or balancing.check_failures, check_successes=check.successes)
     if check.every is not None:
         every_s = read_seconds(check.every, (*keys, "every"))
         if every_s < 0.1:
             raise reject_key((*keys, "every"), f"expected at least 100ms, got {check.every}")
         balancing = balancing._replace(check_every_s=every_s, check_timeout_s=min(every_s, balancing.check_timeout_s))
+    if check.path == "tunnel":
+        balancing = balancing._replace(check_timeout_s=TUNNEL_WAIT_S, closes_connections=True)
     if check.timeout is not None:
         balancing = balancing._replace(check_timeout_s=read_seconds(check.timeout, (*keys, "timeout")))
     # A virtual address watches the API server only if it is told to, as by keepalived's track_script.
@@ -225,7 +244,7 @@ def _make_provider(plane: Plane, given: GivenEndpoint, host: str) -> Process:
     election = given.election or GivenElection()
     keys = ("endpoint", "election")
     if given.kind == "lease":
-        endpoint = _make_service(plane) if given.through == "service" else point_to(host)
+        endpoint = make_service(plane) if given.through == "service" else point_to(host)
         return replace(process, timers=Timers(_read_election(election, KUBE_VIP, keys)), endpoint=endpoint)
     if given.kind == "etcd-session":
         if not plane.get(host, ETCD):
@@ -242,18 +261,19 @@ def _make_process(plane: Plane, component: str, host: str) -> Process:
 
 def _list_replicas(plane: Plane, name: str, given: GivenOperator) -> list[Process]:
     keys = ("operators", name)
-    if name in (*COMPONENTS, *LIMITS) or not re.fullmatch(r"[a-z0-9]([-.a-z0-9]{0,61}[a-z0-9])?", name):
+    if name in (*COMPONENTS, *LIMITS) or not NAME.fullmatch(name):
         raise reject_key(keys, "expected a name as of a Deployment, and not that of a component or a limit")
     _require_known(given.machines, plane.list_hosts(KUBELET), (*keys, "machines"))
     replicas = given.replicas or len(given.machines) or 1
     hosts = [*dict.fromkeys(given.machines)] or spread_over_zones(plane)[:replicas]
     if len(hosts) != replicas:
         raise reject_key(keys, f"expected a node for each of {format_count(replicas, 'replica')}, got {len(hosts)}")
-    toleration = plane.eviction_timers[0].toleration
+    # Addresses are announced by a DaemonSet or by static pods, which never move.
+    toleration = inf if given.announces else plane.eviction_timers[0].toleration
     if given.toleration is not None:
         toleration = read_seconds(given.toleration, (*keys, "toleration"))
     timers = Timers(_read_election(given.election, Timing(), (*keys, "election")), toleration=toleration)
-    return [replace(_make_process(plane, name, host), timers=timers, endpoint=_make_service(plane)) for host in hosts]
+    return [replace(_make_process(plane, name, host), timers=timers, endpoint=make_service(plane)) for host in hosts]
 
 
 def spread_over_zones(plane: Plane) -> list[str]:

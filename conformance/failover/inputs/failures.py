@@ -220,7 +220,8 @@ def _join(plane: Plane, one: Failure, other: Failure) -> Failure:
 def _classify_hosts(plane: Plane) -> dict[Host, int]:
     """Number the machines so that two have the same number only if swapping them leaves all records as they are."""
     records: dict[str, set[Hashable]] = {host.name: set() for host in plane.hosts}
-    groups = {frozenset(plane.endpoint.backends)}
+    groups = {frozenset(endpoint.backends) for endpoint in (plane.endpoint, *plane.clients.values())}
+    groups |= {frozenset(endpoint.fallback or ()) for endpoint in (*plane.writers.values(), *plane.node_endpoints)}
     for process in plane.processes:
         minor = process.minor if process.component in plane.coordinated else None  # Only such an election depends on versions.
         if process.is_local:

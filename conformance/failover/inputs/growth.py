@@ -52,4 +52,5 @@ def _copy_machine(plane: Plane, old: str, new: str, components: Sequence[str]) -
         processes=tuple(replace(own, endpoint=widen(own.endpoint)) if own.endpoint else own for own in processes),
         endpoint=widen(plane.endpoint),
         service=plane.service and widen(plane.service),
+        clients={name: widen(endpoint) for name, endpoint in plane.clients.items()},
     )

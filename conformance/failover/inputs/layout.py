@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from math import inf
 
+from kubeproof.conformance.failover.inputs.clients import route_clients
 from kubeproof.conformance.failover.inputs.description import Description, GivenEndpoint, GivenMachine, read_seconds
 from kubeproof.conformance.failover.inputs.expansion import connect_clients
 from kubeproof.conformance.failover.inputs.flags import LIVENESS, read_lease, read_timers
@@ -70,6 +71,7 @@ def build_plane(given: Description, tree: Tree) -> Plane:
     plane = replace(plane, processes=tuple(_connect(plane, given, process) for process in processes))
     assert isinstance(given.endpoint, GivenEndpoint)
     plane = connect_clients(plane, given, given.endpoint)
+    plane = route_clients(plane, given)
     if plane.endpoint.is_hosted:
         return plane
     return replace(plane, processes=tuple(process for process in plane.processes if process.component != ENDPOINT))

@@ -2,11 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.inputs.records import COMPONENTS, ELECTED, KUBELET, Endpoint, Health, Host, Process, Timers
+from kubeproof.conformance.failover.inputs.records import (
+    COMPONENTS,
+    ELECTED,
+    KUBE_PROXY,
+    KUBELET,
+    Endpoint,
+    Health,
+    Host,
+    Process,
+    Timers,
+)
 from kubeproof.conformance.failover.inputs.versions import Version
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -46,6 +57,10 @@ class Plane:
     """The time after which something outside Kubernetes gives a dead node the taint `out-of-service`."""
     service: Endpoint | None = None
     """The Service `kubernetes`, if the outages of its clients are wanted."""
+    clients: Mapping[str, Endpoint] = field(default_factory=dict, hash=False)
+    """The addresses of the further clients whose outages are wanted, by their names. They elect no leader."""
+    announcers: tuple[str, ...] = ()
+    """The operators whose leader holds the addresses of Services."""
     work_limits: Limits = field(default_factory=Limits, compare=False, repr=False, kw_only=True)
     """Its bounds raise LimitReached when this time is over."""
 
@@ -102,6 +117,17 @@ class Plane:
         sizes = {endpoint: (len(self.workers.intersection(own)), len(own)) for endpoint, own in self.node_endpoints.items()}
         return max(sizes, key=sizes.__getitem__, default=self.endpoint)
 
+    @property
+    def proxy_endpoint(self) -> Endpoint:
+        """The address at which kube-proxy learns the changes of the Service `kubernetes`."""
+        return self.clients.get(KUBE_PROXY, self.node_endpoint)
+
+    @cached_property
+    def writers(self) -> dict[str, Endpoint]:
+        """The addresses whose writes are timed, by the names of their outages."""
+        endpoints = {API_WRITES: self.endpoint, SERVICE_WRITES: self.service, **self.clients}
+        return {name: endpoint for name, endpoint in endpoints.items() if endpoint}
+
     @cached_property
     def eviction_timers(self) -> list[Timers]:
         """The distinct timers of the controller managers, each with the slowest of the other components."""
@@ -138,6 +164,7 @@ class Plane:
             processes=tuple(map(swap, self.processes)),
             endpoint=new if self.endpoint == old else self.endpoint,
             service=new if self.service == old else self.service,
+            clients={name: new if own == old else own for name, own in self.clients.items()},
         )
 
     def get(self, host: str, component: str) -> Process | None:

@@ -298,7 +298,7 @@ def _read_kinds(given: Description, plane: Plane) -> tuple[Kind, ...]:
 def read_described_invariants(given: Description, origin: Origin) -> Iterator[Invariant]:
     """Yield the invariants of a description. Raises InvalidInput."""
     for when, expressions, others in ((ALWAYS, given.always, {}), (EVENTUALLY, given.eventually, given.always)):
-        taken = (*LIMITS, *given.operators, *PROPERTIES, *others)
+        taken = (*LIMITS, *given.operators, *given.clients, *PROPERTIES, *others)
         for invariant in read_invariants(expressions, origin.file, partial(origin.find_line, when), field=when, taken=taken):
             yield replace(invariant, is_eventual=when == EVENTUALLY).resolve(READABLE)
 

@@ -24,6 +24,7 @@ KUBELET = "kubelet"
 ENDPOINT = "endpoint"
 """The component that provides an endpoint, such as HAProxy or kube-vip, and the name of a machine that has only that."""
 DATASTORE = "datastore"
+KUBE_PROXY = "kube-proxy"
 ELECTED = (CONTROLLER_MANAGER, SCHEDULER)
 SERVING = (API_SERVER, *ELECTED)
 """What a control-plane node usually runs."""
@@ -124,6 +125,12 @@ class Endpoint:
     """It closes a connection that has carried nothing in either direction for so long, as HAProxy's `timeout server` does."""
     is_timed: bool = True
     """False for a `vip` of which the input names neither the program nor a timer."""
+    has_tunnel: bool = False
+    """Whether its check is the state of an open connection to each server, which has no settings, as in k3s and RKE2."""
+    learns: bool = False
+    """Whether it has its list of servers from the Service `kubernetes`, which it reads through one of them."""
+    fallback: tuple[str, ...] | None = None
+    """The servers that it reaches even if that list lacks them. None means that the input does not say."""
 
     @property
     def is_balancing(self) -> bool:

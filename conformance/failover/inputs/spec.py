@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 LEADER = "leader"
 PODS_REPLACED = "pods-replaced"
 LIMITS = (API_WRITES, SERVICE_WRITES, LEADER, PODS_REPLACED)
-"""Each of the user's operators has a limit too, under its own name."""
+"""Each of the user's operators and clients has a limit too, under its own name."""
 
 
 @dataclass(frozen=True)
@@ -48,6 +48,8 @@ class ClusterSpec:
     """The failures that may exceed the limits, by their names, with the user's reasons."""
     unresolved: tuple[str, ...] = ()
     """What is unknown about an endpoint that no candidate uses. Nothing holds, but the outage of a leader stays certain."""
+    unread_clients: tuple[str, ...] = ()
+    """The clients whose addresses were not understood. Nothing holds, but each outage stays certain."""
     ignorable: tuple[str, ...] = ()
     """The names under which `ignore` accepts what is unmodelled or unresolved."""
     are_members_known: bool = True
@@ -74,7 +76,7 @@ class ClusterSpec:
 
 def read_limits(given: Description, plane: Plane, *, has_workloads: bool) -> dict[str, float]:
     """Return the user's limits, and an infinite one for all else, since that must still recover. Raises InvalidKey."""
-    known = (*LIMITS, *plane.operators)
+    known = (*LIMITS, *plane.operators, *plane.clients)
     limits = {}
     for name, value in given.require.items():
         if name not in known:
@@ -82,8 +84,8 @@ def read_limits(given: Description, plane: Plane, *, has_workloads: bool) -> dic
         limits[name] = read_seconds(value, ("require", name))
     limits.setdefault(API_WRITES, inf)
     limits.setdefault(LEADER, inf)
-    if plane.service:
-        limits.setdefault(SERVICE_WRITES, inf)
+    for name in (*plane.writers, *plane.announcers):
+        limits.setdefault(name, inf)
     if has_workloads:
         limits.setdefault(PODS_REPLACED, inf)
     for name in plane.operators:

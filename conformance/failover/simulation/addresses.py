@@ -17,6 +17,7 @@ from kubeproof.impl.control_plane.etcd import EtcdProcess
 from kubeproof.impl.control_plane.machine import Connections, Machine, Process
 from kubeproof.impl.control_plane.program import Component
 
+UNCHECKED = Balancing(has_check=False)
 POLL_S = 0.25
 PROXY_SYNC_S = 1.0
 SERVICE_PATH = "/api/v1/namespaces/default/endpoints/kubernetes"
@@ -32,7 +33,7 @@ class ElectedAddress(Balancer):
         servers: Sequence[ApiServerProcess],
         find_holder: Callable[[], str | None],
     ) -> None:
-        super().__init__(machine, connections, servers, Balancing(has_check=False), machine.name)
+        super().__init__(machine, connections, servers, UNCHECKED, machine.name)
         self._find_holder = find_holder
 
     def begin(self) -> None:
@@ -93,14 +94,17 @@ class Session(Process):
 
 
 class ServiceProxy(Balancer):
-    """Leads to the endpoints of the Service `kubernetes` that kube-proxy has last read. It closes no connection."""
+    """Leads to the endpoints of the Service `kubernetes` that it has last read. As kube-proxy, it checks none of them."""
 
-    def __init__(self, machine: Machine, connections: Connections, servers: Sequence[ApiServerProcess]) -> None:
-        super().__init__(machine, connections, servers, Balancing(has_check=False), machine.name)
+    def __init__(
+        self, machine: Machine, connections: Connections, servers: Sequence[ApiServerProcess], balancing: Balancing = UNCHECKED
+    ) -> None:
+        super().__init__(machine, connections, servers, balancing, machine.name)
         self._listed: set[str] = set()
 
     def begin(self) -> None:
         """Start with the servers that work."""
+        super().begin()
         self._listed = {server.address for server in self._servers if server.api and has_etcd(server)}
 
     def follow(self, proxy: Component) -> None:
@@ -111,11 +115,30 @@ class ServiceProxy(Balancer):
     def _update(self, proxy: Component, response: Response) -> None:
         self.after(PROXY_SYNC_S, self.follow, proxy)
         if response.code == HTTPStatus.OK:
-            self._listed = {address["ip"] for subset in response.body["subsets"] for address in subset["addresses"]}
+            self._learn({address["ip"] for subset in response.body["subsets"] for address in subset["addresses"]})
+
+    def _learn(self, addresses: set[str]) -> None:
+        self._listed = addresses
 
     def list_healthy(self) -> list[str]:
         """Return the listed servers. One that shuts down has removed itself."""
         return [server.name for server in self._servers if server.address in self._listed and server.name not in self.stopping]
+
+
+class LearningProxy(ServiceProxy):
+    """Checks the servers of a list that it reads through one of them, as an agent of k3s does."""
+
+    fallback: Sequence[str] = ()
+    """The machines that it never forgets."""
+
+    def _learn(self, addresses: set[str]) -> None:
+        if addresses:
+            self._listed = addresses
+
+    def list_healthy(self) -> list[str]:
+        """Return the known servers that pass their checks."""
+        known = [own.name for own in self._servers if own.address in self._listed or own.machine.name in self.fallback]
+        return [name for name in Balancer.list_healthy(self) if name in known]
 
 
 class Keepalived(Process):

@@ -11,10 +11,10 @@ from typing import NamedTuple
 
 from kubeproof.conformance.failover.inputs import records
 from kubeproof.conformance.failover.inputs.faults import Fault, Schedule, list_steps
-from kubeproof.conformance.failover.inputs.plane import API_WRITES, SERVICE_WRITES, Plane
+from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, KUBELET, STORAGE_WAIT_S, Endpoint, Health, Vrrp
 from kubeproof.conformance.failover.inputs.steps import Action
-from kubeproof.conformance.failover.simulation.addresses import ElectedAddress, Keepalived, ServiceProxy, Session
+from kubeproof.conformance.failover.simulation.addresses import ElectedAddress, Keepalived, LearningProxy, ServiceProxy, Session
 from kubeproof.conformance.failover.simulation.idling import LeanApiServer, QuiescentMember
 from kubeproof.conformance.failover.simulation.lifecycle import time_shutdown
 from kubeproof.conformance.failover.simulation.members import ChangingMember
@@ -110,8 +110,8 @@ class SimulatedPlane(Unobserved):
         self._balancers: dict[Endpoint, Balancer] = {}
         self._clients: list[Component] = []
         self._proxies: list[tuple[ServiceProxy, Component]] = []
-        endpoints = {API_WRITES: plane.endpoint, SERVICE_WRITES: plane.service, NODE_WRITES: plane.node_endpoint}
-        self._probed = {name: endpoint for name, endpoint in endpoints.items() if endpoint and name in goal.names}
+        endpoints = {**plane.writers, NODE_WRITES: plane.node_endpoint}
+        self._probed = {name: endpoint for name, endpoint in endpoints.items() if name in goal.names}
         self._users = {endpoint: self._add_client(endpoint) for endpoint in dict.fromkeys(self._probed.values())}
         needed = {*goal.names, CONTROLLER_MANAGER} if goal.faults else goal.names
         self._candidates = {name: self._add_candidates(name) for name in (*ELECTED, *plane.operators) if name in needed}
@@ -167,8 +167,8 @@ class SimulatedPlane(Unobserved):
         return MemberOptions(server, tick_ms=tick_ms, pre_vote=timers.has_pre_vote, syncs_in_parallel=is_slow)
 
     def _add_servers(self) -> dict[str, ApiServerProcess]:
-        endpoints = [self._plane.service, *[process.endpoint for process in self._plane.processes]]
-        kind = ApiServerProcess if any(endpoint and endpoint.kind == "service" for endpoint in endpoints) else LeanApiServer
+        endpoints = [*self._plane.writers.values(), *[process.endpoint for process in self._plane.processes]]
+        kind = ApiServerProcess if any(map(self._reads_service, filter(None, endpoints))) else LeanApiServer
         servers = {}
         for number, record in enumerate(self._plane.list_processes(API_SERVER), 1):
             host = record.host
@@ -188,6 +188,10 @@ class SimulatedPlane(Unobserved):
             )
         return servers
 
+    def _reads_service(self, endpoint: Endpoint) -> bool:
+        """Whether its servers come from the Service. An unknown fallback may lead to all, so no run confirms that one is lost."""
+        return endpoint.kind == "service" or (endpoint.fallback is not None and len(self._schedule) > 1)
+
     def _resolve(self, endpoint: Endpoint) -> Address:
         """Return the simulated address of an endpoint, which all its clients share."""
         servers = [self._servers[host] for host in self._sort(endpoint.backends, API_SERVER, self._goal.order)]
@@ -199,7 +203,11 @@ class SimulatedPlane(Unobserved):
                 self._balancers[endpoint] = ElectedAddress(machine, self._connections, servers, self._find_address_holder)
             elif endpoint.kind == "service":
                 self._balancers[endpoint] = service = ServiceProxy(machine, self._connections, servers)
-                self._proxies.append((service, self._add_client(self._plane.node_endpoint)))
+                self._proxies.append((service, self._add_client(self._plane.proxy_endpoint)))
+            elif self._reads_service(endpoint):
+                self._balancers[endpoint] = proxy = LearningProxy(machine, self._connections, servers, endpoint.balancing)
+                proxy.fallback = endpoint.fallback or ()
+                self._proxies.append((proxy, self._add_client(endpoint)))
             else:
                 balancing = Balancing(has_check=False) if endpoint.kind == "single" else endpoint.balancing
                 self._balancers[endpoint] = Balancer(machine, self._connections, servers, balancing, machine.name)

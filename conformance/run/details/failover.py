@@ -234,6 +234,8 @@ class FailoverDetails(Details):
     """The limits that the user has set, in seconds. Any other outage only has to end."""
     operators: list[str] = field(default_factory=list)
     """The keys of `times` that are the user's own operators."""
+    clients: list[str] = field(default_factory=list)
+    """The keys of `times` that are the writes of a client with an address of its own."""
     degraded: list[str] = field(default_factory=list)
     """What is wrong with the cluster before any failure."""
     unsafe_timers: list[str] = field(default_factory=list)
