@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.election.failover_time import Timing, analyze
 
 def list_unsafe_timers(spec: ClusterSpec) -> Iterator[Concern]:
     """Yield a concern for each component whose timers allow two leaders for longer than the defaults, in some failure."""
-    for component in ELECTED:
+    for component in (*ELECTED, *spec.plane.operators):
         for process in {own.timers.election: own for own in spec.plane.list_processes(component)}.values():
             timing = process.timers.election
             defaults = Timing(release_on_cancel=timing.release_on_cancel)
@@ -32,10 +32,14 @@ def list_unsafe_timers(spec: ClusterSpec) -> Iterator[Concern]:
                 failure = max(worse, key=worse.__getitem__)
                 seconds = map(float, (timing.lease_duration, timing.renew_deadline, timing.retry_period))
                 command = "kubeproof failover --lease {:g}s --renew {:g}s --retry {:g}s".format(*seconds)
+                place = spec.lines.locate_flag(process, *ELECTION_FLAGS)
+                if component not in ELECTED:
+                    place = spec.lines.locate_key("operators", component, "election")
+                    command += " --step-down" if timing.release_on_cancel else " --component kube-controller-manager"
                 yield Concern(
                     f"the timers of {component} allow two leaders {_format_overlap(worse[failure])}",
                     [f"that happens {state_condition([failure])} (default timers: {_format_overlap(usual.get(failure))})"],
-                    [spec.lines.locate_flag(process, *ELECTION_FLAGS)],
+                    [place],
                     f"lengthen the lease of {component}; `{command}` says by how much",
                 )
 
