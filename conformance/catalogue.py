@@ -78,6 +78,7 @@ SUBJECTS = (
         model="conformance.systems.coordinated.model:model",
         maps={"coordinated_election": "conformance.systems.coordinated.refinement:COORDINATED_ELECTION"},
     ),
+    Subject("operator-lease", model="conformance.systems.election.takeover:model"),
     Subject(
         "store",
         model="conformance.systems.store.model:model",

@@ -76,7 +76,7 @@ OUTSIDE_FAILOVER = (
     "a watch lags for less than 2 minutes; before Kubernetes 1.36, a lag of 5 minutes makes a controller create pods again",
 )
 """Known hazards that the model of failover lacks, unless it has informers (docs/reference/failover.md)."""
-KEPT_SYSTEMS = ("failover", "coordinated-election")
+KEPT_SYSTEMS = ("failover", "coordinated-election", "operator-lease")
 NOTHING_TO_CHECK = "nothing could fail: expected a property that applies in always, sometimes, may_end, recoverable or eventually"
 
 

@@ -106,6 +106,7 @@ AMOUNTS: Mapping[str, Mapping[str, str]] = {
         "failures": "{n} failed request{s}",
         "pauses": "{n} pause{s} of a process",
     },
+    "operator-lease": {"candidates": "{n} candidate{s}"},
     "coordinated-election": {"candidates": "{n} candidate{s}", "faults": "{n} fault{s}"},
     "control-plane": {
         "late": "{n} step{s} with delayed writes",

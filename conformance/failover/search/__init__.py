@@ -2,6 +2,8 @@
 
 reading         the files: a control plane, workloads and invariants, each of which may be absent
 control_plane   the settings of the model that follow from a control plane
+losses          the machines or the zone without which it stops
+leases          whether its timers allow two leaders, and the searches of operators
 invariants      which invariants need which search
 planning        the searches: one for each workload and each thing that happens to it
 running         runs one of them at one size

@@ -1,23 +1,29 @@
 """Translates a user's control plane into the settings of the failover model.
 
-The model has no time, so timers and endpoints make no difference to it: a client may reach any API server, after any delay. What
-matters is how many machines can be lost, whether leaders are elected, the release, and its feature gates.
+The model has no time: a client may reach any API server, after any delay. What matters is which machines the cluster cannot lose,
+whether its timers let a leader outlast its Lease, the release, and its feature gates.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 
 from kubeproof.conformance.failover.inputs.flags import GATES_FLAG, is_decisive
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD
+from kubeproof.conformance.failover.search.leases import list_leases
+from kubeproof.conformance.failover.search.losses import find_zone_loss, list_machine_losses
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.skew import list_minors
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.election.coordinated_time import GATE
+from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import EXTERNAL, STACKED
 from kubeproof.conformance.systems.kubernetes.model.failover.gates import CONSISTENCY, WATCH_LIST
+from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane, Loss, LostNodes
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
@@ -58,6 +64,34 @@ def translate_plane(cluster: ClusterFiles) -> PlaneModel:
     if plane.version.label != plane.release.label:
         modelled.reductions.append(f"Kubernetes {plane.version.label} is searched as {plane.release}, the oldest modelled")
     return modelled
+
+
+def reduce_plane(cluster: ClusterFiles, scenario: Scenario, stated: Collection[str], limits: Limits) -> GivenPlane:
+    """Return what the settings of a scenario do not say of a cluster. A `stated` size replaces the machines of the files.
+
+    Raises LimitReached.
+    """
+    plane = cluster.plane
+    lost_nodes: LostNodes = "return"
+    if cluster.objects:
+        lost_nodes = "are fenced" if plane and plane.fencing is not None else "stay"
+    losses: tuple[Loss, ...] = ()
+    if plane and "masters" not in stated and "etcd" not in stated:
+        losses = tuple(_list_losses(plane, scenario, limits))
+    return GivenPlane(tuple(list_leases(plane)), losses, lost_nodes)
+
+
+def _list_losses(plane: Plane, scenario: Scenario, limits: Limits) -> Iterator[Loss]:
+    """Yield the losses that the size of a scenario lacks. A zone fails only if control-plane nodes and workers both can."""
+    etcd = str(scenario.options.get("etcd", STACKED))
+    of_machines = [*list_machine_losses(plane, scenario.size["faults"], limits)]
+    for loss in of_machines:
+        is_counted = faults.loses_quorum if loss.needs_restore else faults.stops_cluster
+        if not is_counted(scenario.size["masters"], loss.faults, etcd):
+            yield loss
+    kinds = faults.read_faults(str(scenario.options.get("fault", faults.CRASH)))
+    if not of_machines and faults.MACHINE in kinds and faults.NODE in kinds and (of_zone := find_zone_loss(plane)):
+        yield of_zone
 
 
 def _size_plane(plane: Plane) -> PlaneModel:

@@ -100,7 +100,9 @@ def _describe(searched: SearchResult, cluster: ClusterFiles) -> WorkloadSearch:
 
 
 def _locate(search: Search, cluster: ClusterFiles) -> Place | None:
-    if search.owner is None or search.owner.ref not in cluster.written:
+    if search.owner is None:
+        return cluster.operators.get(search.workload) if search.activity else None
+    if search.owner.ref not in cluster.written:
         return None
     origin = cluster.written[search.owner.ref]
     return Place(search.workload, origin.file, origin.find_line("metadata", "name"), origin.foreign_source)

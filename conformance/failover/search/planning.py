@@ -10,9 +10,10 @@ from functools import cached_property
 import msgspec
 from msgspec.structs import replace
 
-from kubeproof.conformance.failover.search import elections
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.search import elections, leases
 from kubeproof.conformance.failover.search import invariants as of_invariants
-from kubeproof.conformance.failover.search.control_plane import PlaneModel, translate_plane
+from kubeproof.conformance.failover.search.control_plane import PlaneModel, reduce_plane, translate_plane
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.skew import account_for_skew
 from kubeproof.conformance.manifests.cluster.api import Api
@@ -27,6 +28,7 @@ from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import assess
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Activity
+from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
@@ -100,11 +102,16 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
     plan.searches += [search for search in coordinated if wanted <= {search.workload, search.activity} or not scenario.files]
     if plan.searches:
         plan.reductions.append(elections.REDUCTION)
-        if wanted and scenario.files:
-            return plan
     base = _apply_settings(elections.omit_election(scenario), modelled.settings, stated)
     if scenario.files:
-        base = _apply_settings(base, {"fault": ",".join(_choose_faults(base))}, stated)
+        reduced = reduce_plane(cluster, base, stated, limits)
+        base = _apply_settings(base, {"fault": ",".join(_choose_faults(base, reduced))}, stated)
+        base = replace(base, plane=msgspec.to_builtins(reduced))
+    takeovers = _plan_takeovers(plan, cluster.plane, base, wanted) if cluster.plane else []
+    has_own_workload = any(make_ref(value).name in wanted for value in cluster.objects) and elections.ACTIVITY not in wanted
+    if wanted and scenario.files and (plan.searches or takeovers) and not has_own_workload:
+        plan.searches += takeovers
+        return plan
     release = cluster.release.value
     base = replace(base, files=[], invariants={}, distinct=[], release=release, bugs=[*base.bugs, *modelled.bugs])
     if cluster.objects:
@@ -112,12 +119,30 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
     elif not any(name == "workloads" for name, _ in cluster.gaps):
         built_in = replace(base, invariants=of_invariants.write_table(cluster.invariants))
         plan.searches.append(Search([validate_scenario("--set", built_in)]))
+    plan.searches += takeovers
     return plan
 
 
-def _choose_faults(scenario: Scenario) -> tuple[str, ...]:
+def _plan_takeovers(plan: SearchPlan, plane: Plane, base: Scenario, wanted: set[str]) -> list[Search]:
+    """Return the searches of the operators' Leases, and note in the plan what they lack."""
+    kinds = faults.read_faults(str(base.options.get("fault", faults.CRASH))) if base.size["faults"] else ()
+    searches = []
+    for operator in plane.operators:
+        if not wanted <= {operator, elections.ACTIVITY}:
+            continue
+        if scenario := leases.build_takeover(plane, operator, kinds):
+            searches.append(Search([scenario], activity=elections.ACTIVITY))
+        else:
+            plan.not_modelled.append(f"the Lease of {operator}, as none of these faults deposes its leader")
+    if searches:
+        plan.reductions.append(leases.REDUCTION)
+    return searches
+
+
+def _choose_faults(scenario: Scenario, plane: GivenPlane) -> tuple[str, ...]:
     """Return the default faults. Unless it stops the cluster, the loss of a machine is a partition or that of an API server."""
-    if faults.stops_cluster(scenario.size["masters"], scenario.size["faults"], str(scenario.options.get("etcd", faults.STACKED))):
+    etcd = str(scenario.options.get("etcd", faults.STACKED))
+    if plane.losses or faults.stops_cluster(scenario.size["masters"], scenario.size["faults"], etcd):
         return *faults.OF_CONTROL_PLANE, faults.MACHINE
     return faults.OF_CONTROL_PLANE
 

@@ -7,8 +7,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from msgspec import structs
+
 from kubeproof.conformance.failover.inputs.description import Description
 from kubeproof.conformance.failover.inputs.layout import build_plane, list_unmodelled
+from kubeproof.conformance.failover.inputs.lines import Lines
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.readers.facts import Facts, Tree, strip_sources
 from kubeproof.conformance.failover.inputs.reading import (
@@ -27,6 +30,7 @@ from kubeproof.conformance.manifests.left_out import find_unaccepted
 from kubeproof.conformance.manifests.reading import Inputs, NoWorkload, OnlyLeftOut
 from kubeproof.conformance.manifests.risks import Effect
 from kubeproof.conformance.run.configuration import convert
+from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import GivenRelease, read_named_release, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -61,6 +65,8 @@ class ClusterFiles:
     """The owners of pods whose controllers are not modelled, unless the user accepts that."""
     has_invented_nodes: bool = False
     assumptions: list[str] = field(default_factory=list)
+    operators: dict[str, Place] = field(default_factory=dict)
+    """Where the timers of each operator are written."""
 
 
 def read_cluster(
@@ -91,6 +97,9 @@ def read_cluster(
         cluster = ClusterFiles(
             plane.release, [*read_described_invariants(given, origin), *invariants], plane, files.facts.gates, gaps
         )
+        lines = Lines(files.written, tree, {text.file: text for text in files.texts})
+        for name in plane.operators:
+            cluster.operators[name] = structs.replace(lines.locate_key("operators", name, "election"), what=f"operator {name}")
         cluster.assumptions += [f"{name} makes no difference" for name in given.ignore]
         named = [os.path.join(os.path.dirname(origin.file), path) for path in given.workloads]
         # A file that is named twice would define each of its objects twice.

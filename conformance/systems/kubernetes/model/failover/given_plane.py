@@ -27,7 +27,7 @@ class Loss(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True):
 class Lease(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True):
     """The timers of some candidates, in seconds."""
 
-    process: Literal["controller-manager", "scheduler"]
+    process: str
     duration: float
     renew_deadline: float
     retry_period: float
