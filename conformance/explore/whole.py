@@ -70,6 +70,16 @@ class WholeExploration:
         self._expanded = 0
         self._witnesses: dict[str, int] = {}
 
+    @property
+    def found(self) -> Expansion | ColumnExpansion:
+        """The states and the edges so far."""
+        return self._found
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether all states that were found have been expanded."""
+        return self._expanded == len(self._found.states)
+
     def run(self) -> None:
         """Explore all states and check all properties. Raises Broken for the first that does not hold, or LimitReached."""
         (first,) = self.model.system.initial()

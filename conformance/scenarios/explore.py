@@ -68,6 +68,7 @@ from kubeproof.conformance.workers.interruptions import make_gap
 from kubeproof.impl.release import MIXED
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.scenarios.answers import Answers
     from kubeproof.conformance.workers.cluster import Cluster
 
 UNCHECKED_GOAL_HINT = "explore another size, or list the goal under leaves_out in the scenario"
@@ -107,6 +108,8 @@ class How:
     """Whether a search of whole states omits those that others cover. Its counts are then not the pinned ones."""
     keeps_result: bool = False
     """Whether a finished search of a failover is kept in the cache, and taken from there."""
+    explains: bool = False
+    """Whether each hazard of a failover gets an answer (answers.py). That needs the covered states too."""
     suggests: bool = False
     """Whether further searches try fixes for the hazards in a user's files."""
 
@@ -172,7 +175,9 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     has_other_inputs = how.checkpoint or how.cluster or any(map(is_file_name, (*scenario.refines, *how.refines)))
     if not how.keeps_result or scenario.system not in KEPT_SYSTEMS or has_other_inputs:
         return _search_scenario(name, scenario, limits, how)
-    entry = Entry[PackedResult]((name, scenario, how.exact, how.refines, how.forbids, how.skips_covered), PackedResult)
+    entry = Entry[PackedResult](
+        (name, scenario, how.exact, how.refines, how.forbids, how.explains, how.skips_covered), PackedResult
+    )
     if kept := entry.recall():
         return unpack_result(kept)
     result = _search_scenario(name, scenario, limits, how)
@@ -202,6 +207,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
     recalled = known_steps.recall(key, tables.steps) if key and tables and not resumed else 0
     specs = [*dict.fromkeys((*scenario.refines, *how.refines))]
     account = SearchAccount(outside=coverage.find_inapplicable(scenario, model))
+    answers = _prepare_answers(scenario, exploration, limits) if how.explains and not how.skips_covered else None
     is_finished = True
     try:
         violation = _explore(exploration, limits)
@@ -216,9 +222,11 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
         if violation is None or lacking:
             _confirm(scenario, model, None)
             _conclude(account, scenario, exploration, lacking)
-            account.details |= _report_hazards(name, scenario, exploration, limits)
+            account.details |= _report_hazards(name, scenario, exploration, limits, answers)
         else:
             account.details |= save_counterexample(name, scenario, model, violation)
+            if answers and (forbidden := account.details.violation) and forbidden.prevention and violation.way:
+                forbidden.answer, _ = answers.find(violation.property, violation.way)
             account.findings.append(make_finding(model, violation))
         check_refinement(account, exploration, limits)
         for mapping in mapping_files:
@@ -240,7 +248,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
         if account.is_clean:
             account.gaps.append(make_gap(stop, properties=())._replace(reason=_describe_limit(stop, account, exploration)))
             # The hazards found so far are at a small depth, so their paths are reconstructed without a limit.
-            account.details |= _report_hazards(name, scenario, exploration, Limits())
+            account.details |= _report_hazards(name, scenario, exploration, Limits(), answers)
             is_finished = False
         else:
             account.gaps.append(make_gap(stop, properties=account.list_open(specs)))
@@ -366,7 +374,17 @@ def _explore(exploration: Search, limits: Limits) -> Counterexample | None:
     return None
 
 
-def _report_hazards(name: str, scenario: Scenario, exploration: Search, limits: Limits) -> ExplorationDetails:
+def _prepare_answers(scenario: Scenario, exploration: Search, limits: Limits) -> Answers | None:
+    if scenario.system != "failover" or not isinstance(exploration, WholeExploration):
+        return None
+    from kubeproof.conformance.scenarios.answers import Answers  # It loads the model of failovers.
+
+    return Answers(scenario, exploration, limits)
+
+
+def _report_hazards(
+    name: str, scenario: Scenario, exploration: Search, limits: Limits, answers: Answers | None
+) -> ExplorationDetails:
     """List each hazard of the model, with a shortest path and its Run if the search has reached it."""
     model = exploration.model
     hazards = []
@@ -381,6 +399,8 @@ def _report_hazards(name: str, scenario: Scenario, exploration: Search, limits: 
                 if isinstance(exploration, WholeExploration)
                 else shortest(alone, limits)[1]
             )
+            if answers and way:
+                hazard.answer, way = answers.find(situation.id, way)
             path = _write_run(name, f"-{situation.id}", msgspec.structs.replace(scenario, forbid=[situation.id]), model, way)
             hazard.sentence = situation.sentence
             _attach_run(hazard, name, scenario, model, way, path)

@@ -92,7 +92,7 @@ class HazardRecovery(Struct):
     heals: bool | None
     """Whether the harm ends without help; null if the components did not come to rest."""
     seconds: float | None = None
-    """About how long that takes once the fault has ended; null unless it heals."""
+    """About how long that takes once the fault has ended; null if it stays, or waits for pods to finish or terminate."""
     outcome: str = ""
     """How it heals, or what stays."""
     repair: str = ""
@@ -107,13 +107,15 @@ class HazardAnswer(Struct):
     """What a hazard of a failover takes, how bad it gets, and whether it heals."""
 
     causes: list[HazardCause]
-    """Each set of faults that is enough, the one that needs least first."""
+    """Each single fault that is enough, or else the faults of a shortest path. The cause that needs least is first."""
     restates_fault: bool = False
     """Whether it only says that its fault has happened. It is then shown as a finding only if it is forbidden."""
     extent: HazardExtent | None = None
     """How large the harm gets; null if it has no size."""
     recovery: HazardRecovery | None = None
     """Whether it heals; null if that was not tried."""
+    is_complete: bool = True
+    """False if a search has stopped early, so that there may be more causes, and a larger or more lasting harm."""
 
 
 class TriedFix(Struct):

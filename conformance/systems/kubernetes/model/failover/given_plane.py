@@ -6,9 +6,12 @@ counterexample can be replayed without them.
 
 from __future__ import annotations
 
+from fractions import Fraction
 from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
+
+from kubeproof.conformance.systems.election.failover_time import Timing, compute_survivable_outage, compute_takeover_time
 
 LostNodes = Literal["return", "stay", "are fenced"]
 
@@ -30,9 +33,26 @@ class Lease(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True)
     process: str
     duration: float
     renew_deadline: float
-    retry_period: float
+    retry_period: Annotated[float, Meta(gt=0)]
     overlap: float | None = None
     """For how long a leader that is cut off can stay active after a takeover, if at all."""
+
+    def __post_init__(self) -> None:
+        self._make_timing()  # The timers in a Run may have been edited.
+
+    @property
+    def takeover(self) -> float:
+        """The least time from a leader's last action to its successor's first. Its Lease may be a retry period old."""
+        timing = self._make_timing()
+        return float(max(0, compute_takeover_time(timing).first - timing.retry_period))
+
+    @property
+    def survivable(self) -> float:
+        """The time without a renewal below which a leader keeps its Lease."""
+        return float(compute_survivable_outage(self._make_timing()))
+
+    def _make_timing(self) -> Timing:
+        return Timing(Fraction(str(self.duration)), Fraction(str(self.renew_deadline)), Fraction(str(self.retry_period)))
 
 
 class GivenPlane(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True):
@@ -42,11 +62,21 @@ class GivenPlane(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=
     losses: tuple[Loss, ...] = ()
     lost_nodes: LostNodes = "return"
     """Unless they return, the search also looks at what remains while they do not."""
+    node_grace: float = 50.0
+    """This time and the following ones change no step. They say how long a fault must last, and how soon a harm heals."""
+    heartbeat: float = 10.0
+    toleration: float = 300.0
+    pod_start: float = 2.0
 
     @property
     def may_lose_quorum(self) -> bool:
         """Whether one of its losses ends in a restore."""
         return any(loss.needs_restore for loss in self.losses)
+
+    def find_lease(self, process: str) -> Lease:
+        """Return the timers with which a kind of process is replaced soonest, or else the defaults of Kubernetes."""
+        usual = Lease("scheduler" if process == "scheduler" else "controller-manager", 15, 10, 2)
+        return min((lease for lease in self.leases if lease.process == process), key=lambda lease: lease.takeover, default=usual)
 
     def list_overlapping(self) -> frozenset[str]:
         """Return the kinds of process whose leader can outlast its Lease in a partition."""

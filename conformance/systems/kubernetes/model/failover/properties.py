@@ -32,7 +32,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import 
 from kubeproof.conformance.systems.kubernetes.model.failover.history import BUDGET_EXCEEDED, COLLECTED_AFTER_OWNER
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CLOCKS, OUTAGES, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import Steps
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import Settings, Steps
 from kubeproof.conformance.systems.kubernetes.model.failover.stranding import is_stranded
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
     DELETE,
@@ -270,7 +270,7 @@ class Properties:
             case CronJob():
                 yield "unexpected_job", self._has_unexpected_job
                 if workload.given.spec.get("concurrencyPolicy", "Forbid") == "Forbid":
-                    yield "concurrent_jobs", lambda state: len(_list_unfinished_jobs(state.items)) > 1
+                    yield "concurrent_jobs", lambda state: len(list_unfinished_jobs(state.items)) > 1
             case DeletedReplicaSet() if workload.policy == ORPHAN:
                 yield "deleted_orphan", lambda state: COLLECTED_AFTER_OWNER in state.marks
             case DeletedReplicaSet():
@@ -306,7 +306,7 @@ class Properties:
         (clock,) = select_collection(state.items, CLOCKS)
         latest = f"{self._workload.name}-{int(clock.value['time']) // 60}"
         listed = [job["name"] for job in self._workload.find_object(state.items).value["status"].get("active", ())]
-        if latest in listed or latest not in _list_unfinished_jobs(state.items) or state.delays:
+        if latest in listed or latest not in list_unfinished_jobs(state.items) or state.delays:
             return False
         return all(sync.task.kind != "cronjobs" for sync in self._steps.list_enabled_syncs(state))
 
@@ -323,19 +323,25 @@ class Properties:
         return self._workload.has_converged(items) and not select_collection(items, OUTAGES)
 
     def _find_surplus(self, items: Items, sizes: tuple[int, ...]) -> bool:
-        if isinstance(self._workload, DaemonSet):
-            # It requests one pod of a version for each node, which the affinity of the pod names.
-            active = [pod.value for pod in select_collection(items, "pods") if is_active(pod.value)]
-            return _has_duplicates([f"{fields.image(pod)} {pod['spec']['affinity']}" for pod in active])
-        return any(count > self._count_requested(items, sizes, owner) for owner, count in _count_active_pods(items))
+        return any(count > requested for count, requested in count_requested_pods(self._steps.settings, items, sizes))
 
-    def _count_requested(self, items: Items, sizes: tuple[int, ...], owner: Item) -> int:
-        """Return the most pods that an owner was ever asked for. Unless scaled, a Deployment's new ReplicaSet only grows."""
-        if self._workload.resource == DEPLOYMENTS and not sizes:
-            wanted = self._workload.find_object(items).value["spec"]["template"]
-            if fields.image(owner.value["spec"]["template"]) == fields.image(wanted):
-                return int(owner.value["spec"]["replicas"])
-        return max((self._replicas, *sizes))
+
+def count_requested_pods(settings: Settings, items: Items, sizes: tuple[int, ...]) -> list[tuple[int, int]]:
+    """Return the number of active pods of each owner, with the most that it was ever asked for."""
+    if isinstance(settings.workload, DaemonSet):
+        # It requests one pod of a version for each node, which the affinity of the pod names.
+        active = [pod.value for pod in select_collection(items, "pods") if is_active(pod.value)]
+        return [(count, 1) for count in Counter([f"{fields.image(pod)} {pod['spec']['affinity']}" for pod in active]).values()]
+    return [(count, _count_requested(settings, items, sizes, owner)) for owner, count in _count_active_pods(items)]
+
+
+def _count_requested(settings: Settings, items: Items, sizes: tuple[int, ...], owner: Item) -> int:
+    """Return the most pods that an owner was ever asked for. Unless scaled, a Deployment's new ReplicaSet only grows."""
+    if settings.workload.resource == DEPLOYMENTS and not sizes:
+        wanted = settings.workload.find_object(items).value["spec"]["template"]
+        if fields.image(owner.value["spec"]["template"]) == fields.image(wanted):
+            return int(owner.value["spec"]["replicas"])
+    return max((settings.replicas, *sizes))
 
 
 def _compute_job_facts(items: Items) -> JobFacts:
@@ -374,7 +380,8 @@ def _breaks_anti_affinity(items: Items, *, has_host_port: bool) -> bool:
     return False
 
 
-def _list_unfinished_jobs(items: Items) -> list[str]:
+def list_unfinished_jobs(items: Items) -> list[str]:
+    """Return the names of the Jobs that have neither completed nor failed."""
     return [job.name for job in select_collection(items, "jobs") if not is_finished(job.value)]
 
 

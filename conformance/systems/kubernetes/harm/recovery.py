@@ -1,0 +1,141 @@
+"""Runs on from a state of a hazard after the faults have stopped, and says whether the harm ends.
+
+Former leaders exit, watches catch up, requests in flight arrive, and nodes return. No user acts, and no resync comes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from kubeproof.conformance.explore.system import Property
+from kubeproof.conformance.run.details.exploration import HazardRecovery
+from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
+from kubeproof.conformance.systems.kubernetes.model.failover.state import FORMER, State
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import RECONNECT, Move
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import KUBELET
+from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import happens_by_itself
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, list_running_containers
+
+ListMoves = Callable[[State], Iterable[Move]]
+STEPS_MAX = 200
+SYNCS_S = 1.0
+"""An allowance for all steps that wait for no timer."""
+
+
+class Damage(NamedTuple):
+    """What stays of a hazard, and how to repair it."""
+
+    outcome: str
+    repair: str
+
+
+IRREVERSIBLE = {
+    "outage": Damage("the cluster stays down", "replace what is lost"),
+    "lost_write": Damage("the writes stay lost", "apply them again"),
+    "deleted_claim": Damage("the claim stays deleted", "restore its data from a backup"),
+    "deleted_orphan": Damage("the pod stays deleted", "create it again"),
+    "repeated_work": Damage("what the extra pod has done stays", "undo it in the application"),
+    "stranded_pod": Damage("it stays while the node is away", "taint the node `out-of-service`"),
+}
+"""No component undoes these, even if a later state looks healthy: a new claim of the same name is empty."""
+LASTING = {
+    "broken_anti_affinity": Damage("they stay together", "delete one"),
+    "miscounted_job": Damage("the count stays", "run the missing work in a new Job"),
+    "missing_pod": Damage("it stays for up to 24 hours", "annotate the StatefulSet"),
+    "more_pods": Damage("they stay", "delete the surplus"),
+    "overcommitted_node": Damage("they stay", "delete a pod of that node"),
+    "duplicate_pod": Damage("both stay", "stop the old containers"),
+}
+"""The words for a hazard that is still there when the components rest."""
+UNFINISHED = Damage("the workload does not recover", "delete its stuck pods")
+OF_ONE_STEP = ("deleted_replacement", "exceeded_budget", "remaining_dependent")
+"""These are events, whose harm ends when the workload has converged."""
+RECOVERIES = {
+    "replica_set.replicas_recover": "a ReplicaSet returns to its replicas, at worst with the resync after 12 to 24 hours",
+    "job.job_recovers": "an unfinished Job returns to its parallelism, at worst with the resync; a count that is too high stays",
+    "stateful_set.pods_recover": "each wanted ordinal gets a ready pod, at worst with the resync after 12 to 24 hours",
+    "ownership.collection_recovers": "an object whose owners are removed is deleted, at worst by the next leader",
+}
+_OF_PODS = {
+    "replicasets": "replica_set.replicas_recover",
+    "deployments": "replica_set.replicas_recover",
+    "statefulsets": "stateful_set.pods_recover",
+    "jobs": "job.job_recovers",
+    "cronjobs": "job.job_recovers",
+}
+_ABOUT_PODS = ("more_pods", "miscounted_job", "deleted_replacement", "missing_pod", "exceeded_budget")
+
+
+class Aftermath(NamedTuple):
+    """Runs on in the model of one workload."""
+
+    list_moves: ListMoves
+    workload: Workload
+    plane: GivenPlane
+
+    def assess(self, hazard: Property, state: State, paused: Iterable[str]) -> HazardRecovery:
+        """Return what becomes of a hazard in a state. `paused` has the kinds of process whose former leaders still run."""
+        recovery = self._find_end(hazard, state)
+        if recovery.seconds is not None:
+            # Until its renewal has failed, a former leader can do the harm again.
+            recovery.seconds += max((self.plane.find_lease(process).renew_deadline for process in paused), default=0)
+        if hazard.id == "remaining_dependent":
+            recovery.theorem = "ownership.collection_recovers"
+        elif hazard.id in _ABOUT_PODS:
+            recovery.theorem = _OF_PODS.get(self.workload.resource.plural)
+        if recovery.theorem:
+            recovery.proven = RECOVERIES[recovery.theorem]
+        return recovery
+
+    def _find_end(self, hazard: Property, state: State) -> HazardRecovery:
+        if hazard.id in IRREVERSIBLE:
+            return HazardRecovery(False, None, *IRREVERSIBLE[hazard.id])
+        first = _stop_faults(state)
+        moves = self._run_on(first)
+        if len(moves) == STEPS_MAX:
+            return HazardRecovery(None, outcome="whether it heals is unknown")
+        states = [first, *[move.after for move in moves]]
+        if not self._is_healed(hazard, states[-1]):
+            return HazardRecovery(False, None, *LASTING.get(hazard.id, UNFINISHED))
+        needed = max((number for number, each in enumerate(states, 1) if not self._is_healed(hazard, each)), default=0)
+        if any(map(_ends_work, moves[:needed])):
+            return HazardRecovery(True, outcome="heals when a Job's pods finish")
+        running = [len(list_running_containers(each.items)) for each in states[: needed + 1]]
+        if running != sorted(running):
+            return HazardRecovery(True, outcome="heals after a pod's grace period")
+        starts_pods = running[-1] > running[0]
+        return HazardRecovery(True, SYNCS_S + self.plane.pod_start if starts_pods else SYNCS_S, "heals")
+
+    def _is_healed(self, hazard: Property, state: State) -> bool:
+        return self.workload.has_converged(state.items) if hazard.id in OF_ONE_STEP else hazard.holds(state)
+
+    def _run_on(self, state: State) -> list[Move]:
+        moves: list[Move] = []
+        while len(moves) < STEPS_MAX:
+            possible = [move for move in self.list_moves(state) if _is_due(move) and move.after != state]
+            if not possible:
+                break
+            moves.append(min(possible, key=_rank_by_delay))
+            state = moves[-1].after
+        return moves
+
+
+def _stop_faults(state: State) -> State:
+    requests = tuple(delay for delay in state.delays if delay.is_in_flight and delay.holder != FORMER)
+    return replace(state, delays=requests, left=state.left._replace(faults=0, delays=0), past=state.past._replace(former=()))
+
+
+def _is_due(move: Move) -> bool:
+    return move.beyond is None and (happens_by_itself(move) or move.name == RECONNECT)
+
+
+def _ends_work(move: Move) -> bool:
+    return move.effect is not None and move.effect.successes > 0
+
+
+def _rank_by_delay(move: Move) -> tuple[bool, bool, bool]:
+    """Nodes return first. Controllers are faster than kubelets, and the work of a Job takes longest."""
+    return move.name != RECONNECT, _ends_work(move), move.task.process == KUBELET
