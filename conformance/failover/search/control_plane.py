@@ -75,10 +75,10 @@ def reduce_plane(cluster: ClusterFiles, scenario: Scenario, stated: Collection[s
     lost_nodes: LostNodes = "return"
     if cluster.objects:
         lost_nodes = "are fenced" if plane and plane.fencing is not None else "stay"
-    losses: tuple[Loss, ...] = ()
+    losses: list[Loss] = []
     if plane and "masters" not in stated and "etcd" not in stated:
-        losses = tuple(_list_losses(plane, scenario, limits))
-    return GivenPlane(tuple(list_leases(plane)), losses, lost_nodes)
+        losses = [*_list_losses(plane, scenario, limits)]
+    return GivenPlane([*list_leases(plane)], losses, lost_nodes)
 
 
 def _list_losses(plane: Plane, scenario: Scenario, limits: Limits) -> Iterator[Loss]:

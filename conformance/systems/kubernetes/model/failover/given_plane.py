@@ -58,8 +58,8 @@ class Lease(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True)
 class GivenPlane(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True):
     """The defaults are those of the built-in workloads: a leader that is cut off exits in time, and a lost node returns."""
 
-    leases: tuple[Lease, ...] = ()
-    losses: tuple[Loss, ...] = ()
+    leases: list[Lease] = []
+    losses: list[Loss] = []
     lost_nodes: LostNodes = "return"
     """Unless they return, the search also looks at what remains while they do not."""
     node_grace: float = 50.0
