@@ -34,6 +34,7 @@ from kubeproof.conformance.failover.advice.election_hazards import list_election
 from kubeproof.conformance.failover.advice.fixes import Advice, advise, exceeds, find_fix, find_latency_fix
 from kubeproof.conformance.failover.advice.locating import locate_failure
 from kubeproof.conformance.failover.advice.overlaps import list_unsafe_timers
+from kubeproof.conformance.failover.advice.serving import find_stop
 from kubeproof.conformance.failover.advice.walkthrough import find_blockade, list_outliving, unblock, walk_through
 from kubeproof.conformance.failover.bounds.bounds import Bounds
 from kubeproof.conformance.failover.bounds.outages import OutageBound, bound_failure, bound_schedule, find_loss, list_bimodal
@@ -43,7 +44,7 @@ from kubeproof.conformance.failover.describing import summarize_plane
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.faults import Schedule
 from kubeproof.conformance.failover.inputs.manners import Manner
-from kubeproof.conformance.failover.inputs.periods import Period, find_longest, format_seconds
+from kubeproof.conformance.failover.inputs.periods import Period, find_longest, format_seconds, format_share
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, SERVICE_WRITES, Plane
 from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET
@@ -361,6 +362,14 @@ class Checker:
             fix = find_latency_fix(spec, failure, longest.limit, self._limits) or self._find_fix(failure, group)
         gap = None if is_certain else GapKind.UNSETTLED
         headline = f"{_state_lack(spec.plane, longest.limit, names, is_certain=is_certain)} {brief}"
+        if longest.share < 1:
+            writes = (
+                "API writes"
+                if longest.limit == API_WRITES
+                else f"API writes of {'pods' if longest.limit == SERVICE_WRITES else longest.limit}"
+            )
+            lack = f"{format_share(longest.share)} of {writes} {'fail' if is_certain else 'may fail'}"
+            headline = f"{lack} {brief}"
         return Objection(longest.limit, gap, names, f"{lack} {extent}", reason, fix, headline, doubt)
 
     def _find_fix(self, failure: Failure, group: Sequence[OutageBound]) -> Advice | None:
@@ -368,6 +377,8 @@ class Checker:
         own = self._advised[group[0].limit]
         advised = [*dict.fromkeys([*self._advised[API_WRITES], *own])]
         fix = find_fix(self._spec, failure, group, self._limits, advised)
+        if fix is None or fix.shortest:
+            fix = find_stop(self._spec, failure, group[0].limit, self._limits) or fix
         if fix:
             own.extend(fix.applied)
         return fix
@@ -387,13 +398,14 @@ class Checker:
         spec = self._spec
         names = [outage.name]
         limit = spec.limits[outage.limit]
-        fix = find_latency_fix(spec, failure, outage.limit, self._limits)
+        fix = find_latency_fix(spec, failure, outage.limit, self._limits) or find_stop(spec, failure, outage.limit, self._limits)
         if limit < observed < inf and not (spec.unmodelled or spec.unresolved):
             extent = f"for {format_seconds(observed)} in a simulation (your limit is {format_seconds(limit)})"
             effect = f"{_describe_lack(spec.plane, outage.limit, names)} {extent}"
             headline = f"{_state_lack(spec.plane, outage.limit, names, is_certain=True)} {extent}"
             return Objection(outage.limit, None, names, effect, outage.doubt, fix, headline)
-        effect = f"there may be {_describe_lack(spec.plane, outage.limit, names)} while the latency lasts"
+        when = "while the latency lasts" if any(fault.manner.is_slow for fault in failure.schedule) else "at times"
+        effect = f"there may be {_describe_lack(spec.plane, outage.limit, names)} {when}"
         return Objection(outage.limit, GapKind.UNSETTLED, names, effect, outage.doubt, fix)
 
     def _find_witness(
@@ -518,6 +530,8 @@ def _summarize(spec: ClusterSpec, outage: OutageBound, runs: Sequence[Outages], 
     worst = outage.worst
     doubt = outage.doubt or doubt_times(spec, outage) or ""
     times = OutageTimes(None, _round_up(worst.length), worst.cause, [*map(_convert, outage.periods)], doubt=doubt)
+    if outage.share < 1:
+        times.share = round(outage.share, 3)
     if outage.limit == PODS_REPLACED and outage.profile:
         times.pods = MissingPods(outage.missing, outage.profile.replicas, outage.is_missing_certain)
     own = [run[outage.name] for run in runs if outage.name in run]

@@ -109,7 +109,10 @@ class ApiServerProcess(Process):
         self.bugs, self.address, self._compaction_s, self._history = bugs, address, compaction_s, history
         self.api: ApiServer | None = None
         """None while it reads the store."""
-        self._stores, self._observer, self._token_key, self._libraries = stores, observer, token_key, libraries
+        self.fails_checks = False
+        """Whether an injected fault fails /readyz and /livez, as the loss of etcd would."""
+        self.stores = stores
+        self._observer, self._token_key, self._libraries = observer, token_key, libraries
         self._access = access
         self._settings = Settings(release=release, coordinates_elections=coordinates_elections)
         self.hooks: list[Process] = []
@@ -122,7 +125,7 @@ class ApiServerProcess(Process):
     @property
     def store(self) -> str:
         """The name of the member of etcd in use."""
-        return self._stores[self._store]
+        return self.stores[self._store]
 
     # ---- the life of a server
 
@@ -233,7 +236,7 @@ class ApiServerProcess(Process):
     def disconnected(self, peer: str) -> None:
         """Let another member of etcd go on, or forget the watches of a client."""
         if peer == self.store:
-            self._store = (self._store + 1) % len(self._stores)
+            self._store = (self._store + 1) % len(self.stores)
             operations, self._operations = self._operations, {}
             if self.api:
                 self.after(RETRY_S, self._follow_again, self.api)

@@ -149,11 +149,11 @@ def has_etcd(server: ApiServerProcess) -> bool:
     """Whether an API server reaches a member of etcd that has a leader and a working disk."""
     store = server.connections.processes[server.store]
     assert isinstance(store, EtcdProcess)
-    return is_serving(store, server.name)
+    return is_serving(store, server.name) and not server.fails_checks
 
 
 def is_serving(store: EtcdProcess, client: str) -> bool:
     """Whether a member of etcd is a voter with a leader and a working disk, and a client reaches it."""
     if store.member is None or store.connections.is_silent(client, store.name) or store.sync_ms > 1000 * READINESS_S:
         return False
-    return bool(store.member.server.leadership.leader) and not store.is_learner
+    return bool(store.member.server.leadership.leader) and not store.is_learner and not store.fails_checks

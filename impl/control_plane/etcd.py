@@ -39,6 +39,8 @@ class EtcdProcess(Process):
         self._number = id_
         self.sync_ms = 0
         """How long a sync of the disk takes."""
+        self.fails_checks = False
+        """Whether an injected fault fails the reads with which clients check it."""
         self.apply_ms = 0
         """How long it takes to apply an entry."""
         self.lateness: Stream | None = None

@@ -46,7 +46,7 @@ class _Case(NamedTuple):
         if main is None or not own or main.verdict not in (Verdict.VIOLATED, self.excess.verdict):
             return self
         if writes.worst is None:
-            follows = all(times.worst is None and times.cause == writes.cause for times in own)
+            follows = all((times.cause if times.worst is None else times.doubt) == writes.cause for times in own)
         else:
             follows = bool(writes.doubt) and all(times.worst is not None and times.doubt == writes.doubt for times in own)
         return _Case(self.row, main) if follows else self

@@ -151,6 +151,8 @@ def format_cell(row: FailoverDetails, names: Sequence[str]) -> str:
     # If a limit is undecided although the bound keeps it, then that bound is in doubt.
     has_bound = not times.doubt and (verdict is not Verdict.UNKNOWN or (times.worst or 0) > limit)
     parts = [_format_times(times, has_bound=has_bound)]
+    if times.share:
+        parts.append(f"{times.share:.0%} fail")
     if times.pods and times.pods.most:
         parts.append(f"{'' if times.pods.certain else 'up to '}{times.pods.most} of {times.pods.replicas}")
     if verdict and row.accepted is not None:

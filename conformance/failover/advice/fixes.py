@@ -172,10 +172,11 @@ def _apply_all(spec: ClusterSpec, changes: Sequence[Change]) -> ClusterSpec | No
 
 
 def _keeps_limits(spec: ClusterSpec, failure: Failure, names: Collection[str]) -> bool:
-    return _find_missed_limits(spec, failure).isdisjoint(names)
+    return find_missed_limits(spec, failure).isdisjoint(names)
 
 
-def _find_missed_limits(spec: ClusterSpec, failure: Failure) -> set[str]:
+def find_missed_limits(spec: ClusterSpec, failure: Failure) -> set[str]:
+    """Return the limits that the bounds of a failure do not prove."""
     outages = [outage for outage in bound_failure(spec, failure).values() if outage.limit in spec.limits]
     return {outage.limit for outage in outages if outage.doubt or exceeds(outage.worst.length, spec.limits[outage.limit])}
 
@@ -184,8 +185,8 @@ def _breaks_limits(before: ClusterSpec, after: ClusterSpec, limits: Limits) -> b
     """Whether a change makes a single failure exceed a limit that it has kept, as a longer timeout may."""
     for failure in before.list_failures(1):
         limits.check()
-        missed = _find_missed_limits(after, failure)
-        if missed and not missed <= _find_missed_limits(before, failure):
+        missed = find_missed_limits(after, failure)
+        if missed and not missed <= find_missed_limits(before, failure):
             return True
     return False
 

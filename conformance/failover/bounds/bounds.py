@@ -18,6 +18,7 @@ from kubeproof.conformance.failover.bounds.learning import bound_forgetting
 from kubeproof.conformance.failover.bounds.routing import (
     bound_empty_pool,
     bound_empty_service,
+    bound_impaired_backends,
     bound_misrouting,
     bound_removal,
     bound_service_misrouting,
@@ -92,6 +93,9 @@ class Bounds(ServerBounds):
                 route = Route(unite([*bound_empty_pool(self, endpoint), *misrouted]), misrouted, doubt)
             if endpoint.learns:
                 route = self._add_forgetting(endpoint, route)
+            if self.impairing:
+                impaired = [*bound_impaired_backends(self, endpoint)]
+                route = route._replace(outages=unite([*impaired, *route.outages]), misrouted=unite([*impaired, *route.misrouted]))
             self._routes[endpoint] = route
         return self._routes[endpoint]
 
@@ -110,6 +114,7 @@ class Bounds(ServerBounds):
             if holder.endpoint == point_to(holder.host):
                 continue  # It cannot renew its Lease without that server, and then removes the address.
             absences = self.list_absences(holder.host, ENDPOINT)
+            absences += [own.period for own in self.list_impairments(holder) if own.share_of_checks == 1]
             for member in holder.members:
                 absences += [*self.list_absences(member, ETCD), *self.membership.list_idle(member)]
             for period in subtract(self.bound_server(holder.host), absences):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import permutations
+from itertools import chain, permutations
 from math import inf
 
 from kubeproof.conformance.failover.bounds.bounds import Bounds
@@ -12,10 +12,12 @@ from kubeproof.conformance.failover.bounds.outcomes import list_outcomes
 from kubeproof.conformance.failover.bounds.replacement import Replacements, Shortage
 from kubeproof.conformance.failover.bounds.routing import list_dead_backends
 from kubeproof.conformance.failover.bounds.servers import LATENCY_S
+from kubeproof.conformance.failover.bounds.serving import is_absence
 from kubeproof.conformance.failover.bounds.slowness import REQUESTS_OF_RECOVERY, Slowness, find_slowness
 from kubeproof.conformance.failover.bounds.succession import bound_takeover_seconds
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.faults import Fault, Schedule
+from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.periods import Period, drop_past, find_longest, finish_work, unite
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET, Timers
@@ -24,6 +26,7 @@ from kubeproof.conformance.failover.inputs.steps import Action
 from kubeproof.conformance.failover.inputs.workloads import Loss, Profile
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
+from kubeproof.impl.control_plane.cluster import API_SERVER
 
 MOMENT_S = 0.01
 APART_S = 1e9
@@ -55,6 +58,8 @@ class OutageBound:
     """Whether it lacks so many wherever its pods are, if it lacks any."""
     may_recur: bool = False
     """Whether its periods are only those of one attempt to recover. It then has a `doubt`."""
+    share: float = 1.0
+    """The share of a client's writes that fail in its longest period."""
 
     @property
     def worst(self) -> Period:
@@ -126,8 +131,34 @@ def _list_variants(spec: ClusterSpec, failure: Failure) -> Iterator[Schedule]:
 
 def _bound_variant(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> Iterator[OutageBound]:
     slowness = find_slowness(spec.plane, schedule)
-    for outage in _bound_outages(spec, failure, schedule):
+    is_impaired = any(fault.manner.fails_requests for fault in schedule)
+    for outage in _bound_impaired(spec, failure, schedule) if is_impaired else _bound_outages(spec, failure, schedule):
         yield _add_latency(spec.plane, replace(outage, schedule=schedule), slowness) if slowness else outage
+
+
+def _bound_impaired(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> Iterator[OutageBound]:
+    """Bound the outages while servers fail requests. Electors and kubelets retry, so chance decides whether they suffer.
+
+    Their outage is permanent only if it would also be so with the hopeless servers dead, and the others healthy.
+    """
+    bounds = Bounds(spec.plane, schedule)
+    impairments = {server.host: bounds.list_impairments(server) for server in bounds.plane.list_processes(API_SERVER)}
+    lucky = [fault._replace(manner=Manner.RESET) if fault.manner.cuts_peers else fault for fault in filter(is_absence, schedule)]
+    for host, own in impairments.items():
+        hopeless = [impairment.period for impairment in own if impairment.share == 1]
+        lucky += [Fault(Manner.RESET, (host,), API_SERVER, period.start, period.end) for period in hopeless]
+    shares = {each.period.cause: each.share for each in sorted(chain(*impairments.values()), key=lambda each: each.share)}
+    for outage, best in zip(_bound_outages(spec, failure, schedule), _bound_outages(spec, failure, tuple(lucky)), strict=True):
+        worst = outage.worst
+        if best.worst.end == inf:
+            yield outage
+        elif outage.limit in spec.plane.writers:
+            yield replace(outage, share=shares.get(worst.cause, 1.0))
+        elif worst.end == inf:
+            periods = best.periods or [Period(worst.start, worst.start + LATENCY_S, worst.cause)]
+            yield replace(best, periods=periods, schedule=schedule, doubt=worst.cause, may_recur=True)
+        else:
+            yield outage
 
 
 def _add_latency(plane: Plane, outage: OutageBound, slowness: Slowness) -> OutageBound:
@@ -145,7 +176,9 @@ def _add_latency(plane: Plane, outage: OutageBound, slowness: Slowness) -> Outag
         periods += [
             Period(fault.start, fault.start + slowness.request_s + LATENCY_S, slowness.cause) for fault in slowness.faults
         ]
-    return replace(outage, periods=unite(periods), doubt=slowness.doubt or outage.doubt, may_recur=bool(slowness.doubt))
+    return replace(
+        outage, periods=unite(periods), doubt=slowness.doubt or outage.doubt, may_recur=bool(slowness.doubt) or outage.may_recur
+    )
 
 
 def _bound_outages(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> Iterator[OutageBound]:

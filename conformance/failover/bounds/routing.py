@@ -67,6 +67,23 @@ def list_dead_backends(bounds: ServerBounds, endpoint: Endpoint) -> list[Period]
     ]
 
 
+def bound_impaired_backends(bounds: ServerBounds, endpoint: Endpoint) -> Iterator[Period]:
+    """Yield the periods in which an endpoint may keep using a server that fails requests, since nothing tells it so."""
+    balancing = endpoint.balancing
+    for host in endpoint.backends:
+        unused = _list_detached(bounds, endpoint, host) if balancing.closes_connections else []
+        for impairment in bounds.list_impairments(bounds.plane.get(host, API_SERVER)):
+            period = impairment.period
+            if endpoint.is_elected:
+                if impairment.share < 1:  # One renewal within each deadline keeps the address there.
+                    yield period
+            elif impairment.share_of_checks < 1:
+                yield from subtract([period], unused)
+            elif endpoint.is_balancing and not balancing.checks_readiness and impairment.survives_restart:
+                cause = f"{period.cause}, and the endpoint keeps using {host}, whose port is open"
+                yield from subtract([period._replace(cause=cause)], unused)
+
+
 def bound_misrouting(bounds: ServerBounds, endpoint: Endpoint) -> Iterator[Period]:
     """Yield the periods in which an endpoint may keep a client from the API servers that work."""
     if endpoint.is_hosted:

@@ -6,6 +6,15 @@ from collections.abc import Iterator
 from functools import cached_property
 from math import inf
 
+from kubeproof.conformance.failover.bounds.serving import (
+    PROBE_SHARE,
+    RECONNECT_S,
+    Impairment,
+    add_aftermath,
+    bound_redial,
+    is_absence,
+    list_impairments,
+)
 from kubeproof.conformance.failover.bounds.slowness import translate_slowness
 from kubeproof.conformance.failover.inputs.faults import PAST_S, Fault, Schedule, list_steps
 from kubeproof.conformance.failover.inputs.growth import add_machines
@@ -45,6 +54,10 @@ class ServerBounds:
     def __init__(self, plane: Plane, schedule: Schedule) -> None:
         self.plane = plane = add_machines(plane, list_steps(schedule))
         self.schedule = translate_slowness(plane, schedule)
+        self.impairing = [fault for fault in schedule if fault.manner.fails_requests]
+        """The faults that fail requests. Only those that are absences too are in the `schedule`."""
+        if self.impairing:
+            self.schedule = tuple(filter(is_absence, self.schedule))
         self.membership = Membership(plane, schedule)
         self._faults: dict[tuple[str, str], list[Fault]] = {}
         self.election_s = ELECTION_TIMEOUTS * max(member.timers.etcd_election for member in plane.list_processes(ETCD))
@@ -78,6 +91,17 @@ class ServerBounds:
             least_s, _ = process.timers.shutdown.bound_exit(process.timers.shutdown_delay)
             own = [fault._replace(end=max(fault.end, _find_exit(fault, least_s, own))) for fault in own]
         return [*self.membership.list_faults(host, component), *own]
+
+    def list_impairments(self, client: Process | None) -> list[Impairment]:
+        """Return the periods in which a client of etcd runs, and a share of its requests fails although etcd has a majority."""
+        if not self.impairing or client is None:
+            return []
+        faults = tuple(add_aftermath(fault, self.election_s) for fault in self.impairing)
+        return [
+            impairment._replace(period=period)
+            for impairment in list_impairments(client, faults, self.list_faults)
+            for period in subtract([impairment.period], self.list_certain_minorities())
+        ]
 
     def is_hidden(self, server: str, fault: Fault) -> bool:
         """Whether an API server does not run before a fault, nor after it."""
@@ -129,6 +153,8 @@ class ServerBounds:
         absences = []
         for voter in voters:
             own = [period.extend(LATENCY_S) for period in self.list_absences(voter, ETCD)]
+            cuts = [fault for fault in self.impairing if fault.manner.cuts_peers and fault.hits(voter, ETCD)]
+            own += [Period(fault.start, fault.end + RECONNECT_S) for fault in cuts]
             absences.append([*own, *self.membership.list_idle(voter)])
         for period in _list_minorities(members, absences):
             kept = sum(not any(absence.start < period.end <= absence.end for absence in own) for own in absences)
@@ -176,6 +202,7 @@ class ServerBounds:
     def bound_storage(self, client: Process) -> Iterator[Period]:
         """Yield the periods in which requests of a process to etcd may fail."""
         yield from self.without_etcd_leader
+        yield from (own.period for own in self.list_impairments(client) if own.share_of_checks > PROBE_SHARE)
         members = client.members
         yield from intersect([self._bound_member(client, member) for member in members])
         if len(members) == 1:
@@ -186,7 +213,7 @@ class ServerBounds:
                 if fault.manner.drops_packets:
                     cause = f"the API servers send requests to etcd on {member} until their connections time out"
                     yield Period(fault.start, fault.start + DEAD_CONNECTION_S, cause)
-                if fault.manner.keeps_connections:
+                if fault.manner.keeps_connections and not fault.manner.fails_requests:
                     cause = f"the API servers keep sending requests to the stalled member on {member}"
                     yield Period(fault.start, fault.end + self.election_s, cause)
 
@@ -202,8 +229,7 @@ class ServerBounds:
         own = self.list_faults(client.host, client.component)
         starts_later = any(other.manner.ends_processes and other.start <= fault.end <= other.end for other in own)
         if not fault.manner.keeps_connections and not fault.hits(client.host, client.component) and not starts_later:
-            # gRPC waits 1 s before it connects again, then 1.6 times as long, up to 120 s, with a jitter of 20 %.
-            lag = max(lag, 1.2 * min(120.0, 1 + 0.75 * (fault.end - fault.start)))
+            lag = max(lag, bound_redial(fault))
         return Period(fault.start, fault.end + lag + LATENCY_S, f"the API server on {client.host} has no working member of etcd")
 
     # ---- API servers
@@ -218,6 +244,7 @@ class ServerBounds:
         storage = self.storage[server]
         faults = self.list_faults(server, API_SERVER)
         yield from self.without_etcd_leader  # It comes first, as the deepest of equally long causes.
+        yield from (impairment.period for impairment in self.list_impairments(process))
         _, most_s = process.timers.shutdown.bound_exit(process.timers.shutdown_delay)
         starting = Work(durations.apiserver_start, storage)
         for fault in faults:

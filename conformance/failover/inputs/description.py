@@ -116,6 +116,13 @@ class GivenStep(Struct, rename="kebab"):
     slow_disk: list[str] = []
     slow_link: list[str] = []
     latency: Duration | None = None
+    cut_peers: list[str] = []
+    errors: list[str] = []
+    hang: list[str] = []
+    share: str | float | None = None
+    checks: Literal["pass", "fail"] | None = None
+    every: Duration | None = None
+    times: Annotated[int, Meta(ge=1, le=30)] | None = None
     create: list[str] = []
     add_learner: list[str] = []
     add_voter: list[str] = []

@@ -24,7 +24,7 @@ from kubeproof.impl.control_plane.cluster import API_SERVER
 
 KINDS = (
     *("process", "machine", "silent-machine", "worker", "zone", "partition", "disk-stall"),
-    *("slow-disk", "slow-link", "returning-member"),
+    *("slow-disk", "slow-link", "returning-member", "cut-peers"),
     *("rolling-restart", "rolling-upgrade", "member-replacement", "cold-start"),
 )
 ALIASES = {"crash": "process", "node": "worker", "upgrade": "rolling-upgrade", "replace-member": "member-replacement"}
@@ -81,7 +81,7 @@ class Failure(NamedTuple):
         if not self.kinds:
             return f'"{self.name}" happens'
         match self.kinds[0]:
-            case "process" | "silent-machine" | "partition" | "returning-member":
+            case "process" | "silent-machine" | "partition" | "returning-member" | "cut-peers":
                 return self.name
             case "machine" | "worker" | "zone" | "member-replacement":
                 return f"you {self.name}"
@@ -129,7 +129,7 @@ def is_usual(plane: Plane, kind: str) -> bool:
     if kind == "returning-member":  # With PreVote, its return changes nothing.
         return not all(member.timers.has_pre_vote for member in plane.list_processes(ETCD))
     # That a cluster does not survive its only zone is no news.
-    return kind not in SLOW and (kind != "zone" or len(plane.zones) > 1)
+    return kind not in (*SLOW, "cut-peers") and (kind != "zone" or len(plane.zones) > 1)
 
 
 def read_scripted(plane: Plane, name: str, steps: Sequence[GivenStep]) -> Failure:
@@ -310,6 +310,8 @@ def _fail_host(plane: Plane, kind: Kind, host: Host) -> Iterator[tuple[str, Sche
         case "returning-member" if ETCD in running and len(plane.list_hosts(ETCD)) > 1:
             name = f"etcd on {host.name} is cut off for {format_seconds(kind.seconds)}"
             yield name, (Fault(Manner.ISOLATED, hosts, ETCD, end=kind.seconds),)
+        case "cut-peers" if ETCD in running and len(plane.list_hosts(ETCD)) > 1:
+            yield f"etcd on {host.name} loses its peers", (Fault(Manner.PEERLESS, hosts, ETCD),)
         case "rolling-restart":
             yield f"rolling restart, at {host.name}", (Fault(Manner.GRACEFUL, hosts, end=restart_s),)
 

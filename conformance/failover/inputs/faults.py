@@ -11,10 +11,12 @@ from kubeproof.conformance.failover.inputs.description import Duration, GivenSte
 from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD
+from kubeproof.conformance.failover.inputs.serving import list_impaired, read_share
 from kubeproof.conformance.failover.inputs.steps import Action, Step
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.outages import has_majority
+from kubeproof.impl.control_plane.cluster import API_SERVER
 
 VARIANTS_MAX = 1000
 PAST_S = -1e8
@@ -34,6 +36,10 @@ class Fault(NamedTuple):
     latency: float = 0.0
     is_ordered: bool = False
     """Whether it belongs to a procedure, and so waits for the steps of that before it."""
+    share: float = 1.0
+    """The share of requests that it fails, if its manner fails any."""
+    passes_checks: bool = False
+    """Whether it spares the requests of /readyz and /livez."""
 
     @property
     def creates(self) -> bool:
@@ -66,6 +72,9 @@ VERBS = {
     "stall": Manner.STALLED,
     "slow-disk": Manner.SLOW_DISK,
     "slow-link": Manner.SLOW_LINK,
+    "cut-peers": Manner.PEERLESS,
+    "errors": Manner.FAILING,
+    "hang": Manner.HANGING,
 }
 RESTARTING = ("crash", "restart")
 """The verbs after which a process starts again by itself."""
@@ -128,12 +137,39 @@ def read_faults(plane: Plane, step: GivenStep, verb: str, voters: Collection[str
         yield Fault(VERBS[verb], unreachable, None, end=length)
         return
     for target in getattr(step, verb.replace("-", "_")):
+        if VERBS[verb].fails_requests:
+            yield from (fault._replace(end=length) for fault in _read_impairment(plane, step, verb, target, keys))
+            continue
         hosts, component = read_target(plane, target, (*keys, verb))
         if VERBS[verb].targets_etcd:
             if component not in (None, ETCD) or (hosts and set(hosts).isdisjoint(plane.list_hosts(ETCD))):
                 raise reject_key((*keys, verb), f"expected a member of etcd, got {target!r}")
             component = ETCD
         yield Fault(VERBS[verb], hosts, component, end=length, latency=latency)
+
+
+def _read_impairment(plane: Plane, step: GivenStep, verb: str, target: str, keys: Keys) -> list[Fault]:
+    manner = VERBS[verb]
+    hosts, component = read_target(plane, target, (*keys, verb))
+    servers = [*list_impaired(plane, manner, hosts, component)]
+    if not servers:
+        peers = " with peers" if manner.cuts_peers else ""
+        raise reject_key((*keys, verb), f"expected an API server or a member of etcd{peers}, got {target!r}")
+    share = read_share(step.share, (*keys, "share"))
+    passes_checks = step.checks == "pass"
+    if step.checks is None:  # The checks read from etcd, but bypass most of the API server.
+        passes_checks = component == API_SERVER and not manner.cuts_peers
+    return [Fault(*server, share=share, passes_checks=passes_checks) for server in servers]
+
+
+def repeat_faults(faults: Sequence[Fault], step: GivenStep, keys: Keys) -> list[Fault]:
+    """Return the repetitions of the faults of a step with `every` or `times`. Raises InvalidKey."""
+    if step.every is None or step.times is None:
+        raise reject_key(keys, "expected `every` and `times` together, as in `every: 1m, times: 5`")
+    every = read_seconds(step.every, (*keys, "every"))
+    if any(fault.step or fault.is_ordered or fault.end - fault.start >= every for fault in faults):
+        raise reject_key((*keys, "every"), "expected a fault of a story that ends before it recurs, as in `for: 5s, every: 1m`")
+    return [fault.delay(turn * every) for turn in range(1, step.times) for fault in faults]
 
 
 def read_latency(given: Duration, keys: Keys) -> float:

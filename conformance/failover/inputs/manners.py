@@ -13,10 +13,10 @@ from typing import Literal, NamedTuple, Self
 class Traits(NamedTuple):
     """What a fault does to each part that it hits. No trait has a default, so that each manner has to decide it."""
 
-    processes: Literal["running", "killed", "terminated"]
-    """Whether they run on, get SIGKILL, or get SIGTERM."""
-    link: Literal["healthy", "slow", "cut"]
-    """The network between them and all others."""
+    processes: Literal["running", "failing", "hanging", "killed", "terminated"]
+    """Whether they run on, respond with errors, leave requests waiting, get SIGKILL, or get SIGTERM."""
+    link: Literal["healthy", "slow", "cut", "peerless"]
+    """The network between them and all others. Without peers, they reach no other member of etcd, but their clients."""
     disk: Literal["healthy", "slow", "stalled"]
     """The disk of etcd."""
 
@@ -31,6 +31,9 @@ class Manner(Enum):
     STALLED = "stalled", Traits(processes="running", link="healthy", disk="stalled")
     SLOW_DISK = "slow disk", Traits(processes="running", link="healthy", disk="slow")
     SLOW_LINK = "slow link", Traits(processes="running", link="slow", disk="healthy")
+    PEERLESS = "without peers", Traits(processes="running", link="peerless", disk="healthy")
+    FAILING = "failing", Traits(processes="failing", link="healthy", disk="healthy")
+    HANGING = "hanging", Traits(processes="hanging", link="healthy", disk="healthy")
     PLANNED = "planned", Traits(processes="running", link="healthy", disk="healthy")
     """It is a step of maintenance, which takes no time and hits no process."""
 
@@ -72,6 +75,21 @@ class Manner(Enum):
     def isolates_processes(self) -> bool:
         """Whether processes run on out of reach."""
         return self.drops_packets and not self.ends_processes
+
+    @property
+    def cuts_peers(self) -> bool:
+        """Whether a server reaches no other member of etcd, while its clients reach it."""
+        return self.traits.link == "peerless"
+
+    @property
+    def holds_requests(self) -> bool:
+        """Whether a server responds to pings, and lets requests wait."""
+        return self.traits.processes == "hanging"
+
+    @property
+    def fails_requests(self) -> bool:
+        """Whether a server with a healthy disk accepts connections, and does not serve."""
+        return self.cuts_peers or self.holds_requests or self.traits.processes == "failing"
 
     @property
     def stalls_disk(self) -> bool:

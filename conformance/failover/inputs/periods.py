@@ -126,3 +126,8 @@ def format_seconds(seconds: float) -> str:
 def format_latency(seconds: float) -> str:
     """Return a short time for a sentence, without rounding it."""
     return f"{seconds:g} s" if seconds >= 1 else f"{1000 * seconds:g} ms"
+
+
+def format_share(share: float) -> str:
+    """Return a share of requests for a sentence."""
+    return f"{max(0.01, share):.0%}"

@@ -21,6 +21,7 @@ from kubeproof.conformance.failover.inputs.faults import (
     plan_step,
     read_faults,
     read_target,
+    repeat_faults,
     require_few_variants,
 )
 from kubeproof.conformance.failover.inputs.growth import add_machines, list_free_names
@@ -41,6 +42,8 @@ OPTIONS = {
     "to": (Action.SET_VERSION, RUN),
     "for": tuple(VERBS),
     "latency": tuple(verb for verb, manner in VERBS.items() if manner.is_slow),
+    "share": ("errors", "hang"),
+    "checks": ("errors", "hang"),
     "needs": (*Action, "restart", RUN),
     "ignore-refusal": tuple(action for action in Action if action.changes_members),
 }
@@ -163,6 +166,8 @@ class _Reader:
             self._due = read_seconds(given.at, (*keys, "at"))
         before = len(self.entries)
         self._read(given, keys, is_ordered=not is_story)
+        if given.every is not None or given.times is not None:
+            self.entries += repeat_faults(self.entries[before:], given, keys)
         if given.to and not any(step.action is Action.SET_VERSION for step in list_steps(tuple(self.entries[before:]))):
             raise reject_key((*keys, "to"), "expected this key only with a procedure that joins or upgrades a node")
 

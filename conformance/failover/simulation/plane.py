@@ -18,6 +18,7 @@ from kubeproof.conformance.failover.simulation.addresses import ElectedAddress, 
 from kubeproof.conformance.failover.simulation.idling import LeanApiServer, QuiescentMember
 from kubeproof.conformance.failover.simulation.lifecycle import time_shutdown
 from kubeproof.conformance.failover.simulation.members import ChangingMember
+from kubeproof.conformance.failover.simulation.serving import ImpairedConnections
 from kubeproof.impl.apiserver.server_endpoints import VALID_S
 from kubeproof.impl.client import candidate
 from kubeproof.impl.client.coordination import AS_RELEASED as COORDINATOR
@@ -93,7 +94,10 @@ class SimulatedPlane(Unobserved):
         self._world = World(seed)
         self._stream = self._world.stream("phases")
         self._network = Network(self._world, lambda *lost: self._connections.lost(*lost))
-        self._connections: StallingConnections = StallingConnections(self._world, self._network, plane.release)
+        self._impaired: ImpairedConnections | None = None
+        if any(fault.manner.fails_requests for fault in schedule):
+            self._impaired = ImpairedConnections(self._world, self._network, plane.release)
+        self._connections: StallingConnections = self._impaired or StallingConnections(self._world, self._network, plane.release)
         self._zero_ms = inf
         self._active: list[Fault] = []
         self._exits: dict[str, float] = {}
@@ -376,6 +380,8 @@ class SimulatedPlane(Unobserved):
             process = self._processes[key]
             if fault.manner.drops_packets:
                 self._link(process, self._network.cut)
+            if self._impaired and fault.manner.fails_requests:
+                self._impaired.impair(process, fault)
             if fault.manner.is_graceful:
                 self._terminate(process)
             elif fault.manner.ends_processes:
@@ -466,6 +472,8 @@ class SimulatedPlane(Unobserved):
             process = self._processes[key]
             if fault.manner.drops_packets:
                 self._link(process, self._network.restore)
+            if self._impaired and fault.manner.fails_requests:
+                self._impaired.repair(process, fault)
             if fault.manner.ends_processes:
                 self._start_after(2 * HANDOVER_MS / 1000 + self._stream.between(0, 250) / 1000, *key)
 

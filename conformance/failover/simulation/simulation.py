@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
@@ -23,6 +23,7 @@ from kubeproof.conformance.failover.inputs.periods import Period, find_longest, 
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, Endpoint, Health, Timers
 from kubeproof.conformance.failover.simulation.plane import STEP_S, Goal
+from kubeproof.conformance.failover.simulation.serving import PATIENCE_S, list_failing_spans
 from kubeproof.conformance.failover.simulation.steps import MaintainedPlane
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.apiserver.messages import Response
@@ -41,6 +42,8 @@ MEAN_RETRY = 1.6
 MOMENTS_MAX = 30
 SLOW_WATCH_S = (10.0, 60.0)
 """A slow disk or link is watched for forty times its latency, within these limits."""
+IMPAIRED_WATCH_S = 60.0
+"""A server that never serves again is watched for so long after the start of the last fault."""
 AFTERMATH_S = 30.0
 """A run may last so long after a step or a watched period, even if the bounds expect no outage from it."""
 
@@ -61,6 +64,8 @@ class Observation(NamedTuple):
     """The steps that etcd has rejected, or not confirmed in time."""
     unanswered: set[Fault]
     """Those of them that it may still have applied later."""
+    shares: Mapping[str, float] = {}
+    """The share of the writes that have failed in a client's longest stay on impaired servers."""
 
 
 def compute_read_chance(candidates: int) -> float:
@@ -103,6 +108,8 @@ class _Simulation(MaintainedPlane):
         self._windows = unite(self._list_windows())
         self._writes: dict[Endpoint, dict[float, float]] = defaultdict(dict)
         """When each write has succeeded, by when it was sent."""
+        self._exposures: dict[Endpoint, list[tuple[float, bool]]] = defaultdict(list)
+        """When each write was sent, and whether that was to an impaired server."""
         self._retired: dict[str, float] = {}
         self._depositions: dict[str, list[float]] = defaultdict(list)
         self._holders: dict[str, str] = {}
@@ -136,6 +143,8 @@ class _Simulation(MaintainedPlane):
             start = self._find_last_start(self._now)
             for endpoint in dict.fromkeys(own for name, own in self._probed.items() if not self._has_recovered(name, start)):
                 self._write(endpoint)
+            if self._impaired:
+                self._impaired.update_health()
             self._leave_silent_members()
             if self._goal.is_unlucky:
                 self._seek_stalled_members()
@@ -148,6 +157,7 @@ class _Simulation(MaintainedPlane):
         outages = {name: self._list_outages(name) for name in self._goal.names}
         return self._seen._replace(
             outages=outages,
+            shares={name: spans[find_longest(spans)] for name in self._probed if (spans := self._find_failing_spans(name))},
             elections=max(0, len(terms) - 1),
             refused=self._administrator.refused,
             unanswered=self._administrator.unanswered,
@@ -204,6 +214,9 @@ class _Simulation(MaintainedPlane):
             if fault.manner.is_slow:
                 least, most = SLOW_WATCH_S
                 yield Period(fault.start, min(fault.end, fault.start + min(most, max(least, 40 * fault.latency))))
+            if fault.manner.fails_requests:
+                last = max(other.start for other in self._schedule)
+                yield Period(fault.start, fault.end + PATIENCE_S if fault.end < inf else last + IMPAIRED_WATCH_S)
             for member in disruptive:
                 if fault.component in (None, ETCD) and fault.start < fault.end < inf:
                     yield Period(fault.end, fault.end + 2 * member.timers.etcd_election)
@@ -228,6 +241,8 @@ class _Simulation(MaintainedPlane):
         request = create(LEASES.path(candidate.NAMESPACE), {"metadata": {"generateName": "probe-"}})
         self._writes[endpoint][self._now] = inf
         user.connection.send(request, partial(self._note_write, endpoint, self._now))
+        if self._impaired and user.connection.server:
+            self._exposures[endpoint].append((self._now, self._impaired.is_impaired(user.connection.server)))
 
     def _note_write(self, endpoint: Endpoint, sent: float, response: Response) -> None:
         for name, own in self._probed.items():
@@ -311,7 +326,13 @@ class _Simulation(MaintainedPlane):
             overlapping = [period for period in periods if period.start < longest.end and longest.start < period.end]
             if longest.length > find_longest(overlapping).length:
                 periods = sorted({*periods, longest}.difference(overlapping))
+        if name in self._probed and (spans := self._find_failing_spans(name)):
+            return unite([*periods, *spans])
         return periods
+
+    def _find_failing_spans(self, name: str) -> dict[Period, float]:
+        endpoint = self._probed[name]
+        return dict(list_failing_spans(self._writes[endpoint], self._exposures[endpoint]))
 
     def _list_waits(self, name: str) -> Iterator[Period]:
         """Yield the time from each write until it or a later one succeeds, or from each missed renewal to the next success."""

@@ -48,6 +48,8 @@ class OutageTimes(Struct):
     """Why `worst` is no bound, if it is none."""
     pods: MissingPods | None = None
     """The pods that a workload lacks; null for writes and leaders."""
+    share: float | None = None
+    """The share of a client's writes that fail meanwhile, if the others succeed."""
 
 
 class ClusterChange(Struct):

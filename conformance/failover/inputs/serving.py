@@ -1,0 +1,44 @@
+"""Reads the keys of a step in which a server can be reached and does not serve, and finds the processes that it hits."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from kubeproof.conformance.failover.inputs.manners import Manner
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.records import ETCD
+from kubeproof.conformance.run.configuration import Keys, reject_key
+from kubeproof.impl.control_plane.cluster import API_SERVER
+
+
+def read_share(given: str | float | None, keys: Keys) -> float:
+    """Return the share of requests that fail, which is all of them by default. Raises InvalidKey."""
+    if given is None:
+        return 1.0
+    found = re.fullmatch(r"(\d{1,3}(?:\.\d+)?) ?%", str(given))
+    if not found or not 1 <= float(found[1]) <= 100:
+        raise reject_key(keys, "expected a share from 1% to 100%, such as 30%")
+    return float(found[1]) / 100
+
+
+def list_impaired(
+    plane: Plane, manner: Manner, hosts: tuple[str, ...], component: str | None
+) -> Iterator[tuple[Manner, tuple[str, ...], str]]:
+    """Yield the servers of a target, each with the manner in which it fails. A leader has no machines."""
+    has_members = len(plane.list_hosts(ETCD)) > 1 or not manner.cuts_peers
+    if component == API_SERVER or (component == ETCD and has_members):
+        yield manner, hosts, component
+    if component is not None:
+        return
+    for host in hosts:
+        server = plane.get(host, API_SERVER)
+        if server and not (manner.cuts_peers and server.is_local):
+            yield manner, (host,), API_SERVER
+        if not plane.get(host, ETCD):
+            continue
+        is_shared = any(other.host != host and host in other.members for other in plane.list_processes(API_SERVER))
+        if server and manner.cuts_peers and is_shared:
+            yield Manner.ISOLATED, (host,), ETCD  # The other API servers are among the peers of its node.
+        elif has_members and (manner.cuts_peers or not server):
+            yield manner, (host,), ETCD
