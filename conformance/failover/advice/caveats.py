@@ -40,7 +40,7 @@ def list_notes(spec: ClusterSpec, failure: Failure, outages: Mapping[str, Outage
         yield f"pods on healthy nodes keep running{'' if plane.announcers else ' and serving'}, but none is scaled or replaced"
     for name in plane.announcers:
         if outages[name].periods:
-            yield f"the Services that {name} announces are unreachable from when its leader fails or steps down until it has another"
+            yield f"the Services that {name} announces are unreachable while no replica acts as its leader"
     if exiting := [name for name in (*ELECTED, *plane.operators) if Bounds(plane, outages[name].schedule).may_exit(name)]:
         yield f"a healthy leader of {' or '.join(exiting)} may miss its renew deadline, exit and restart"
     if plane.endpoint.is_elected and bounds.may_exit(ENDPOINT):

@@ -15,6 +15,7 @@ from glob import glob
 from pathlib import Path
 
 from kubeproof.conformance.failover.inputs.readers import (
+    clients,
     cluster_api,
     cluster_class,
     dumps,
@@ -29,7 +30,7 @@ from kubeproof.conformance.failover.inputs.readers import (
 )
 from kubeproof.conformance.failover.inputs.readers.facts import Facts, name_program
 from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
-from kubeproof.conformance.failover.inputs.records import ETCD, SERVING, Source
+from kubeproof.conformance.failover.inputs.records import ETCD, KUBE_PROXY, SERVING, Source
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.outputs import is_output, walk_input_folders
@@ -239,7 +240,9 @@ class _Discovery:
 
     def _read_document(self, document: Field, is_embedded: bool) -> None:
         facts = self.facts
-        if _has_objects(document):
+        if clients.read_kubeconfig(facts, document):
+            facts.recognised.append(document.source)
+        elif _has_objects(document):
             for manifest in unpack_objects(Document(document.value, document.origin)):
                 self._limits.check()
                 self._read_object(manifest, Field(*manifest, document.within), is_embedded)
@@ -267,6 +270,13 @@ class _Discovery:
         if not is_embedded and not NO_OBJECT.match(document.get("apiVersion").text):
             facts.objects.append(manifest)
 
+    def _read_proxy_config(self, text: Text) -> bool:
+        """Read the kubeconfig that kubeadm keeps for kube-proxy, and return whether it is one."""
+        with suppress(InvalidInput):  # A dump may be redacted.
+            documents = parse_documents(text, self._limits)
+            return any(clients.read_kubeconfig(self.facts, Field(*document, text), KUBE_PROXY) for document in documents)
+        return False
+
     def _read_configuration(self, manifest: Manifest, document: Field) -> bool:
         """Read an object, and return whether it is about the control plane."""
         facts = self.facts
@@ -275,6 +285,8 @@ class _Discovery:
             self._pods.append(document)
             return kube_vip.read(facts, document) or dumps.find_component(document) is not None
         if kind == "ConfigMap":
+            if manifest.name == KUBE_PROXY and (kubeconfig := document.get("data", "kubeconfig.conf")):
+                return self._read_proxy_config(kubeconfig.open())
             texts = _list_embedded(document)
             facts.embedded += texts
             return bool(texts)

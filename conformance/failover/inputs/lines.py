@@ -52,6 +52,8 @@ class Lines:
 
     def locate(self, source: Source | None) -> Place:
         """Return the place of a source. Its quote is empty if the line is too long to help."""
+        if source and source.file not in self.texts and any(origin.file == source.file for origin in self.origins.values()):
+            return Place("", source.file, source.line)
         if source is None or not source.line or source.file not in self.texts:
             return Place("", self.written.origin.file, None)
         line = "".join(self.texts[source.file].lines[source.line - 1 : source.line])

@@ -13,6 +13,7 @@ from typing import NamedTuple, TypeVar
 
 from msgspec import structs
 
+from kubeproof.conformance.failover.inputs.clients import CLIENTS
 from kubeproof.conformance.failover.inputs.description import Description
 from kubeproof.conformance.failover.inputs.discovery import (
     discover,
@@ -29,6 +30,7 @@ from kubeproof.conformance.failover.inputs.lines import Lines, find_source
 from kubeproof.conformance.failover.inputs.merging.long_form import build_long_form
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.procedures import read_procedure
+from kubeproof.conformance.failover.inputs.readers import clients
 from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT, Facts, Tree, strip_sources
 from kubeproof.conformance.failover.inputs.readers.texts import Field, Text, reject
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, KUBELET, Health, Host
@@ -70,6 +72,11 @@ class Files(NamedTuple):
     facts: Facts
     texts: Sequence[Text]
 
+    @property
+    def workload_paths(self) -> list[str]:
+        """The paths under the key `workloads`."""
+        return [os.path.join(os.path.dirname(self.written.origin.file), path) for path in self.given.workloads]
+
 
 def read_spec(paths: Sequence[str], limits: Limits, release: str | None = None) -> ClusterSpec:
     """Read a description, the files of a cluster, or both. Raises InvalidInput and LimitReached."""
@@ -81,7 +88,9 @@ def read_spec(paths: Sequence[str], limits: Limits, release: str | None = None) 
             "or the configuration of an installer or a load balancer"
         )
         raise reject(facts.unrecognised[0], f"expected {expected} (`kubeproof help control-plane-files.md`)")
-    return merge_files(files, release, lambda tree: _read(tree, files, limits))
+    workloads = load_workloads(files.workload_paths, limits)
+    clients.read_workloads(facts, [*facts.objects, *[manifest for file in workloads for manifest in file.manifests]])
+    return merge_files(files, release, lambda tree: _read(tree, files, workloads, limits))
 
 
 def open_files(paths: Sequence[str], limits: Limits, *, name: str) -> Files:
@@ -192,23 +201,22 @@ def _detach(tree: Tree, facts: Facts, workloads: Sequence[str], *, needs_objects
     return {key: inner for key, inner in (tree | replaced).items() if inner}
 
 
-def _read(tree: Tree, opened: Files, limits: Limits) -> ClusterSpec:
+def _read(tree: Tree, opened: Files, files: Sequence[Loaded], limits: Limits) -> ClusterSpec:
     origin = opened.written.origin
     facts = opened.facts
     lines = Lines(opened.written, tree, {text.file: text for text in opened.texts})
     given = convert(strip_sources(tree), Description)
-    paths = [os.path.join(os.path.dirname(origin.file), path) for path in given.workloads]
+    paths = opened.workload_paths
     plane = build_plane(given, tree)
     gaps = [(name, text) for name, texts in facts.gaps.items() for text in texts]
     gaps += list_unmodelled(plane)
-    files = load_workloads(paths, limits)
     manifests = [manifest for file in files for manifest in file.manifests]
     gaps += [("workloads", text) for text in list_misplaced(paths, manifests, facts, limits)]
     harmless = [*_list_harmless(given, plane)]
     gaps = [(name, text) for name, text in gaps if name not in given.ignore]
     unresolved = [text for name, text in gaps if name == ENDPOINT and not _has_balanced_candidates(plane)]
-    unmodelled = [text for name, text in gaps if name not in harmless and text not in unresolved]
-    ignorable = [name for name, text in gaps if text in unmodelled or text in unresolved]
+    unmodelled = [text for name, text in gaps if name not in (*harmless, CLIENTS) and text not in unresolved]
+    ignorable = [name for name, text in gaps if name not in harmless]
     invariants = tuple(read_described_invariants(given, origin))
     workloads = None
     omitted = []
@@ -253,6 +261,7 @@ def _read(tree: Tree, opened: Files, limits: Limits) -> ClusterSpec:
         tuple(omitted),
         tuple(assumptions),
         unresolved=tuple(unresolved),
+        unread_clients=tuple(text for name, text in gaps if name == CLIENTS),
         ignorable=tuple(dict.fromkeys(ignorable)),
         are_members_known=bool(facts.members) or "zones" not in dict(gaps),
         stand_ins=frozenset(stand_ins),

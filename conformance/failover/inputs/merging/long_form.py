@@ -8,6 +8,7 @@ from msgspec import structs
 
 from kubeproof.conformance.failover.inputs.description import Description
 from kubeproof.conformance.failover.inputs.flags import LIVENESS, Flags
+from kubeproof.conformance.failover.inputs.merging.clients import merge_clients
 from kubeproof.conformance.failover.inputs.merging.endpoints import choose_endpoint, overlay
 from kubeproof.conformance.failover.inputs.merging.machines import Inventory
 from kubeproof.conformance.failover.inputs.merging.members import place_members, resolve_members
@@ -64,6 +65,7 @@ def build_long_form(given: Description, written: Field, facts: Facts, release: s
         for name, machine in inventory.machines.items()
     }
     tree["versions"] = merge_versions(inventory, facts, stated, version)
+    merge_clients(tree, inventory, facts)
     _hoist_common(tree)
     for name, texts in given.unread.items():
         facts.gaps.setdefault(name, dict.fromkeys(texts))

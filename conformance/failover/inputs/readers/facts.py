@@ -100,6 +100,24 @@ class Provider:
     """False for a balancer that needs the port of the API server."""
 
 
+class ClientAddress(NamedTuple):
+    """The host at which a client is told to reach the API. Only the file of a kubelet names its machine."""
+
+    client: str
+    host: str
+    source: Source
+    machine: str = ""
+
+
+class Announcer(NamedTuple):
+    """A pod of kube-vip that competes for the addresses of Services. Only a dump names its node."""
+
+    source: Source
+    election: Tree
+    is_on_control_plane: bool
+    node: str
+
+
 @dataclass
 class Facts:
     """All that some files say about a control plane."""
@@ -121,6 +139,10 @@ class Facts:
     flag_sets: list[FlagSet] = field(default_factory=list)
     api_addresses: list[Setting] = field(default_factory=list)
     """The hosts that clients are told to use. An empty one is the first control-plane node."""
+    client_addresses: list[ClientAddress] = field(default_factory=list)
+    fallbacks: list[Setting] = field(default_factory=list)
+    """The hosts at which the agents of k3s or RKE2 have registered."""
+    announcers: list[Announcer] = field(default_factory=list)
     balancers: list[Provider] = field(default_factory=list)
     elected: list[Provider] = field(default_factory=list)
     """The addresses that follow an election."""

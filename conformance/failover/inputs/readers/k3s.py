@@ -1,6 +1,6 @@
 """Reads the config.yaml of k3s and RKE2, and the same options in the annotation of a Node.
 
-`server` is only where a node registers: afterwards, its own proxy knows all servers (pkg/agent/loadbalancer).
+`server` is where a node registers. Its own proxy then learns all servers, and keeps that one as a fallback.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ import json
 import re
 from itertools import pairwise
 
-from kubeproof.conformance.failover.inputs.readers.addresses import parse_hosts
+from kubeproof.conformance.failover.inputs.readers.addresses import parse_host, parse_hosts
 from kubeproof.conformance.failover.inputs.readers.facts import Extent, Facts, Machine, Value, convert_variables
 from kubeproof.conformance.failover.inputs.readers.texts import Field
 from kubeproof.conformance.failover.inputs.records import ETCD, KUBELET, SERVING, Setting
@@ -110,6 +110,8 @@ def _read_options(facts: Facts, options: Field, machine: Machine, extent: Extent
             facts.add_flags(component, flags, extent, machine.name)
     if options.get("disable-agent").text == "true":
         machine.runs.discard(KUBELET)
+    if (server := options.get("server")) and API_SERVER not in machine.runs:
+        facts.fallbacks.append(Setting(parse_host(server.text), server.source))
     for key in UNMODELLED:
         if options.get(key).text not in ("", "false"):
             facts.add_gap(key, f"{key} at {options.get(key).source}")

@@ -9,11 +9,24 @@ import re
 from collections.abc import Mapping
 
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, parse_host
-from kubeproof.conformance.failover.inputs.readers.facts import Facts, Provider, Value, name_program, read_command
+from kubeproof.conformance.failover.inputs.readers.facts import (
+    Announcer,
+    ClientAddress,
+    Facts,
+    Provider,
+    Tree,
+    Value,
+    name_program,
+    read_command,
+)
 from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable
 from kubeproof.conformance.failover.inputs.records import Setting, Source
 
+NAME = "kube-vip"
 VARIABLES = {
+    "services": "svc_enable",
+    "servicesElection": "svc_election",
+    "arp": "vip_arp",
     "controlplane": "cp_enable",
     "leaderElection": "vip_leaderelection",
     "leaseDuration": "vip_leaseduration",
@@ -54,7 +67,7 @@ def read(facts: Facts, document: Field) -> bool:
     kind = document.get("kind").text
     if not kind and {"cp_enable", "vip_arp", "vip_leaderelection"}.intersection(document.get("env").list_keys()):
         settings = {"address": document.get("config", "address").setting} | document.get("env").read_entries()
-        _read_settings(facts, document, settings, f":{document.get('image', 'tag').text}", "")
+        _read_settings(facts, document, settings, f":{document.get('image', 'tag').text}", document)
         return True
     spec = document.get("spec", "template", "spec") if kind == "DaemonSet" else document.get("spec")
     container = find_container(spec)
@@ -75,15 +88,24 @@ def read(facts: Facts, document: Field) -> bool:
     if is_static or "/etc/kubernetes/admin.conf" in container.get("volumeMounts").text:
         # With that file, it connects to the name `kubernetes`, an alias of its own machine (pkg/manager/manager.go).
         settings.setdefault("kubernetes_addr", Setting(LOCALHOST, container.source))
-    _read_settings(facts, container, settings, container.get("image").text, spec.get("nodeName").text)
+    _read_settings(facts, container, settings, container.get("image").text, spec)
     return True
 
 
-def _read_settings(facts: Facts, container: Field, settings: Mapping[str, Setting], image: str, node: str) -> None:
+def _read_settings(facts: Facts, container: Field, settings: Mapping[str, Setting], image: str, pod: Field) -> None:
+    node = pod.get("nodeName").text
+    server = settings.get("kubernetes_addr") or settings.get("KUBERNETES_SERVICE_HOST")
     enabled = {name for name, setting in settings.items() if setting.text.lower() not in OFF}
     for name, setting in settings.items():
         if name != name.lower() and name.lower() in VARIABLES.values():
             facts.assumptions.append(f"{name} at {setting.source} has no effect, since kube-vip reads only {name.lower()}")
+    if "svc_enable" in enabled and enabled & {"vip_arp", "svc_election"}:  # pkg/manager/manager_arp.go
+        host = parse_host(server.text) if server else ""
+        is_selected = re.search("control-plane|master", pod.get("nodeSelector").text + pod.get("affinity").text)
+        is_on_control_plane = bool(is_selected) or "cp_enable" in enabled or host == LOCALHOST
+        facts.announcers.append(Announcer(container.source, _read_election(facts, settings, image), is_on_control_plane, node))
+        if server:
+            facts.client_addresses.append(ClientAddress(NAME, LOCALHOST if host == "kubernetes" else host, server.source))
     if not enabled & {"cp_enable", "config_file"}:
         facts.assumptions.append(f"kube-vip at {container.source} serves only Services, since cp_enable is not set")
         return
@@ -92,12 +114,9 @@ def _read_settings(facts: Facts, container: Field, settings: Mapping[str, Settin
     for name, effect in UNMODELLED.items():
         if name in enabled:
             facts.add_gap(name, f"{name} of kube-vip at {settings[name].source}, with which {effect}")
-    election = {
-        key: facts.read_number(name, settings.get(name), default, least=1)
-        for (key, name), default in zip(TIMERS.items(), _list_defaults(image), strict=True)
-    }
+    election = _read_election(facts, settings, image)
     through = Value("service", container.source)
-    if server := settings.get("kubernetes_addr") or settings.get("KUBERNETES_SERVICE_HOST"):
+    if server:
         through = Value("local", server.source)
         if parse_host(server.text) not in (LOCALHOST, "kubernetes"):
             facts.add_gap("kube-vip", f"the API server that kube-vip uses at {server.source}, which is taken as its own")
@@ -105,6 +124,13 @@ def _read_settings(facts: Facts, container: Field, settings: Mapping[str, Settin
     keys = {"kind": Value("lease", container.source), "election": election, "through": through}
     lease = settings["vip_leasename"].text if "vip_leasename" in settings else "plndr-cp-lock"
     facts.elected.append(Provider(container.source, keys, addresses, hosts=[node] if node else [], lease=lease))
+
+
+def _read_election(facts: Facts, settings: Mapping[str, Setting], image: str) -> Tree:
+    return {
+        key: facts.read_number(name, settings.get(name), default, least=1)
+        for (key, name), default in zip(TIMERS.items(), _list_defaults(image), strict=True)
+    }
 
 
 def _list_defaults(image: str) -> list[Value]:
