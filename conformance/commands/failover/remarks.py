@@ -38,7 +38,9 @@ def list_scope(rows: Rows, *, has_passed: bool) -> Iterator[str]:
     if has_passed:
         if not first.limits:
             yield "any duration passes, as you have set no limit (the key `require`)"
-        if first.main_assumption:
+        if any(row.latency for row in rows):
+            yield "assumes that your latency is the longest; if it is not, write it as in `mean 200ms` or `p99 200ms`"
+        elif first.main_assumption:
             yield f"assumes that {first.main_assumption}"
     if omitted := _list_omitted(rows):
         yield f"does not model {name_first(omitted, 1)}"

@@ -47,6 +47,7 @@ class Slowness:
         self._plane = plane = add_machines(plane, list_steps(schedule))
         self.faults = [fault for fault in schedule if fault.manner.is_slow]
         self.is_alone = len(self.faults) == len(schedule)
+        self._statistic = next((fault.statistic for fault in self.faults if fault.statistic), "")
         self._members = plane.list_processes(ETCD)
         self._hosts = {host for fault in self.faults for host in fault.hosts}
         self._disks = [fault for fault in self.faults if fault.manner.slows_disk]
@@ -128,6 +129,8 @@ class Slowness:
     @property
     def doubt(self) -> str:
         """Why there are no bounds, if so."""
+        if self._statistic:
+            return self._describe_spikes()
         if self._is_recurring:
             return self.cause
         is_coordinated = any(process.timers.is_coordinated for name in ELECTED for process in self._plane.list_running(name))
@@ -138,6 +141,16 @@ class Slowness:
     @property
     def _is_recurring(self) -> bool:
         return bool(self._obstacle) and any(fault.end == inf for fault in self.faults)
+
+    def _describe_spikes(self) -> str:
+        sentence = f"the {self._statistic} hides the longest latency"
+        if len(self._members) == 1:
+            return sentence
+        return f"{sentence}, and {format_seconds(self._spike_s)} just once may cost etcd its leader"
+
+    @property
+    def _spike_s(self) -> float:
+        return min(self._elections) - self._heartbeats_s
 
     def _list_dropped(self) -> list[str]:
         endpoints = (self._plane.endpoint, *self._plane.node_endpoints)
@@ -160,6 +173,8 @@ class Slowness:
 
     def summarize(self) -> LatencyEffects:
         """Say whether etcd keeps its leader, and whether Leases are renewed in time."""
+        if self._statistic and not self.is_stall:
+            return LatencyEffects(round(self.request_s, 3), None, None, [self._describe_spikes()])
         keeps_leader, of_etcd = self._explain_leader()
         renews_leases, of_leases = self._explain_leases()
         return LatencyEffects(
@@ -170,8 +185,7 @@ class Slowness:
         if self._keeps_leader:
             kept = "etcd keeps its leader" if self.is_alone else "the latency does not cost etcd its leader"
             if len(self._members) > 1:
-                spike_s = min(self._elections) - self._heartbeats_s
-                kept += f", unless a single sync or round trip takes {format_seconds(spike_s)}"
+                kept += f", unless a single sync or round trip takes {format_seconds(self._spike_s)}"
             return True, kept
         reason = f"heartbeats pause for up to {format_seconds(self._silence_s)}"
         reason += f", and its --election-timeout is {format_seconds(min(self._elections))}"

@@ -43,6 +43,7 @@ class Kind(NamedTuple):
     name: str
     seconds: float = STALL_S
     is_requested: bool = True
+    statistic: str = ""
 
 
 class Maintenance(NamedTuple):
@@ -118,7 +119,8 @@ def read_kind(text: str, keys: Keys) -> Kind:
     if name not in KINDS:
         raise reject_key(keys, explain_unknown_value(name, KINDS))
     if name in SLOW:
-        return Kind(name, read_latency(length, keys))
+        seconds, statistic = read_latency(length, keys)
+        return Kind(name, seconds, statistic=statistic)
     if length and name not in ("disk-stall", "returning-member"):
         raise reject_key(keys, f"expected {name} without a time: a step in `stories` can end a failure, with `for`")
     return Kind(name, read_seconds(length, keys)) if length else Kind(name)
@@ -278,8 +280,9 @@ def _fail_zone(plane: Plane, kind: Kind, zone: str) -> Iterator[tuple[str, Fault
 
 
 def _slow_down(kind: Kind, hosts: Sequence[str], owner: str) -> tuple[str, Schedule]:
-    faults = [Fault(VERBS[kind.name], (host,), ETCD, latency=kind.seconds) for host in hosts]
-    return f"{VERBS[kind.name].value} of {owner} ({format_latency(kind.seconds)})", tuple(faults)
+    faults = [Fault(VERBS[kind.name], (host,), ETCD, latency=kind.seconds, statistic=kind.statistic) for host in hosts]
+    latency = f"{kind.statistic} {format_latency(kind.seconds)}".lstrip()
+    return f"{VERBS[kind.name].value} of {owner} ({latency})", tuple(faults)
 
 
 def _fail_host(plane: Plane, kind: Kind, host: Host) -> Iterator[tuple[str, Schedule]]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator, Sequence
 from itertools import product
 from math import inf, prod
@@ -22,6 +23,7 @@ VARIANTS_MAX = 1000
 PAST_S = -1e8
 """A process that is down already counts as lost at this time, so that only the lasting effects remain."""
 LATENCY_MAX_S = 60.0
+STATISTIC = re.compile(r"(mean|average|median|p\d\d(?:\.\d+)?) +(.*)")
 
 
 class Fault(NamedTuple):
@@ -36,6 +38,8 @@ class Fault(NamedTuple):
     latency: float = 0.0
     is_ordered: bool = False
     """Whether it belongs to a procedure, and so waits for the steps of that before it."""
+    statistic: str = ""
+    """What the latency is, such as `mean` or `p99`, unless it is the longest."""
     share: float = 1.0
     """The share of requests that it fails, if its manner fails any."""
     passes_checks: bool = False
@@ -126,10 +130,11 @@ def read_faults(plane: Plane, step: GivenStep, verb: str, voters: Collection[str
     if step.length is not None:
         length = read_seconds(step.length, (*keys, "for"))
     latency = 0.0
+    statistic = ""
     if VERBS[verb].is_slow:
         if step.latency is None:
             raise reject_key(keys, f"expected the key `latency` with {verb}, as in `latency: 200ms`")
-        latency = read_latency(step.latency, (*keys, "latency"))
+        latency, statistic = read_latency(step.latency, (*keys, "latency"))
     if step.partition:
         side = dict.fromkeys(host for place in step.partition for host in _find_hosts(plane, place, (*keys, verb)))
         if not (unreachable := find_losing_side(plane, side, voters)):
@@ -145,7 +150,7 @@ def read_faults(plane: Plane, step: GivenStep, verb: str, voters: Collection[str
             if component not in (None, ETCD) or (hosts and set(hosts).isdisjoint(plane.list_hosts(ETCD))):
                 raise reject_key((*keys, verb), f"expected a member of etcd, got {target!r}")
             component = ETCD
-        yield Fault(VERBS[verb], hosts, component, end=length, latency=latency)
+        yield Fault(VERBS[verb], hosts, component, end=length, latency=latency, statistic=statistic)
 
 
 def _read_impairment(plane: Plane, step: GivenStep, verb: str, target: str, keys: Keys) -> list[Fault]:
@@ -172,12 +177,15 @@ def repeat_faults(faults: Sequence[Fault], step: GivenStep, keys: Keys) -> list[
     return [fault.delay(turn * every) for turn in range(1, step.times) for fault in faults]
 
 
-def read_latency(given: Duration, keys: Keys) -> float:
-    """Return the seconds of a slow disk or link. Raises InvalidKey."""
+def read_latency(given: Duration, keys: Keys) -> tuple[float, str]:
+    """Return the seconds of a slow disk or link, and the statistic that they are, if any. Raises InvalidKey."""
+    statistic = ""
+    if found := STATISTIC.fullmatch(str(given).strip()):
+        statistic, given = found.groups()
     seconds = read_seconds(given or 0.0, keys)
     if not 0.001 <= seconds <= LATENCY_MAX_S:
         raise reject_key(keys, f"expected a latency from 1ms to {LATENCY_MAX_S:g}s, such as 200ms")
-    return seconds
+    return seconds, statistic
 
 
 def read_target(plane: Plane, target: str, keys: Keys) -> tuple[tuple[str, ...], str | None]:
