@@ -29,6 +29,8 @@ STATEMENT = re.compile(
 INLINE = re.compile(r"^([ \t]*[^\s{][^{\n]{0,200})\{%-? *(if)\b.{0,500}endif *-?%\}", re.MULTILINE)
 """A condition within a line chooses a value, as a variable does."""
 COMMENT = re.compile(r"\{#.{0,2000}?#\}", re.DOTALL)
+COLOUR = re.compile(r"\x1b(?:\[[0-9;:?]{0,40}[A-Za-z]|\(B)")
+"""What a terminal, a pager or `grep --color` leaves in a saved file."""
 LOOP = re.compile(r"\b(for|range|each)\b")
 
 
@@ -39,7 +41,7 @@ def has_variable(text: str) -> bool:
 
 @dataclass(frozen=True)
 class Text:
-    """The content of a file, or of a field that holds one. Any line end becomes LF."""
+    """The content of a file, or of a field that holds one. Any line end becomes LF, and colour codes are dropped."""
 
     file: str
     content: str
@@ -48,7 +50,7 @@ class Text:
     """Whether its line breaks are escapes, so that all of it counts as written on its first line."""
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "content", re.sub(r"\r\n?", "\n", self.content))
+        object.__setattr__(self, "content", re.sub(r"\r\n?", "\n", COLOUR.sub("", self.content)))
 
     @cached_property
     def lines(self) -> list[str]:
