@@ -277,8 +277,12 @@ def _list_replicas(plane: Plane, name: str, given: GivenOperator) -> list[Proces
 
 
 def spread_over_zones(plane: Plane) -> list[str]:
-    """Return the working nodes that take pods, one of each zone in turn."""
+    """Return the working nodes that take pods, one of each zone in turn. Zones with more to lose come first."""
+
+    def rank_zone(hosts: Sequence[Host]) -> tuple[list[int], str]:
+        return [-sum(plane.get(host.name, name) is not None for host in hosts) for name in COMPONENTS], hosts[0].zone
+
     nodes = {kubelet.host for kubelet in plane.list_running(KUBELET)}
     nodes = nodes & plane.workers or nodes
-    zones = [[host.name for host in hosts if host.name in nodes] for hosts in plane.zones.values()]
+    zones = [[host.name for host in hosts if host.name in nodes] for hosts in sorted(plane.zones.values(), key=rank_zone)]
     return [name for turn in zip_longest(*zones) for name in turn if name]
