@@ -5,19 +5,22 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import cached_property
-from typing import cast
+from typing import NamedTuple, cast
 
 import numpy as np
+from msgspec.structs import replace
 
 from kubeproof.conformance.explore import plain
 from kubeproof.conformance.explore.graph import Way
-from kubeproof.conformance.explore.system import Action, Event, Property
+from kubeproof.conformance.explore.system import Action, Event, Model, Property
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.configuration import convert
-from kubeproof.conformance.run.details.exploration import HazardAnswer
+from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.election import takeover
+from kubeproof.conformance.systems.election.failover_time import compute_shortest_pause
 from kubeproof.conformance.systems.kubernetes.harm.answering import answer_path
 from kubeproof.conformance.systems.kubernetes.harm.extents import measure_extent
 from kubeproof.conformance.systems.kubernetes.harm.merging import merge_answers
@@ -59,22 +62,22 @@ class Answers:
         of_paths = [answer_path(hazard, path, self._cluster.settings, self._aftermath) for path in paths]
         answer = merge_answers([*of_paths, *of_states])
         answer.is_complete = bool(of_states) and self._search.is_complete
-        shown = []
+        shown = None
         for path, own in zip(paths, of_paths, strict=True):
             (cause,) = own.causes
             if any(cause is selected for selected in answer.causes):
-                way = self._make_way(path)
-                cause.key_steps = [step.gist for step in recorded.narrate_path(self._model, way) if step.gist]
-                if own.restates_fault == answer.restates_fault:
-                    shown.append(way)
-        return answer, next(iter(shown), shortest)
+                cause.key_steps = _list_key_steps(self._model, self._make_way(path))
+            is_needed = any(cause.faults == selected.faults for selected in answer.causes)
+            if shown is None and is_needed and own.restates_fault == answer.restates_fault:
+                shown = self._make_way(path)
+        return answer, shown or shortest
 
     def _survey(self, hazard: Property, harmed: Sequence[int], resting: Sequence[State]) -> HazardAnswer:
         """Return what all states of a hazard add to its paths. It may heal after the shortest ones, and stay after another."""
         answer = HazardAnswer([], restates_fault=True)
         answer.extent = measure_extent(hazard.id, self._cluster.settings, map(self._graph.get_state, harmed))
         if resting:
-            answer.recovery = self._aftermath.assess(hazard, resting[0], ())
+            answer.recovery = self._aftermath.assess(hazard, resting[0])
         return answer
 
     def _get_move(self, state: plain.GlobalState, action: Action) -> Move:
@@ -92,3 +95,35 @@ class Answers:
             way.append(next((action, after) for action, after in successors if self._get_move(state, action) == move))
             state = way[-1][1]
         return way
+
+
+class OperatorAnswers(NamedTuple):
+    """The answer for the Lease of an operator, whose few states are searched again with each fault alone."""
+
+    scenario: Scenario
+
+    def find(self, id_: str, shortest: Way) -> tuple[HazardAnswer, Way]:
+        """Return the answer for two leaders, and the path to show: that of a partition if there is one."""
+        options = self.scenario.options
+        timing = cast(takeover.Takeover, self.scenario.model().system).timing
+        kinds = str(options.get("fault", ",".join(takeover.FAULTS))).split(",")
+        seconds = float(compute_shortest_pause(timing))
+        reason = f"it must outlast the Lease of {float(timing.lease_duration):g} s, which may be a retry period old"
+        overlaps = {takeover.PAUSE: timing.renew_deadline, takeover.PARTITION: takeover.find_overlap(timing)}
+        answers = []
+        way = shortest
+        for kind, overlap in overlaps.items():
+            if kind not in kinds or overlap is None:
+                continue
+            model = replace(self.scenario, options=options | {"fault": kind}, forbid=[]).model()
+            search = WholeExploration(model, Limits())
+            search.run()
+            way = search.find_path_to_witness(id_)
+            cause = HazardCause([kind], _list_key_steps(model, way), seconds, reason)
+            recovery = HazardRecovery(True, float(overlap), "heals")
+            answers.append(HazardAnswer([cause], restates_fault=kind == takeover.PAUSE, recovery=recovery))
+        return merge_answers(answers), way
+
+
+def _list_key_steps(model: Model, way: Way) -> list[str]:
+    return [step.gist for step in recorded.narrate_path(model, way) if step.gist]

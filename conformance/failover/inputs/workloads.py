@@ -237,7 +237,7 @@ def _build_profile(cluster: Cluster, workload: Workload) -> Profile:
         workload.ref,
         replicas,
         nodes,
-        _find_toleration(workload.pods[0] if workload.pods else template),
+        find_toleration(workload.pods[0] if workload.pods else template),
         tolerates_fencing=bool(fields.find_tolerations(template, OUT_OF_SERVICE)),
         waits_for_kubelet=not is_replaced_on_dead_node(value["kind"], spec)
         or (needs_end and not is_removed_without_kubelet(spec)),
@@ -270,7 +270,8 @@ def _can_run(pod: Json, node: Json) -> bool:
     return fields.selects_node(pod, node) and all(fields.find_tolerations(pod, taint) for taint in taints)
 
 
-def _find_toleration(pod: Json) -> float | None:
+def find_toleration(pod: Json) -> float | None:
+    """Return for how long a pod stays on an unreachable node, if it says so itself."""
     tolerations = fields.find_tolerations(pod, EVICTING)
     if tolerations:
         return float(max(0, tolerations[0].get("tolerationSeconds", inf)))
@@ -309,7 +310,7 @@ def _make_evictable(value: Json, *, is_fenced: bool) -> Json:
     value = deepcopy(value)
     template = find_pod_template(value)
     assert template is not None
-    if _find_toleration(template) == inf:
+    if find_toleration(template) == inf:
         template["spec"]["tolerations"].insert(0, EVICTING | {"operator": "Exists", "tolerationSeconds": 0})
     if is_fenced:
         _omit_grace_period(template["spec"])

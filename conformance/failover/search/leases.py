@@ -26,14 +26,14 @@ REDUCTION = "an operator has one takeover, and at least one standby, as in its r
 
 
 def list_leases(plane: Plane | None) -> Iterator[Lease]:
-    """Yield the distinct timers of each component that has a standby. Without a control plane, they are the defaults."""
+    """Yield the distinct timers of each component. Without a control plane, they are the defaults."""
     for component, process in PROCESSES.items():
         timings = [Timing(release_on_cancel=component == SCHEDULER)]
         if plane:
             candidates = plane.list_running(component)
-            timings = [candidate.timers.election for candidate in candidates] if len(candidates) > 1 else []
+            timings = [candidate.timers.election for candidate in candidates]
         for timing in dict.fromkeys(timings):
-            overlap = takeover.find_overlap(timing)
+            overlap = takeover.find_overlap(timing) if plane is None or len(timings) > 1 else None
             seconds = float(timing.lease_duration), float(timing.renew_deadline), float(timing.retry_period)
             yield Lease(process, *seconds, None if overlap is None else float(overlap))
 

@@ -17,6 +17,7 @@ from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import OUTSIDE_FAILOVER
+from kubeproof.conformance.systems.kubernetes.harm.merging import merge_answers
 from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME
 
 ASSUMED = (
@@ -127,12 +128,21 @@ def _list_reductions(done: Sequence[SearchResult]) -> Iterable[str]:
 
 
 def merge_hazards(hazards: Iterable[ExploredHazard]) -> list[ExploredHazard]:
-    """Return each hazard once, with the steps of the first search that has reached it."""
-    merged: dict[str, ExploredHazard] = {}
+    """Return each hazard once, with the answers of all searches, and the steps of the first that needs the fewest faults."""
+    by_id: dict[str, list[ExploredHazard]] = {}
     for hazard in hazards:
-        if hazard.id not in merged or merged[hazard.id].steps is None:
-            merged[hazard.id] = hazard
-    return [*merged.values()]
+        by_id.setdefault(hazard.id, []).append(hazard)
+    return [*map(_merge_records, by_id.values())]
+
+
+def _merge_records(records: Sequence[ExploredHazard]) -> ExploredHazard:
+    reached = [record for record in records if record.steps is not None]
+    findings = [record for record in reached if not (record.answer and record.answer.restates_fault)] or reached
+    if not findings:
+        return records[-1]
+    shown = min(findings, key=lambda record: len(record.answer.causes[0].faults) if record.answer else 0)
+    answers = [record.answer for record in findings if record.answer]
+    return msgspec.structs.replace(shown, answer=merge_answers(answers) if answers else UNSET)
 
 
 def _merge_bounds(all_details: Sequence[ExplorationDetails]) -> dict[str, SearchBound]:

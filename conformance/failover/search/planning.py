@@ -6,11 +6,13 @@ import json
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
+from math import isfinite
 
 import msgspec
 from msgspec.structs import replace
 
 from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.workloads import find_toleration
 from kubeproof.conformance.failover.search import elections, leases
 from kubeproof.conformance.failover.search import invariants as of_invariants
 from kubeproof.conformance.failover.search.control_plane import PlaneModel, reduce_plane, translate_plane
@@ -32,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import 
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import UserWorkload, omit_names
+from kubeproof.conformance.systems.kubernetes.shrinking.owners import UserWorkload, get_job_spec, omit_names
 
 REPLICAS_MAX = 5
 """A search grows up to this size, unless the user sets one."""
@@ -240,4 +242,7 @@ class _Planner:
         size = scenario.size | {"replicas": replicas}
         if owner.ref.kind in ("CronJob", "DaemonSet"):
             size["scalings"] = 0
+        toleration = find_toleration(get_job_spec(owner.value)["template"])
+        if toleration is not None and isfinite(toleration):
+            scenario = replace(scenario, plane=scenario.plane | {"toleration": toleration})
         return replace(scenario, size=size, given=msgspec.to_builtins(given), invariants=of_invariants.write_table(invariants))

@@ -133,7 +133,8 @@ def _keep_hazards(reported: SearchResult, other: SearchResult) -> SearchResult:
     """Return a result with the further hazards of another size. The other Runs of that size are deleted, with their folders."""
     own = reported.details.observable or []
     merged = merge_hazards([*own, *other.hazards]) if own else []
-    _delete_runs(hazard for hazard in other.hazards if hazard not in merged)
+    kept = {hazard.run for hazard in merged}
+    _delete_runs(hazard for hazard in (*reported.hazards, *other.hazards) if hazard.run not in kept)
     details = reported.details | ExplorationDetails(observable=merged or UNSET)
     return reported._replace(result=replace(reported.result, details=details))
 

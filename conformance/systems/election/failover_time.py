@@ -114,6 +114,11 @@ def compute_takeover_time(options: Timing) -> Span:
     return Span(max(lease, retry) - unobserved, sleep + (lease + sleep if lease > retry else sleep))
 
 
+def compute_shortest_pause(options: Timing) -> Fraction:
+    """Return the least time from a leader's last action to its successor's first. Its Lease may be a retry period old."""
+    return max(ZERO, compute_takeover_time(options).first - options.retry_period)
+
+
 def compute_step_down_time(options: Timing) -> Span:
     """Return the time from the last renewal until a leader that cannot reach the API server stops its work."""
     steps_down = options.retry_period + options.renew_deadline

@@ -65,7 +65,7 @@ class Takeover:
 
     def __init__(self, name: str, timing: Timing, kinds: Sequence[str]) -> None:
         self._name = name
-        self._timing = timing
+        self.timing = timing
         self._kinds = kinds
 
     def initial(self) -> tuple[State]:
@@ -85,7 +85,7 @@ class Takeover:
 
     def generate_moves(self, state: State) -> Iterator[tuple[str, State]]:
         """Yield the name of each move, with the state after it."""
-        timing = self._timing
+        timing = self.timing
         if state.phase == "leading":
             yield from self._generate_faults(state.now)
             if state.now + timing.retry_period < 1:  # The times in a record have whole seconds.
@@ -110,7 +110,7 @@ class Takeover:
         if PAUSE in self._kinds:
             yield PAUSE, State("paused", now)
         if PARTITION in self._kinds:
-            yield PARTITION, State("sleeping", now, now + self._timing.retry_period)
+            yield PARTITION, State("sleeping", now, now + self.timing.retry_period)
 
     def narrate(self, path: Sequence[tuple[tuple[Local, ...], Action]]) -> list[Narrated]:
         """Describe each step of a path."""

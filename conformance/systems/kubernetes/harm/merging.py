@@ -7,8 +7,6 @@ from math import inf
 
 from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
 
-RESTATED = {"two_leaders": ["pause"], "outage": ["restore"]}
-"""These faults are defined by these hazards: a pause lasts until a successor leads, and a restore starts with an outage."""
 FAULTS_BY_RARITY = ("apiserver", "etcd-leader", "crash", "machine", "node", "pause", "partition", "restore")
 
 

@@ -76,12 +76,11 @@ class Aftermath(NamedTuple):
     workload: Workload
     plane: GivenPlane
 
-    def assess(self, hazard: Property, state: State, paused: Iterable[str]) -> HazardRecovery:
-        """Return what becomes of a hazard in a state. `paused` has the kinds of process whose former leaders still run."""
+    def assess(self, hazard: Property, state: State, overlap_s: float = 0) -> HazardRecovery:
+        """Return what becomes of a hazard in a state. For `overlap_s`, a former leader can do the harm again."""
         recovery = self._find_end(hazard, state)
         if recovery.seconds is not None:
-            # Until its renewal has failed, a former leader can do the harm again.
-            recovery.seconds += max((self.plane.find_lease(process).renew_deadline for process in paused), default=0)
+            recovery.seconds += overlap_s
         if hazard.id == "remaining_dependent":
             recovery.theorem = "ownership.collection_recovers"
         elif hazard.id in _ABOUT_PODS:
@@ -106,8 +105,10 @@ class Aftermath(NamedTuple):
         running = [len(list_running_containers(each.items)) for each in states[: needed + 1]]
         if running != sorted(running):
             return HazardRecovery(True, outcome="heals after a pod's grace period")
-        starts_pods = running[-1] > running[0]
-        return HazardRecovery(True, SYNCS_S + self.plane.pod_start if starts_pods else SYNCS_S, "heals")
+        seconds = SYNCS_S if needed else 0.0
+        if running[-1] > running[0]:
+            seconds += self.plane.pod_start
+        return HazardRecovery(True, seconds, "heals")
 
     def _is_healed(self, hazard: Property, state: State) -> bool:
         return self.workload.has_converged(state.items) if hazard.id in OF_ONE_STEP else hazard.holds(state)

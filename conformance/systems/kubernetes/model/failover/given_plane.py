@@ -11,7 +11,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
 
-from kubeproof.conformance.systems.election.failover_time import Timing, compute_survivable_outage, compute_takeover_time
+from kubeproof.conformance.systems.election.failover_time import Timing, compute_shortest_pause, compute_survivable_outage
 
 LostNodes = Literal["return", "stay", "are fenced"]
 
@@ -42,9 +42,8 @@ class Lease(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True)
 
     @property
     def takeover(self) -> float:
-        """The least time from a leader's last action to its successor's first. Its Lease may be a retry period old."""
-        timing = self._make_timing()
-        return float(max(0, compute_takeover_time(timing).first - timing.retry_period))
+        """The least time from a leader's last action to its successor's first."""
+        return float(compute_shortest_pause(self._make_timing()))
 
     @property
     def survivable(self) -> float:
