@@ -7,15 +7,17 @@ from math import inf
 
 from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
 
+CauseRank = tuple[int, bool, float, list[int]]
+AnswerRank = tuple[bool, bool, CauseRank]
 FAULTS_BY_RARITY = ("apiserver", "etcd-leader", "crash", "machine", "node", "pause", "partition", "restore")
 
 
-def rank_cause(cause: HazardCause) -> tuple[int, bool, float, list[int]]:
+def rank_cause(cause: HazardCause) -> CauseRank:
     """Return a key by which the cause that needs least comes first. A restore needs a disaster."""
     return len(cause.faults), "restore" in cause.faults, cause.seconds or 0, [*map(FAULTS_BY_RARITY.index, cause.faults)]
 
 
-def rank_answer(answer: HazardAnswer) -> tuple[bool, bool, tuple[int, bool, float, list[int]]]:
+def rank_answer(answer: HazardAnswer) -> AnswerRank:
     """Return a key by which the hazards that last and need little come first, and those that need a restore last."""
     least = answer.causes[0]
     return "restore" in least.faults, bool(answer.recovery and answer.recovery.heals), rank_cause(least)
