@@ -83,6 +83,10 @@ class Problem(Struct, frozen=True, omit_defaults=True):
     """Whether an earlier problem stands for it, so that the terminal prints it only with `-v`."""
     kind: str = ""
     """The kind of the result that has it."""
+    when: tuple[str, ...] = ()
+    """The faults of which each is enough for it, and how long they must last."""
+    harm: tuple[str, ...] = ()
+    """How bad it gets, and whether it heals."""
 
 
 class Diagnosis(Struct, frozen=True, omit_defaults=True):

@@ -74,6 +74,8 @@ def format_problem(problem: Problem, *, is_verbose: bool = False) -> list[str]:
 def format_explanation(problem: Problem, *, is_verbose: bool = False) -> list[str]:
     """Return the part of a problem's block that follows its places."""
     lines = _label("  why:", [*problem.why, *_number_steps(problem, is_verbose=is_verbose)])
+    lines += _label("  when:", problem.when)
+    lines += _label("  harm:", problem.harm)
     for number, fix in enumerate(problem.fixes):
         if number == 0:
             lines += _label("  fix:", [state_fix(fix)])

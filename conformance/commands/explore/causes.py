@@ -1,4 +1,4 @@
-"""Tells the hazards that searches have reached by their causes, which are the faults on the shortest path to each."""
+"""Tells the hazards that searches have reached by their causes, each with its answer and the fixes that were tried."""
 
 from __future__ import annotations
 
@@ -7,12 +7,14 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.commands.explore.failover_claims import CAUSES, HARMS, OF_ELECTIONS
-from kubeproof.conformance.report.diagnosis import Note, Problem
+from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.exploration import ExploredHazard
+from kubeproof.conformance.run.details.exploration import ExploredHazard, HazardAnswer
+from kubeproof.conformance.systems.kubernetes.harm.merging import AnswerRank, rank_answer
+from kubeproof.conformance.systems.kubernetes.harm.wording import list_grounds, state_causes, state_harm
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 OUTAGE = "outage"
@@ -20,6 +22,9 @@ OF_FAULTS = ("two_leaders", OUTAGE)
 """These hazards only restate a pause or a restore."""
 STAGES = (*OF_FAULTS, "lost_write")
 """A fault does its further harm through these, so they share the block of such a harm."""
+LONGER_LEASE = "lengthen its Lease; `kubeproof failover --lease` says by how much"
+TRIALS = {"removed": "the hazard is gone", "remains": "the hazard remains", "unknown": "that search did not end"}
+OF_RESTORES = (OUTAGE, "lost_write", "duplicate_pod")
 
 
 class Reached(NamedTuple):
@@ -42,18 +47,27 @@ class Reached(NamedTuple):
 
 
 def describe_hazards(reached: Sequence[Reached]) -> Iterator[Problem]:
-    """Yield a problem for each cause."""
+    """Yield a problem for each cause. Those that last and need little come first."""
     groups: dict[str, list[Reached]] = {}
     for each in reached:
         groups.setdefault(_find_outcome(each, reached).hazard.id, []).append(each)
-    for group in groups.values():
+    for group in sorted(groups.values(), key=_rank_group):
         yield describe_cause(sorted(group, key=lambda each: each.hazard.id not in STAGES), Heading.HAZARD)
+
+
+def _rank_group(group: Sequence[Reached]) -> list[AnswerRank]:
+    """Hazards without an answer, such as an election that never ends, keep their order before the others."""
+    return sorted(rank_answer(each.hazard.answer) for each in group if each.hazard.answer)
 
 
 def _find_outcome(stage: Reached, reached: Sequence[Reached]) -> Reached:
     """Return the hazard in whose block one is told."""
     if stage.hazard.id not in STAGES or not (stage.faults and stage.has_words):
         return stage
+    if stage.hazard.answer:  # Other harms have further causes, and a block has one line for these.
+        if stage.hazard.id not in OF_RESTORES:
+            return stage
+        reached = [each for each in reached if each.hazard.id in OF_RESTORES]
     alike = [each for each in reached if each.faults == stage.faults and each.has_words]
     harms = [each for each in alike if each.hazard.id not in STAGES]
     return (harms or alike)[-1]
@@ -70,6 +84,7 @@ def describe_cause(group: Sequence[Reached], heading: Heading) -> Problem:
     fix = state_prevention(hazard.prevention)
     if main.has_words:
         sentence, fix = _word_harms(group)
+    tested = _list_tested_fixes(hazard)
     if hazard.summary and hazard.summary.conflict and hazard.summary.conflict not in key_steps:
         why.append(hazard.summary.conflict)
     return Problem(
@@ -80,9 +95,22 @@ def describe_cause(group: Sequence[Reached], heading: Heading) -> Problem:
         why=tuple(why),
         steps=merge_repeated_steps(key_steps or steps),
         all_steps=steps,
-        fixes=make_fixes(fix),
-        notes=tuple(_note_hazard(each.hazard, has_steps=each is not main) for each in reversed(group)),
+        when=_state_conditions(hazard.answer) if hazard.answer else (),
+        harm=tuple(state_harm(each.hazard.answer) for each in group if each.hazard.answer),
+        fixes=(*tested, *make_fixes(hazard.remains or "")) if tested else make_fixes(fix),
+        notes=tuple(note_hazard(each.hazard, has_steps=each is not main) for each in reversed(group)),
     )
+
+
+def _state_conditions(answer: HazardAnswer) -> tuple[str, ...]:
+    """Return the line on the causes, unless the first line of the block has all of it."""
+    first, *others = answer.causes
+    return (state_causes(answer.causes),) if others or first.seconds else ()
+
+
+def _list_tested_fixes(hazard: ExploredHazard) -> list[Fix]:
+    changes = dict.fromkeys(fix.change for fix in hazard.fixes or () if fix.outcome == "removed")
+    return [Fix(change, is_tested=True) for change in changes]
 
 
 def state_prevention(prevention: str | None) -> str:
@@ -96,9 +124,11 @@ def _word_harms(group: Sequence[Reached]) -> tuple[str, str]:
     hazards = {each.hazard.id: each.hazard for each in group}
     if OUTAGE in hazards and "restore" not in (faults or ()):  # The size of the cluster is the cause of all that follows.
         return f"{_name_cause(faults)} can {HARMS[OUTAGE].effect}", f"run {hazards[OUTAGE].prevention}"
+    if [*hazards] == ["two_leaders"] and faults == ["partition"]:
+        return f"{_name_cause(faults)} can {HARMS['two_leaders'].effect}", LONGER_LEASE
     told = [id_ for id_ in hazards if id_ not in OF_FAULTS] or [*hazards]
     effects = join_with_and(HARMS[id_].effect for id_ in told)
-    fixes = [HARMS[id_].fix or state_prevention(hazards[id_].prevention) for id_ in told]
+    fixes = [hazards[id_].remains or HARMS[id_].fix or state_prevention(hazards[id_].prevention) for id_ in told]
     return f"{_name_cause(faults)} can {effects}", "; ".join(fixes)
 
 
@@ -110,8 +140,18 @@ def _name_cause(faults: Sequence[str] | None) -> str:
     return join_with_and(CAUSES[kind] + (f" ({count} times)" if count > 1 else "") for kind, count in Counter(faults).items())
 
 
-def _note_hazard(hazard: ExploredHazard, *, has_steps: bool) -> Note:
+def note_hazard(hazard: ExploredHazard, *, has_steps: bool) -> Note:
+    """Return what `-v` adds about a hazard."""
     lines = [f"{hazard.id}: {hazard.sentence.removesuffix('.')}", state_prevention(hazard.prevention)]
     if has_steps:
         lines += hazard.steps or ()
-    return Note("details", tuple(filter(None, lines)), code=(hazard.replay,) if hazard.replay else ())
+    if hazard.answer:
+        lines += list_grounds(hazard.answer)
+    code = []
+    for fix in hazard.fixes or ():
+        lines.append("; ".join(filter(None, (f"tried for {fix.workload}: {fix.change}", TRIALS[fix.outcome], fix.caveat))))
+        if fix.outcome == "removed":
+            code += fix.patch
+    if hazard.replay:
+        code.append(hazard.replay)
+    return Note("details", tuple(filter(None, lines)), code=tuple(code))

@@ -17,6 +17,11 @@ def list_reachable_hazards(result: Result) -> list[ExploredHazard]:
     return [hazard for hazard in _get_all_hazards(result) if hazard.steps is not None]
 
 
+def list_findings(result: Result) -> list[ExploredHazard]:
+    """Return the reachable hazards that say more than that their fault has happened."""
+    return [hazard for hazard in list_reachable_hazards(result) if not (hazard.answer and hazard.answer.restates_fault)]
+
+
 def list_forbidden_hazards(result: Result) -> list[str]:
     """Return the violated properties if each is a hazard that the user has forbidden, and otherwise none."""
     if not (isinstance(result.details, ExplorationDetails) and result.details.prevention):
@@ -31,10 +36,10 @@ def list_forbidden_hazards(result: Result) -> list[str]:
 
 
 def locate_hazards(result: Result) -> list[Reached]:
-    """Return the reachable hazards with their places."""
+    """Return the hazards that are findings, with their places."""
     details = result.get_details(ExplorationDetails)
     reached = []
-    for hazard in list_reachable_hazards(result):
+    for hazard in list_findings(result):
         searches = [search for search in details.searches or () if hazard.id in search.hazards]
         workloads = details.workload or " and ".join(dict.fromkeys(search.workload for search in searches))
         what = ", ".join(filter(None, (workloads, "for `kubeproof replay`")))

@@ -52,6 +52,7 @@ def make_jobs(options: ExploreOptions, execution: Execution) -> list[Job]:
         keeps_own_steps=options.keep_steps,
         forbids=tuple(options.forbid),
         keeps_result=True,
+        explains=True,
         suggests=not options.no_suggestions,
     )
     check = partial(_take_walks, options, execution.tell) if options.walks else partial(_search, options, how)

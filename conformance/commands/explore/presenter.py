@@ -13,7 +13,7 @@ from msgspec import UNSET, structs
 
 from kubeproof.conformance.commands.explore import coverage, violations
 from kubeproof.conformance.commands.explore.advice import AFTER_LIMIT, AFTER_MISS
-from kubeproof.conformance.commands.explore.causes import describe_hazards
+from kubeproof.conformance.commands.explore.causes import describe_hazards, note_hazard
 from kubeproof.conformance.commands.explore.failover_bounds import (
     advise_on_limit,
     format_bounds,
@@ -25,6 +25,7 @@ from kubeproof.conformance.commands.explore.failover_bounds import (
 from kubeproof.conformance.commands.explore.failover_claims import state_guarantees
 from kubeproof.conformance.commands.explore.hazards import (
     is_built_in,
+    list_findings,
     list_forbidden_hazards,
     list_reachable_hazards,
     locate_hazards,
@@ -46,6 +47,7 @@ from kubeproof.conformance.run.details.exploration import (
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.harm.wording import state_causes
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 if TYPE_CHECKING:
@@ -73,6 +75,10 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
     @property
     def hazards(self) -> Sequence[ExploredHazard]:
         return list_reachable_hazards(self.result)
+
+    @property
+    def hazard_ids(self) -> Sequence[str]:
+        return [hazard.id for hazard in list_findings(self.result)]
 
     @property
     def has_only_forbidden_hazards(self) -> bool:
@@ -142,6 +148,8 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         details = self.details
         yield from super().list_scope()
         yield from state_scope(details)
+        if not self.hazard_ids and not details.counterexample:
+            yield from self._state_restated()
         if details.observable and not details.complete:
             yield "the search has stopped early, and may have more hazards"
         if self.result.verdict is Verdict.VIOLATED and details.as_expected is False and is_built_in(details):
@@ -149,7 +157,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         if not details.counterexample:
             if bounds := summarize_bounds(list_settings(details), has_sizes=not details.searches):
                 yield bounds
-            if details.observable and not self.hazards:  # Other faults may well reach them.
+            if details.observable and not self.hazard_ids:  # Other faults may well reach them.
                 yield from format_untried(details)
             yield from format_sizes(details)
             return
@@ -157,6 +165,11 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
             yield "the violation is shown within the bounds; a step beyond them might still lead to the goal"
         if details.scenario and details.scenario.description:
             yield details.scenario.description.removesuffix(".")
+
+    def _state_restated(self) -> Iterator[str]:
+        for hazard in self.hazards:
+            if hazard.answer and hazard.answer.restates_fault:
+                yield f"{hazard.id} is part of the fault: {state_causes(hazard.answer.causes)}"
 
     def _name_expectation(self) -> str:
         expected = self.details.expected
@@ -166,6 +179,8 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
 
     def list_notes(self) -> Iterator[Note]:
         details = self.details
+        yield Note("details", tuple(self._state_restated()))
+        yield from (note_hazard(hazard, has_steps=True) for hazard in self.hazards if hazard.id not in self.hazard_ids)
         yield from note_searches(details)
         if details.scenario and details.scenario.description and not details.counterexample:
             yield Note("scenario", (details.scenario.description.removesuffix("."),))
@@ -188,7 +203,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         """Yield each reachable hazard with its picture and its steps."""
         from kubeproof.conformance.report.pictures import Picture, cite_steps, draw_run
 
-        for hazard in self.hazards:
+        for hazard in list_findings(self.result):
             steps = cite_steps(hazard.steps or ())
             picture = draw_run(hazard.run, steps, is_fresh=True) if hazard.run else Picture()
             yield hazard, picture, steps

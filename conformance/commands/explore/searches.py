@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.conformance.commands.explore.failover_bounds import read_settings
 from kubeproof.conformance.report.diagnosis import Note, make_table
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, WorkloadSearch
 from kubeproof.conformance.run.verdict import Verdict
 
+Group = list[WorkloadSearch]
+"""The searches of one activity of a workload, which differ in their faults."""
 NOTES_MAX = 3
 FEWER_REPLICAS = "the search has fewer replicas than your manifests, and misses what needs more; --set replicas=N changes that"
 
@@ -15,15 +18,22 @@ FEWER_REPLICAS = "the search has fewer replicas than your manifests, and misses 
 def state_scope(details: ExplorationDetails) -> Iterator[str]:
     """Yield which workloads were searched, and the most important ways in which the searches differ from the files."""
     by_workload: dict[str, list[str]] = {}
-    for search in details.searches or ():
-        by_workload.setdefault(search.workload, []).append(_name_activity(search))
+    for group in _group_searches(details):
+        by_workload.setdefault(group[0].workload, []).append(_name_activity(group))
     searched = [f"{workload}: {', '.join(activities)}" for workload, activities in by_workload.items()]
     yield from _keep_first(searched, "workload")
     yield from _keep_first([f"not modelled: {text}" for text in details.not_modelled or ()], "omission")
 
 
-def _name_activity(search: WorkloadSearch) -> str:
-    return f"{search.activity or 'a built-in example'} (replicas: {_format_size(search.replicas, search.real_replicas)})"
+def _group_searches(details: ExplorationDetails) -> list[Group]:
+    groups: dict[tuple[str, str], Group] = {}
+    for search in details.searches or ():
+        groups.setdefault((search.workload, search.activity), []).append(search)
+    return [*groups.values()]
+
+
+def _name_activity(group: Group) -> str:
+    return f"{group[0].activity or 'a built-in example'} (replicas: {_format_replicas(group)})"
 
 
 def _keep_first(lines: list[str], noun: str) -> list[str]:
@@ -33,7 +43,7 @@ def _keep_first(lines: list[str], noun: str) -> list[str]:
 
 
 def note_searches(details: ExplorationDetails) -> Iterator[Note]:
-    """Yield a table with a row for each search, and all that they lack. A scenario without files has none."""
+    """Yield a table with a row for each activity, and all that they lack. A scenario without files has none."""
     if not details.control_plane:
         return
     searches = details.searches or ()
@@ -42,13 +52,32 @@ def note_searches(details: ExplorationDetails) -> Iterator[Note]:
         lines.append(FEWER_REPLICAS)
     lines += [f"simplified: {text}" for text in details.reductions or ()]
     lines += [f"not modelled: {text}" for text in details.not_modelled or ()]
-    table = make_table([("workload", "during", "replicas used", "nodes used", "result"), *map(_format_row, searches)])
+    table = make_table(
+        [("workload", "during", "replicas used", "nodes used", "result"), *map(_format_row, _group_searches(details))]
+    )
     yield Note("searches", tuple(lines), table if searches else None)
 
 
-def _format_row(search: WorkloadSearch) -> tuple[str, ...]:
-    sizes = _format_size(search.replicas, search.real_replicas), _format_size(search.nodes, search.real_nodes)
-    return search.workload, search.activity or "a built-in example", *sizes, "; ".join(_list_outcomes(search))
+def _format_row(group: Group) -> tuple[str, ...]:
+    first = group[0]
+    nodes = _format_size(max(search.nodes for search in group), first.real_nodes)
+    return (
+        first.workload,
+        first.activity or "a built-in example",
+        _format_replicas(group),
+        nodes,
+        "; ".join(_list_outcomes(group)),
+    )
+
+
+def _format_replicas(group: Group) -> str:
+    """Return the largest size, and the faults that were searched at a smaller one."""
+    faults: dict[int, list[str]] = {}
+    for search in group:
+        faults.setdefault(search.replicas, []).append(read_settings(search.settings).get("fault", ""))
+    largest, *smaller = sorted(faults, reverse=True)
+    exceptions = [f"{size} for {','.join(faults[size])}" for size in smaller]
+    return "; ".join([_format_size(largest, group[0].real_replicas), *exceptions])
 
 
 def _format_size(size: int, real: int | None) -> str:
@@ -57,14 +86,16 @@ def _format_size(size: int, real: int | None) -> str:
     return f"{size} of {real}" if size < real else f"{size}, not {real}"
 
 
-def _list_outcomes(search: WorkloadSearch) -> Iterator[str]:
-    if search.property:
-        from kubeproof.conformance.failover.search.result import ALL_HAZARDS
+def _list_outcomes(group: Group) -> list[str]:
+    outcomes = [*dict.fromkeys(_name_failure(search) for search in group if search.verdict is not Verdict.HOLDS)]
+    if hazards := dict.fromkeys(hazard for search in group for hazard in search.hazards):
+        outcomes.append(f"hazards: {', '.join(hazards)}")
+    return outcomes or ["nothing found in this search"]
 
-        yield f"forbidden hazard: {search.property}" if search.property in ALL_HAZARDS else f"violates {search.property}"
-    elif search.verdict is not Verdict.HOLDS:
-        yield search.verdict.value
-    elif not search.hazards:
-        yield "nothing found in this search"
-    if search.hazards:
-        yield f"hazards: {', '.join(search.hazards)}"
+
+def _name_failure(search: WorkloadSearch) -> str:
+    from kubeproof.conformance.failover.search.result import ALL_HAZARDS
+
+    if not search.property:
+        return search.verdict.value
+    return f"forbidden hazard: {search.property}" if search.property in ALL_HAZARDS else f"violates {search.property}"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from msgspec import UNSET, structs
 
@@ -17,16 +17,17 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation, WorkloadSearch
 from kubeproof.conformance.run.properties import list_violated
 from kubeproof.conformance.run.verdict import Result, format_step_count
 from kubeproof.conformance.scenarios.findings import NOT_REFINED, NOT_WITNESSED
+from kubeproof.conformance.systems.kubernetes.harm.merging import merge_answers
 
 
 def describe_violations(result: Result) -> Iterator[Problem]:
     """Yield a problem for each violated property. With files, it has the steps of the first search that violates it."""
     details = result.get_details(ExplorationDetails)
-    found = [(search.violation, search.replay) for search in details.searches or () if search.violation]
+    found = _list_violations(details.searches or ())
     if details.violation and not found:
         found.append((details.violation, details.replay or None))
     if all(violation.property != result.property for violation, _ in found):
@@ -36,6 +37,18 @@ def describe_violations(result: Result) -> Iterator[Problem]:
         problem = _describe_violation(result, details, violation)
         yield structs.replace(problem, replay=replay or "", is_similar=violation.property in told)
         told.add(violation.property)
+
+
+def _list_violations(searches: Sequence[WorkloadSearch]) -> list[tuple[ExploredViolation, str | None]]:
+    """Return each violation of an activity once, with its replay, however many groups of faults lead to it."""
+    violations = [search.violation for search in searches if search.violation]
+    found: dict[tuple[str, str, str], tuple[ExploredViolation, str | None]] = {}
+    for search in searches:
+        if violation := search.violation:
+            answers = [other.answer for other in violations if other.property == violation.property and other.answer]
+            merged = structs.replace(violation, answer=merge_answers(answers) if answers else UNSET)
+            found.setdefault((search.workload, search.activity, violation.property), (merged, search.replay))
+    return [*found.values()]
 
 
 def _describe_violation(result: Result, details: ExplorationDetails, violation: ExploredViolation) -> Problem:
@@ -49,6 +62,9 @@ def _describe_violation(result: Result, details: ExplorationDetails, violation: 
             prevention=violation.prevention,
             summary=violation.summary,
             sentences=violation.sentences,
+            answer=violation.answer,
+            fixes=violation.fixes,
+            remains=violation.remains,
         )
         return describe_cause([Reached(hazard, places, is_built_in(details))], Heading.FAILING_HAZARD)
     claim = violation.sentence.removesuffix(".")
