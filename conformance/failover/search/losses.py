@@ -47,9 +47,10 @@ class Remains:
             return Stop(f"with {len(self._members)} of {members}, etcd loses its quorum", "enough members of etcd for a majority")
         if not self._serving:
             return Stop("no API server with a member of etcd is left", "a further API server, with another member of etcd")
-        for endpoint in (*plane.writers.values(), plane.node_endpoint):
-            if stop := self._find_dead_end(endpoint) or self._find_unchecked(endpoint):
-                return stop
+        addresses = {"users": plane.endpoint, "kubelets": plane.node_endpoint, "pods": plane.service}
+        for client, endpoint in (*addresses.items(), *plane.clients.items()):
+            if endpoint and (stop := self._find_dead_end(endpoint) or self._find_unchecked(endpoint)):
+                return stop if endpoint == plane.endpoint else stop._replace(effect=f"for {client}, {stop.effect}")
         for component in ELECTED:
             if not any(map(self._can_lead, self._list_alive(component))):
                 return Stop(f"no {component} that reaches the API is left", f"{component} with each API server")

@@ -60,6 +60,15 @@ class State(NamedTuple):
         return self.is_taken and self.phase != "exited"
 
 
+class Move(NamedTuple):
+    """A step. None has a budget or a bound, since each run has one fault and then ends."""
+
+    name: str
+    after: State
+    costs: None = None
+    beyond: None = None
+
+
 class Takeover:
     """A leader that has one of these faults, and a standby, as one component."""
 
@@ -74,43 +83,46 @@ class Takeover:
 
     def events(self, _component: int, state: State) -> list[Event]:
         """Return an event for each move."""
-        return [Event(name) for name, _ in self.generate_moves(state)]
+        return [Event(move.name) for move in self.list_moves(state)]
 
     def step(self, _component: int, state: State, event: Event) -> Step:
         """Take a move."""
-        return Step(dict(self.generate_moves(state))[event.name])
+        return next(Step(move.after) for move in self.list_moves(state) if move.name == event.name)
 
     def receive(self, _component: int, _state: State, _message: Message) -> None:
         """Accept no message, as there are none."""
 
-    def generate_moves(self, state: State) -> Iterator[tuple[str, State]]:
-        """Yield the name of each move, with the state after it."""
+    def list_moves(self, state: State) -> list[Move]:
+        """Return all moves of a state."""
+        return [*self._generate_moves(state)]
+
+    def _generate_moves(self, state: State) -> Iterator[Move]:
         timing = self.timing
         if state.phase == "leading":
             yield from self._generate_faults(state.now)
             if state.now + timing.retry_period < 1:  # The times in a record have whole seconds.
-                yield "renew", State(now=state.now + timing.retry_period)
+                yield Move("renew", State(now=state.now + timing.retry_period))
             return
         attempt = max(state.now, Fraction(floor(timing.lease_duration)), timing.retry_period)
         if not state.is_taken and (state.due is None or attempt <= state.due):
-            yield "take over", state._replace(now=attempt, is_taken=True)
+            yield Move("take over", state._replace(now=attempt, is_taken=True))
         if state.due is None:
             return
         if state.phase == "sleeping":
-            yield "attempt", State("renewing", state.due, state.due + timing.renew_deadline, state.is_taken)
+            yield Move("attempt", State("renewing", state.due, state.due + timing.renew_deadline, state.is_taken))
         elif state.phase == "renewing" and timing.release_on_cancel:
             timeout = min(timing.request_timeout, timing.renew_deadline)
-            yield "release", State("releasing", state.due, state.due + timeout, state.is_taken)
+            yield Move("release", State("releasing", state.due, state.due + timeout, state.is_taken))
         else:
-            yield "exit", State("exited", state.due, None, state.is_taken)
+            yield Move("exit", State("exited", state.due, None, state.is_taken))
 
-    def _generate_faults(self, now: Fraction) -> Iterator[tuple[str, State]]:
+    def _generate_faults(self, now: Fraction) -> Iterator[Move]:
         if CRASH in self._kinds:
-            yield CRASH, State("exited", now)
+            yield Move(CRASH, State("exited", now))
         if PAUSE in self._kinds:
-            yield PAUSE, State("paused", now)
+            yield Move(PAUSE, State("paused", now))
         if PARTITION in self._kinds:
-            yield PARTITION, State("sleeping", now, now + self.timing.retry_period)
+            yield Move(PARTITION, State("sleeping", now, now + self.timing.retry_period))
 
     def narrate(self, path: Sequence[tuple[tuple[Local, ...], Action]]) -> list[Narrated]:
         """Describe each step of a path."""
@@ -136,12 +148,12 @@ def find_overlap(timing: Timing) -> Fraction | None:
     waiting = [(State(), Fraction(0))]
     while waiting:
         state, together = waiting.pop()
-        for _, after in takeover.generate_moves(state):
+        for move in takeover.list_moves(state):
             longer = together
             if state.has_two_leaders:
-                longer += after.now - state.now
+                longer += move.after.now - state.now
                 overlaps.append(longer)
-            waiting.append((after, longer))
+            waiting.append((move.after, longer))
     return max(overlaps, default=None)
 
 
