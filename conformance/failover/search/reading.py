@@ -67,6 +67,8 @@ class ClusterFiles:
     assumptions: list[str] = field(default_factory=list)
     operators: dict[str, Place] = field(default_factory=dict)
     """Where the timers of each operator are written."""
+    lines: Lines | None = None
+    """Where the settings of the control plane are written."""
 
 
 def read_cluster(
@@ -98,6 +100,7 @@ def read_cluster(
             plane.release, [*read_described_invariants(given, origin), *invariants], plane, files.facts.gates, gaps
         )
         lines = Lines(files.written, tree, {text.file: text for text in files.texts})
+        cluster.lines = lines
         for name in plane.operators:
             cluster.operators[name] = structs.replace(lines.locate_key("operators", name, "election"), what=f"operator {name}")
         cluster.assumptions += [f"{name} makes no difference" for name in given.ignore]

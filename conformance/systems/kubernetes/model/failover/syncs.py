@@ -240,8 +240,9 @@ class Syncs:
     def _sync_workloads(self, items: Items) -> tuple[Sync, ...]:
         """Return the syncs of the workload controllers, followed by those that only the deadline of a Job causes."""
         syncs = self._sync_all(_generate_workload_tasks, items)
-        for job in select_collection(items, "jobs"):
-            if DEADLINE in job.value["spec"]:
+        match select_collection(items, "jobs"):
+            # The search ends before the deadline of the second Job, which would only repeat the steps of the first.
+            case [job] if DEADLINE in job.value["spec"]:
                 overdue = self._sync_stale(items, Task("jobs", job.name), "jobs", (_expire(job),))
                 syncs += tuple([sync for sync in overdue if _reports_deadline(sync.effect)])
         return syncs

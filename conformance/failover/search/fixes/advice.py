@@ -1,0 +1,225 @@
+"""Gives each hazard of a result the fixes that were tried for its workloads, and says what remains.
+
+A fix is confirmed if each search of the workload holds with it, and does not reach the hazard. Those that have reached it are
+repeated at their size, and the others at their smallest one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Literal
+
+import yaml
+from msgspec import UNSET
+
+from kubeproof.conformance.failover.inputs.records import ELECTED
+from kubeproof.conformance.failover.search.fixes import control_plane, workloads
+from kubeproof.conformance.failover.search.fixes.remedy import Remedy
+from kubeproof.conformance.failover.search.fixes.trials import Repetition, Trials, list_faults
+from kubeproof.conformance.failover.search.reading import ClusterFiles
+from kubeproof.conformance.failover.search.running import Searcher, SearchResult
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation, TriedFix
+from kubeproof.conformance.run.limits import LimitReached
+from kubeproof.conformance.run.run import RunReader
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.scenarios.recorded import read_header
+from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import MACHINE, NODE, PARTITION
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and, name_few
+from kubeproof.impl.release import Behaviour
+
+STATES_MIN = 20_000
+"""The trials get as many states as the searches had, but at least these, since a forbidden hazard ends a search early."""
+REMAINS = {
+    "outage": "keep backups, and rehearse the repair",
+    "lost_write": "prefer an up-to-date member to a backup",
+    "duplicate_pod": "stop all containers before restoring",
+    "two_leaders": "a lower renew deadline shortens it",
+    "deleted_claim": "keep the volume with the reclaim policy `Retain`",
+    "missing_pod": "any change of the StatefulSet repairs it",
+    "broken_anti_affinity": "delete one of the two pods",
+    "miscounted_job": "check the results, not `status.succeeded`",
+    "stranded_pod": "keep a spare node, and taint a dead one `node.kubernetes.io/out-of-service`",
+    "concurrent_jobs": "take a lock in the application",
+    "unexpected_job": "monitor the Jobs, not `status.active`",
+    "more_pods": "let the application tolerate an extra pod",
+    "overcommitted_node": "the kubelet rejects the second pod",
+    "deleted_replacement": "let the application survive one more restart",
+    "exceeded_budget": "check the other pods before each eviction",
+    "repeated_work": "make the Job's work idempotent",
+}
+"""How to live with each hazard. Fixes are tried in this order, so that harm which lasts gets the budget first."""
+OF_OUTAGES = ("outage", "lost_write", "duplicate_pod")
+OF_CONTROL_PLANE = (*OF_OUTAGES, "two_leaders")
+"""Whether a fault stops the cluster or overlaps two leaders does not depend on the size of a workload."""
+OF_MANIFESTS = {
+    "more_pods": workloads.name_pods,
+    "broken_anti_affinity": workloads.add_host_port,
+    "miscounted_job": workloads.index_completions,
+    "deleted_claim": workloads.retain_claims,
+    "missing_pod": workloads.retain_claims,
+    "concurrent_jobs": workloads.add_deadline,
+}
+OF_RELEASES = {
+    "unexpected_job": Behaviour.EXISTING_JOBS_ADOPTED,
+    "concurrent_jobs": Behaviour.EXISTING_JOBS_ADOPTED,
+    "repeated_work": Behaviour.OWN_WRITES_AWAITED,
+    "overcommitted_node": Behaviour.SCHEDULER_STARTS_CONSISTENTLY,
+}
+
+
+@dataclass
+class Advice:
+    """What was tried against one hazard of one workload, and what remains unless one of these has removed it."""
+
+    fixes: list[TriedFix] = field(default_factory=list)
+    remains: str = ""
+
+
+def add_fixes(
+    details: ExplorationDetails,
+    cluster: ClusterFiles,
+    done: Sequence[SearchResult],
+    searcher: Searcher,
+    scenario: Scenario,
+    stated: Collection[str],
+) -> None:
+    """Fill the records of the reached and the forbidden hazards in the merged `details` of some searches."""
+    budget = max(details.distinct or 0, STATES_MIN) if searcher.how.suggests else 0
+    adviser = _Adviser(cluster, Trials(searcher, scenario, stated, budget))
+    by_workload: dict[str, list[SearchResult]] = {}
+    for searched in done:
+        if searched.scenario.system != "coordinated-election":
+            by_workload.setdefault(searched.search.workload, []).append(searched)
+    for hazard in REMAINS:
+        affected = {name: own for name, own in by_workload.items() if any(_has_reached(searched, hazard) for searched in own)}
+        advice = {name: adviser.advise(hazard, own) for name, own in affected.items()}
+        for record in _list_records(details, hazard) if advice else ():
+            _fill_record(record, advice)
+            if hazard == "more_pods" and any(own[0].scenario.given.get("quota") for own in affected.values()):
+                record.prevention = f"{record.prevention}; your ResourceQuota does not prevent it"
+    if details.violation and details.violation.prevention:
+        details.prevention = details.violation.prevention
+
+
+def _has_reached(searched: SearchResult, hazard: str) -> bool:
+    return searched.result.property == hazard or any(reached.id == hazard for reached in searched.hazards)
+
+
+def _list_records(details: ExplorationDetails, hazard: str) -> Iterator[ExploredHazard | ExploredViolation]:
+    yield from (record for record in details.observable or () if record.id == hazard and record.steps is not None)
+    for violation in (details.violation, *[search.violation for search in details.searches or ()]):
+        if violation and violation.property == hazard:
+            yield violation
+
+
+def _fill_record(record: ExploredHazard | ExploredViolation, advice: dict[str, Advice]) -> None:
+    record.fixes = [fix for own in advice.values() for fix in own.fixes]
+    names: dict[str, list[str]] = {}
+    for name, own in advice.items():
+        names.setdefault(own.remains, []).append(name)
+    remains = [text if len(names) == 1 else f"{name_few(own)}: {text}" for text, own in names.items() if text]
+    record.remains = "; ".join(remains) or UNSET
+    confirmed = [f"a change for {fix.workload}: {fix.change}" for fix in record.fixes if fix.outcome == "removed"]
+    record.prevention = "; ".join(confirmed) or "no change that a search has confirmed"
+
+
+@dataclass
+class _Adviser:
+    """Proposes and tries the remedies for one cluster."""
+
+    cluster: ClusterFiles
+    trials: Trials
+
+    def advise(self, hazard: str, own: Sequence[SearchResult]) -> Advice:
+        """Try the remedies for a workload, whose searches these are, until one removes the hazard."""
+        advice = Advice()
+        kinds = {kind for searched in own for kind in list_faults(searched.scenario)}
+        try:
+            remedies = [*filter(None, self._propose(hazard, own[0], kinds))]
+        except LimitReached:
+            return Advice(remains=f"none was tried within the limit; {REMAINS[hazard]}")
+        for remedy in remedies:
+            fix = self._try(hazard, remedy, own)
+            advice.fixes.append(fix)
+            if fix.outcome == "removed" and remedy.unaffected in kinds:
+                fix.outcome = "remains"
+                return Advice(advice.fixes, f"{fix.change} (tested, except for a {remedy.unaffected})")
+            if fix.outcome == "removed":
+                return Advice(advice.fixes)
+            if fix.outcome == "unknown" and not advice.remains:
+                advice.remains = f"{fix.change} (not tested)"
+        advice.remains = advice.remains or f"none; {REMAINS[hazard]}"
+        return advice
+
+    def _propose(self, hazard: str, searched: SearchResult, kinds: Collection[str]) -> Iterator[Remedy | None]:
+        cluster = self.cluster
+        search = searched.search
+        if hazard in OF_MANIFESTS and search.owner:
+            yield OF_MANIFESTS[hazard](cluster, search.owner)
+        if hazard in OF_RELEASES:
+            yield control_plane.upgrade(cluster, OF_RELEASES[hazard])
+        if hazard in OF_OUTAGES and MACHINE in kinds:
+            faults = searched.scenario.size["faults"]
+            yield control_plane.add_redundancy(cluster, faults, self.trials.searcher.limits, loses_zones=NODE in kinds)
+        if hazard == "two_leaders" and PARTITION in kinds:
+            is_operator = search.owner is None and search.activity
+            yield control_plane.lengthen_leases(cluster, [search.workload] if is_operator else ELECTED)
+        if hazard == "stranded_pod":
+            yield control_plane.fence_nodes(cluster)
+
+    def _try(self, hazard: str, remedy: Remedy, own: Sequence[SearchResult]) -> TriedFix:
+        try:
+            outcome, finding = self._repeat_searches(hazard, remedy, own)
+        except LimitReached as limit:
+            outcome, finding = "unknown", f"not tested: {limit}"
+        patch = yaml.safe_dump(remedy.patch, sort_keys=False).splitlines() if remedy.patch else []
+        caveat = "; ".join(filter(None, [finding, remedy.caveat]))
+        return TriedFix(own[0].search.workload, remedy.change, outcome, patch, caveat, remedy.place)
+
+    def _repeat_searches(
+        self, hazard: str, remedy: Remedy, own: Sequence[SearchResult]
+    ) -> tuple[Literal["removed", "remains", "unknown"], str]:
+        """Return the outcome of a remedy, and what else its searches have found. Raises LimitReached."""
+        if not self.trials.searcher.how.suggests:
+            return "unknown", "not tested, as suggestions are turned off"
+        self.trials.searcher.limits.check()
+        repetitions = _choose_repetitions(hazard, own, remedy)
+        searches = self.trials.plan(remedy, repetitions)
+        if not searches:
+            return "remains", "its pods could not run with that"
+        added = set[str]()
+        for (searched, _), search in zip(repetitions, searches, strict=True):
+            trial = self.trials.run(search)
+            if hazard in trial.hazards:
+                return "remains", f"the {search.title} still reaches it"
+            if trial.violated and trial.violated == searched.result.property:
+                return "unknown", f"not tested, as the {search.title} violates {trial.violated} anyway"
+            if trial.violated:
+                return "remains", f"the {search.title} then violates {trial.violated}"
+            if trial.verdict is not Verdict.HOLDS:
+                return "unknown", "its search has reached a limit: apply it, and search again"
+            if searched.result.verdict is Verdict.HOLDS:
+                added |= {other for other in trial.hazards if not any(_has_reached(first, other) for first in own)}
+        return "removed", f"it adds {join_with_and(sorted(added))}" if added else ""
+
+
+def _choose_repetitions(hazard: str, own: Sequence[SearchResult], remedy: Remedy) -> list[Repetition]:
+    """Return the searches that can refute a remedy, with their sizes. Those that have reached the hazard come first."""
+    causing = [searched for searched in own if _has_reached(searched, hazard)]
+    if hazard in OF_CONTROL_PLANE:
+        avoidable = [searched for searched in causing if list_faults(searched.scenario) != (remedy.unaffected,)]
+        return [Repetition(searched, searched.search.scenarios[0]) for searched in avoidable or causing]
+    others = [Repetition(searched, searched.search.scenarios[0]) for searched in own if not _has_reached(searched, hazard)]
+    return [*[Repetition(searched, _find_size(searched, hazard)) for searched in causing], *others]
+
+
+def _find_size(searched: SearchResult, hazard: str) -> Scenario:
+    """Return the size of a search's result, or else the unfinished one if only that has reached a hazard."""
+    for reached in searched.hazards:
+        if reached.id == hazard and searched.stopped_at:
+            scenario, _ = read_header(RunReader[object](str(reached.run)).header)
+            if scenario.size["replicas"] > searched.scenario.size["replicas"]:
+                return scenario
+    return searched.scenario

@@ -1,0 +1,114 @@
+"""The changes of a control plane that may remove a hazard. Those of its machines are the ones that the table of outages tries."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from fractions import Fraction
+from math import floor
+
+from kubeproof.conformance.failover.advice.changes import FENCING_S, Change, list_changes
+from kubeproof.conformance.failover.advice.locating import ELECTION_FLAGS
+from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
+from kubeproof.conformance.failover.inputs.records import Process
+from kubeproof.conformance.failover.inputs.spec import ClusterSpec
+from kubeproof.conformance.failover.search.fixes.remedy import Remedy
+from kubeproof.conformance.failover.search.losses import find_zone_loss, list_machine_losses
+from kubeproof.conformance.failover.search.reading import ClusterFiles
+from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.election.takeover import find_overlap
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import PAUSE, RESTORE
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.impl.release import Behaviour
+
+
+def add_redundancy(cluster: ClusterFiles, faults: int, limits: Limits, *, loses_zones: bool) -> Remedy | None:
+    """Return few changes with which a cluster survives so many lost machines, and perhaps a zone. Raises LimitReached."""
+    plane = cluster.plane
+    if plane is None:
+        return None
+
+    def survives(changes: Sequence[Change]) -> bool:
+        _, changed = _apply_changes(plane, changes)
+        return not any(list_machine_losses(changed, faults, limits)) and not (loses_zones and find_zone_loss(changed))
+
+    known = [*list_changes(API_WRITES, faults)]
+    needed = next((known[:count] for count in range(len(known) + 1) if survives(known[:count])), [])
+    if not needed:
+        return None
+    for change in needed[::-1]:
+        fewer = [other for other in needed if other is not change]
+        if survives(fewer):
+            needed = fewer
+    sentences, changed = _apply_changes(plane, needed)
+    place = _locate(cluster, "endpoint" if changed.hosts == plane.hosts else "zones")
+    return Remedy(", and ".join(sentences), replace(cluster, plane=changed), place, unaffected=RESTORE)
+
+
+def _apply_changes(plane: Plane, changes: Sequence[Change]) -> tuple[list[str], Plane]:
+    spec = ClusterSpec(plane, (), (), {})
+    sentences = []
+    for change in changes:
+        if changed := change(spec):
+            sentence, spec = changed
+            sentences.append(sentence)
+    return sentences, spec.plane
+
+
+def lengthen_leases(cluster: ClusterFiles, components: Sequence[str]) -> Remedy | None:
+    """Let the Leases of some components outlast a leader that is cut off."""
+    plane = cluster.plane
+    if plane is None:
+        return None
+    unsafe: dict[str, Process] = {}
+    seconds = 0
+    for process in plane.processes:
+        if process.component in components and (overlap := find_overlap(process.timers.election)) is not None:
+            unsafe.setdefault(process.component, process)
+            seconds = max(seconds, floor(process.timers.election.lease_duration + overlap) + 1)
+    if not unsafe:
+        return None
+
+    def lengthen(process: Process) -> Process:
+        timing = process.timers.election
+        longer = replace(timing, lease_duration=max(timing.lease_duration, Fraction(seconds)))
+        return replace(process, timers=process.timers._replace(election=longer))
+
+    processes = tuple(lengthen(process) if process.component in unsafe else process for process in plane.processes)
+    changed = replace(cluster, plane=replace(plane, processes=processes))
+    first = next(iter(unsafe.values()))
+    caveat = "a failover then takes longer, and a slow API server may need more: see `kubeproof failover --lease`"
+    if first.component in plane.operators:
+        change = f"give {first.component} a lease duration of {seconds} s"
+        return Remedy(change, changed, cluster.operators.get(first.component), None, caveat, unaffected=PAUSE)
+    change = f"give {join_with_and(unsafe)} --leader-elect-lease-duration={seconds}s"
+    patch = {"flags": {component: {"leader-elect-lease-duration": f"{seconds}s"} for component in unsafe}}
+    place = cluster.lines.locate_flag(first, *ELECTION_FLAGS) if cluster.lines else None
+    return Remedy(change, changed, place, patch, caveat, unaffected=PAUSE)
+
+
+def fence_nodes(cluster: ClusterFiles) -> Remedy | None:
+    """Let something outside Kubernetes declare a lost node dead, so that its pods are deleted."""
+    if cluster.plane is None or cluster.plane.fencing is not None:
+        return None
+    return Remedy(
+        "power a lost node off, and taint it `node.kubernetes.io/out-of-service`",
+        replace(cluster, plane=replace(cluster.plane, fencing=FENCING_S)),
+        _locate(cluster, "fencing"),
+        {"fencing": f"{FENCING_S:g}s"},
+        "on a node that still runs, the taint lets a pod run twice",
+    )
+
+
+def upgrade(cluster: ClusterFiles, behaviour: Behaviour) -> Remedy | None:
+    """Take the first release that has a behaviour."""
+    release = behaviour.value.since
+    if cluster.release.has(behaviour):
+        return None
+    changed = replace(cluster, release=release)
+    return Remedy(f"upgrade to Kubernetes {release}", changed, _locate(cluster, "release"), {"release": release.value})
+
+
+def _locate(cluster: ClusterFiles, key: str) -> Place | None:
+    return cluster.lines.locate_key(key) if cluster.lines else None

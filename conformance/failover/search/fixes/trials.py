@@ -1,0 +1,130 @@
+"""Repeats the searches of a workload with a remedy. The changed files are planned like the user's own.
+
+All trials of a command share a budget of states, so which fixes are confirmed does not depend on the speed of the machine.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import NamedTuple
+
+import msgspec
+from msgspec import Struct, structs
+
+from kubeproof.conformance.failover.search.fixes.remedy import Remedy
+from kubeproof.conformance.failover.search.planning import Search, plan_searches
+from kubeproof.conformance.failover.search.running import Searcher, SearchResult
+from kubeproof.conformance.run.kept import Entry
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.scenarios.explore import How
+from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import CRASH, NONE, read_faults
+from kubeproof.conformance.systems.kubernetes.objects.references import make_ref
+from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS, omit_names
+
+
+class Repetition(NamedTuple):
+    """A finished search, and that one of its sizes at which it is to be repeated."""
+
+    searched: SearchResult
+    scenario: Scenario
+
+
+class Trial(Struct):
+    """What one search with a remedy has found."""
+
+    verdict: Verdict
+    states: int = 0
+    hazards: list[str] = []
+    violated: str | None = None
+
+
+def list_faults(scenario: Scenario) -> tuple[str, ...]:
+    """Return the kinds of fault in the search of a workload or of an operator's Lease."""
+    return read_faults(str(scenario.options.get("fault", CRASH)))
+
+
+@dataclass
+class Trials:
+    """Runs trials while there are `states_left`. `scenario` and `stated` are the settings of the command."""
+
+    searcher: Searcher
+    scenario: Scenario
+    stated: Collection[str]
+    states_left: int
+    _known: dict[bytes, Trial] = field(default_factory=dict)
+
+    def plan(self, remedy: Remedy, repetitions: Sequence[Repetition]) -> list[Search]:
+        """Return the searches of one workload after a remedy, or none if it could not run then. Raises LimitReached."""
+        planned = self._plan_workload(remedy, repetitions[0].searched.search)
+        return [_find_counterpart(remedy, repetition, planned) for repetition in repetitions] if planned else []
+
+    def run(self, search: Search) -> Trial:
+        """Run a search that has one size. Workloads that are equal but for their names share it."""
+        (scenario,) = search.scenarios
+        key = msgspec.json.encode(structs.replace(scenario, given=omit_names(scenario.given)), order="sorted")
+        if key not in self._known:
+            self._known[key] = self._recall_or_search(search) if self.states_left > 0 else Trial(Verdict.UNKNOWN)
+            self.states_left -= self._known[key].states
+        return self._known[key]
+
+    def _plan_workload(self, remedy: Remedy, original: Search) -> list[Search]:
+        cluster = remedy.cluster
+        limits = self.searcher.limits
+        if original.owner is None:
+            searches = plan_searches(cluster, self.scenario, self.stated, limits).searches
+            return [search for search in searches if search.workload == original.workload]
+        ref = original.owner.ref._replace(kind=remedy.kind or original.owner.ref.kind)
+        if not (cluster.invariants or original.owner.cluster.select("ResourceQuota", ref.namespace)):
+            # The other workloads make no difference, and planning them for each fix would take quadratic time.
+            objects = [value for value in cluster.objects if value["kind"] not in KINDS or make_ref(value) == ref]
+            cluster = replace(cluster, objects=objects)
+        searches = plan_searches(cluster, self.scenario, {*self.stated} - {"workload"}, limits).searches
+        return [search for search in searches if search.owner and search.owner.ref == ref]
+
+    def _recall_or_search(self, search: Search) -> Trial:
+        keeps_result = self.searcher.how.keeps_result
+        entry = Entry[Trial](("the trial of a fix", search.scenarios, self.states_left), Trial)
+        if keeps_result and (kept := entry.recall()):
+            return kept.value
+        trial = self._search(search)
+        if keeps_result and (trial.verdict is not Verdict.UNKNOWN or trial.states > self.states_left):
+            entry.keep(trial)
+        return trial
+
+    def _search(self, search: Search) -> Trial:
+        searcher = replace(self.searcher, forbidden=(), how=How(progress=self.searcher.how.progress, skips_covered=True))
+        searched = searcher.run_size(search, search.scenarios[0], self.states_left)
+        for run in filter(None, [searched.details.run, *[hazard.run for hazard in searched.hazards]]):
+            Path(run).unlink()
+            Path(run).parent.rmdir()
+        hazards = [hazard.id for hazard in searched.hazards]
+        return Trial(searched.result.verdict, searched.details.distinct or 0, hazards, searched.result.property)
+
+
+def _find_counterpart(remedy: Remedy, repetition: Repetition, planned: Sequence[Search]) -> Search:
+    """Return the search of the changed workload that has the same activity, replicas and faults."""
+    searched, before = repetition
+    kinds = [kind for kind in list_faults(before) if kind != remedy.unaffected]
+    alike = [
+        scenario
+        for search in planned
+        for scenario in search.scenarios
+        if search.activity == searched.search.activity and scenario.size.get("replicas") == before.size.get("replicas")
+    ]
+    if alike:
+        after = max(alike, key=lambda scenario: len({*kinds}.intersection(list_faults(scenario))))
+    else:
+        after = _keep_activity(before, remedy)
+    return replace(
+        searched.search, scenarios=[structs.replace(after, options=after.options | {"fault": ",".join(kinds) or NONE})]
+    )
+
+
+def _keep_activity(before: Scenario, remedy: Remedy) -> Scenario:
+    """Patch a search that the changed workload would not get, such as the scaling of a StatefulSet that keeps its claims."""
+    spec = before.given.get("spec", {}) | (remedy.patch or {}).get("spec", {})
+    settings = {name: value for name, value in spec.items() if value is not None and name not in ("template", "jobTemplate")}
+    return structs.replace(before, given=before.given | {"kind": remedy.kind or before.given["kind"], "spec": settings})
