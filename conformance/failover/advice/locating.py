@@ -77,6 +77,8 @@ def _locate_machines(before: ClusterSpec, after: ClusterSpec) -> Iterator[Place]
             continue
         if process.component not in COMPONENTS:
             yield before.lines.locate_key("operators", process.component, "replicas")
+        elif plane.get(host.name, process.component):
+            yield before.lines.locate_zone(host.name)
         elif host.name in plane.by_name:
             yield before.lines.locate_key("machines", host.name)
         else:

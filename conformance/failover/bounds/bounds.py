@@ -45,6 +45,7 @@ from kubeproof.conformance.failover.inputs.periods import (
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, Endpoint, Process, point_to
 from kubeproof.conformance.systems.election.failover_time import compute_step_down_time
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 
@@ -248,7 +249,13 @@ class Bounds(ServerBounds):
             if takeover.end < inf:
                 wait = "a candidate takes the released Lease at its next attempt" if is_released else _describe_wait(leader)
                 takeover = takeover._replace(cause="; then ".join(filter(None, (takeover.cause, wait))))
+            elif all(self._is_lost(candidate) for candidate, _ in candidates):
+                hosts = join_with_and(candidate.host for candidate, _ in candidates)
+                takeover = takeover._replace(cause=f"{leader.component} runs only on {hosts}, so no other replica can take over")
             yield takeover
+
+    def _is_lost(self, process: Process) -> bool:
+        return any(fault.end == inf for fault in self.list_faults(process.host, process.component))
 
     def _is_released(self, leader: Process, outage: Period, faults: list[Fault]) -> bool:
         """Whether an outage of a leader is nothing but one SIGTERM, at which its release certainly succeeds."""

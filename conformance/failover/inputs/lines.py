@@ -64,6 +64,11 @@ class Lines:
         """Return the place of a key of the description, or of the line from which it has its value."""
         return self.locate(find_source(self.tree, keys) or self._find_written(*keys))
 
+    def locate_zone(self, machine: str) -> Place:
+        """Return the place that puts a machine into its zone."""
+        zone = self.written.get("machines", machine, "zone")
+        return self.locate(zone.source) if zone else self.locate_key("machines", machine)
+
     def locate_endpoint(self, *keys: str, of: str = ENDPOINT) -> Place:
         """Return the place of a setting of an endpoint. One that a balancer's file lacks belongs to its servers."""
         source = find_source(self.tree, (of, *keys))

@@ -123,8 +123,8 @@ class Inventory:
             raise reject_key(("etcd",), "expected stacked, since `zones` adds members to those of the control-plane nodes")
         self._add_zones(ETCD, ETCD, {ETCD})
         if isinstance(etcd, ExternalEtcd):
-            source = self._written.get(ETCD).source
-            self._add_counted(ETCD, {zone: Value(size, source) for zone, size in etcd.external.items()}, {ETCD})
+            written = self._written.get(ETCD, "external")
+            self._add_counted(ETCD, {zone: Value(size, written.get(zone).source) for zone, size in etcd.external.items()}, {ETCD})
 
     def _add_zones(self, prefix: str, key: str, runs: set[str]) -> None:
         sizes = {zone: self._written.get("zones", zone, key) for zone in self._given.zones}
@@ -152,7 +152,7 @@ class Inventory:
             for component in (*given.down, *given.flags, *given.uses):
                 if component not in (*given.runs, ENDPOINT):
                     raise reject_key(("machines", name), f"expected {component} in `runs`")
-            machine = Machine(name, written.source, {*given.runs}, [*map(parse_host, given.addresses)], given.zone)
+            machine = Machine(name, written.get("runs").source, {*given.runs}, [*map(parse_host, given.addresses)], given.zone)
             machine.down = {component: Value(symptom, machine.source) for component, symptom in given.down.items()}
             machine.is_unreachable = given.unreachable
             self.machines[name] = machine
