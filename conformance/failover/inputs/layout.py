@@ -9,8 +9,10 @@ from math import inf
 from kubeproof.conformance.failover.inputs.clients import route_clients
 from kubeproof.conformance.failover.inputs.description import Description, GivenEndpoint, GivenMachine, read_seconds
 from kubeproof.conformance.failover.inputs.expansion import connect_clients
-from kubeproof.conformance.failover.inputs.flags import LIVENESS, read_lease, read_timers
+from kubeproof.conformance.failover.inputs.flags import GATES_FLAG, LIVENESS, read_lease, read_timers
+from kubeproof.conformance.failover.inputs.lines import find_source
 from kubeproof.conformance.failover.inputs.merging.machines import REPLICAS_MAX
+from kubeproof.conformance.failover.inputs.periods import format_seconds
 from kubeproof.conformance.failover.inputs.plane import Durations, Plane
 from kubeproof.conformance.failover.inputs.readers.facts import Tree
 from kubeproof.conformance.failover.inputs.records import (
@@ -24,6 +26,7 @@ from kubeproof.conformance.failover.inputs.records import (
     Host,
     Process,
     Setting,
+    Source,
     point_to,
 )
 from kubeproof.conformance.failover.inputs.versions import (
@@ -38,6 +41,7 @@ from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.impl.control_plane.cluster import API_SERVER
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 from kubeproof.impl.release import Older
 
 Minors = dict[tuple[str, str], int | None]
@@ -77,21 +81,35 @@ def build_plane(given: Description, tree: Tree) -> Plane:
     return replace(plane, processes=tuple(process for process in plane.processes if process.component != ENDPOINT))
 
 
-def list_unmodelled(plane: Plane) -> Iterator[tuple[str, str]]:
-    """Yield the names and texts of the gaps that follow from the records."""
+def list_unmodelled(plane: Plane, tree: Tree) -> Iterator[tuple[str, str, Source | None]]:
+    """Yield the names, texts and lines of the gaps that follow from the records."""
     version = plane.version
     if version.has(Older.NO_NODE_LEASES):
-        yield "release", f"Kubernetes {version.label}, where {Older.NO_NODE_LEASES.sentence}"
+        yield "release", f"Kubernetes {version.label}, where {Older.NO_NODE_LEASES.sentence}", find_source(tree, ("release",))
     if version.has(Older.NO_OUT_OF_SERVICE) and plane.fencing is not None:
-        yield "release", f"fencing in Kubernetes {version.label}, where {Older.NO_OUT_OF_SERVICE.sentence}"
-    if any(timers.controllers.node_monitor_grace_period <= timers.node_lease / 4 for timers in plane.eviction_timers):
-        yield KUBELET, "a node-monitor-grace-period within the interval of heartbeats, with which healthy nodes flap"
+        yield (
+            "release",
+            f"fencing in Kubernetes {version.label}, where {Older.NO_OUT_OF_SERVICE.sentence}",
+            find_source(tree, ("fencing",)),
+        )
+    grace_s = min(timers.controllers.node_monitor_grace_period for timers in plane.eviction_timers)
+    heartbeat_s = plane.eviction_timers[0].node_lease / 4
+    if grace_s <= heartbeat_s:
+        times = f"{format_seconds(grace_s)} and a heartbeat every {format_seconds(heartbeat_s)}"
+        source = _find_flag(plane, CONTROLLER_MANAGER, "node-monitor-grace-period")
+        source = source or _find_flag(plane, KUBELET, "nodeLeaseDurationSeconds")
+        yield KUBELET, f"healthy nodes flap with a node-monitor-grace-period of {times}", source
     if plane.coordinated:
         if version.minor is not None and version.minor < COORDINATED_BETA:
-            yield GATE, f"{GATE} before Kubernetes 1.{COORDINATED_BETA}"
+            yield GATE, f"{GATE} before Kubernetes 1.{COORDINATED_BETA}", _find_flag(plane, plane.coordinated[0], GATES_FLAG)
         for component in (API_SERVER, *plane.coordinated):
             if len({process.timers.is_coordinated for process in plane.list_running(component)}) > 1:
-                yield GATE, f"{GATE} on only some replicas of {component}"
+                yield GATE, f"{GATE} on only some replicas of {component}", _find_flag(plane, component, GATES_FLAG)
+
+
+def _find_flag(plane: Plane, component: str, name: str) -> Source | None:
+    sources = [process.flags[name].source for process in plane.list_running(component) if name in process.flags]
+    return next((source for source in sources if source.line), None)
 
 
 def _read_minors(given: Description, version: Version) -> Minors:

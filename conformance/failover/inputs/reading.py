@@ -208,8 +208,9 @@ def _read(tree: Tree, opened: Files, files: Sequence[Loaded], limits: Limits) ->
     given = convert(strip_sources(tree), Description)
     paths = opened.workload_paths
     plane = build_plane(given, tree)
+    for gap in list_unmodelled(plane, tree):
+        facts.add_gap(*gap)
     gaps = [(name, text) for name, texts in facts.gaps.items() for text in texts]
-    gaps += list_unmodelled(plane)
     manifests = [manifest for file in files for manifest in file.manifests]
     gaps += [("workloads", text) for text in list_misplaced(paths, manifests, facts, limits)]
     harmless = [*_list_harmless(given, plane)]

@@ -94,8 +94,10 @@ def read_cluster(
         given = convert(strip_sources(tree), Description)
         plane = build_plane(given, tree)
         origin = files.written.origin
+        for gap in list_unmodelled(plane, tree):
+            files.facts.add_gap(*gap)
         gaps = [(name, text) for name, texts in files.facts.gaps.items() for text in texts]
-        gaps = [(name, text) for name, text in (*gaps, *list_unmodelled(plane)) if name not in given.ignore]
+        gaps = [(name, text) for name, text in gaps if name not in given.ignore]
         cluster = ClusterFiles(
             plane.release, [*read_described_invariants(given, origin), *invariants], plane, files.facts.gates, gaps
         )

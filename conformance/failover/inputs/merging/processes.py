@@ -109,10 +109,15 @@ class FlagTable:
 
     def check_servers(self, servers: Sequence[Flags]) -> None:
         """Note API servers that cannot stand in for each other."""
+        sources = {name: flag.source for flags in servers for name, flag in flags.items()}
         if len({flags["etcd-prefix"].text if "etcd-prefix" in flags else "/registry" for flags in servers}) > 1:
-            self._facts.add_gap("etcd-prefix", "API servers with different values of etcd-prefix, which share no objects")
+            self._facts.add_gap(
+                "etcd-prefix", "API servers with different values of etcd-prefix, which share no objects", sources["etcd-prefix"]
+            )
         if len({flags["secure-port"].text if "secure-port" in flags else "6443" for flags in servers}) > 1:
-            self._facts.add_gap("secure-port", "whether the endpoint knows the different values of secure-port")
+            self._facts.add_gap(
+                "secure-port", "whether the endpoint knows the different values of secure-port", sources["secure-port"]
+            )
         for flags in servers:
             address = flags.get("bind-address")
             if address and parse_host(address.text) == LOCALHOST and not self._version.is_one_process:
