@@ -9,6 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
+from kubeproof.conformance.failover.search.fixes.advice import add_fixes
 from kubeproof.conformance.failover.search.merging import merge_accounts, merge_details
 from kubeproof.conformance.failover.search.planning import Search, SearchPlan, plan_searches
 from kubeproof.conformance.failover.search.reading import ClusterFiles, read_cluster
@@ -97,7 +98,10 @@ def explore_files(
     most = None if "replicas" in stated or limits.has_time_limit else STATES_MAX
     # Under a limit of memory, each search frees its own memos.
     with nullcontext() if limits.has_memory_limit else _share_memos():
-        done = Schedule(Searcher(name, forbidden, limits, how)).run_all(plan.searches, most)
+        searcher = Searcher(name, forbidden, limits, how)
+        done = Schedule(searcher).run_all(plan.searches, most)
+        details = merge_details(cluster, plan, done)
+        add_fixes(details, cluster, done, searcher, scenario, stated)
     account = merge_accounts(plan, done)
     for invariant in expected.configured:
         if invariant.written_kinds:
@@ -106,7 +110,7 @@ def explore_files(
     for hazard in forbidden:
         if hazard not in looked_for and not any(hazard in searched.scenario.forbid for searched in done):
             account.outside[hazard] = "none of these workloads and faults has this hazard"
-    result = decide(account).make_result(subject, "exploration", merge_details(cluster, plan, done))
+    result = decide(account).make_result(subject, "exploration", details)
     if result.verdict is Verdict.HOLDS:
         result = replace(result, message=_warn_of_permanent_outages(done) or result.message)
     as_expected = scenario.expects(result.verdict, result.property) or (False if Path(name).suffix else None)

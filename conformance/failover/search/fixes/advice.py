@@ -13,6 +13,7 @@ from typing import Literal
 import yaml
 from msgspec import UNSET
 
+from kubeproof.conformance.failover.advice.caveats import name_some
 from kubeproof.conformance.failover.inputs.records import ELECTED
 from kubeproof.conformance.failover.search.fixes import control_plane, workloads
 from kubeproof.conformance.failover.search.fixes.remedy import Remedy
@@ -25,8 +26,8 @@ from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.recorded import read_header
 from kubeproof.conformance.scenarios.scenario import Scenario
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import MACHINE, NODE, PARTITION
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and, name_few
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import CRASH, MACHINE, NODE, PARTITION
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.release import Behaviour
 
 STATES_MIN = 20_000
@@ -67,6 +68,7 @@ OF_RELEASES = {
     "repeated_work": Behaviour.OWN_WRITES_AWAITED,
     "overcommitted_node": Behaviour.SCHEDULER_STARTS_CONSISTENTLY,
 }
+"""What a later release does against a hazard. Except for the first, that helps only if no fault is worse than a crash."""
 
 
 @dataclass
@@ -119,7 +121,7 @@ def _fill_record(record: ExploredHazard | ExploredViolation, advice: dict[str, A
     names: dict[str, list[str]] = {}
     for name, own in advice.items():
         names.setdefault(own.remains, []).append(name)
-    remains = [text if len(names) == 1 else f"{name_few(own)}: {text}" for text, own in names.items() if text]
+    remains = [text if len(names) == 1 else f"{name_some(own)}: {text}" for text, own in names.items() if text]
     record.remains = "; ".join(remains) or UNSET
     confirmed = [f"a change for {fix.workload}: {fix.change}" for fix in record.fixes if fix.outcome == "removed"]
     record.prevention = "; ".join(confirmed) or "no change that a search has confirmed"
@@ -137,7 +139,7 @@ class _Adviser:
         advice = Advice()
         kinds = {kind for searched in own for kind in list_faults(searched.scenario)}
         try:
-            remedies = [*filter(None, self._propose(hazard, own[0], kinds))]
+            remedies = [*filter(None, self._propose(hazard, own, kinds))]
         except LimitReached:
             return Advice(remains=f"none was tried within the limit; {REMAINS[hazard]}")
         for remedy in remedies:
@@ -153,17 +155,18 @@ class _Adviser:
         advice.remains = advice.remains or f"none; {REMAINS[hazard]}"
         return advice
 
-    def _propose(self, hazard: str, searched: SearchResult, kinds: Collection[str]) -> Iterator[Remedy | None]:
+    def _propose(self, hazard: str, own: Sequence[SearchResult], kinds: Collection[str]) -> Iterator[Remedy | None]:
         cluster = self.cluster
-        search = searched.search
+        search = own[0].search
+        causes = {kind for searched in own if _has_reached(searched, hazard) for kind in list_faults(searched.scenario)}
         if hazard in OF_MANIFESTS and search.owner:
             yield OF_MANIFESTS[hazard](cluster, search.owner)
-        if hazard in OF_RELEASES:
+        if hazard == "unexpected_job" or (hazard in OF_RELEASES and causes <= {CRASH}):
             yield control_plane.upgrade(cluster, OF_RELEASES[hazard])
-        if hazard in OF_OUTAGES and MACHINE in kinds:
-            faults = searched.scenario.size["faults"]
+        if hazard in OF_OUTAGES and MACHINE in causes:
+            faults = own[0].scenario.size["faults"]
             yield control_plane.add_redundancy(cluster, faults, self.trials.searcher.limits, loses_zones=NODE in kinds)
-        if hazard == "two_leaders" and PARTITION in kinds:
+        if hazard == "two_leaders" and PARTITION in causes:
             is_operator = search.owner is None and search.activity
             yield control_plane.lengthen_leases(cluster, [search.workload] if is_operator else ELECTED)
         if hazard == "stranded_pod":

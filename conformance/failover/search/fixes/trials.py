@@ -97,7 +97,7 @@ class Trials:
     def _search(self, search: Search) -> Trial:
         searcher = replace(self.searcher, forbidden=(), how=How(progress=self.searcher.how.progress, skips_covered=True))
         searched = searcher.run_size(search, search.scenarios[0], self.states_left)
-        for run in filter(None, [searched.details.run, *[hazard.run for hazard in searched.hazards]]):
+        for run in filter(None, [searched.details.counterexample, *[hazard.run for hazard in searched.hazards]]):
             Path(run).unlink()
             Path(run).parent.rmdir()
         hazards = [hazard.id for hazard in searched.hazards]
