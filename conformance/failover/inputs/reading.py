@@ -208,9 +208,9 @@ def _read(tree: Tree, opened: Files, files: Sequence[Loaded], limits: Limits) ->
     given = convert(strip_sources(tree), Description)
     paths = opened.workload_paths
     plane = build_plane(given, tree)
-    for gap in list_unmodelled(plane, tree):
-        facts.add_gap(*gap)
-    gaps = [(name, text) for name, texts in facts.gaps.items() for text in texts]
+    located = [(name, text, source) for name, texts in facts.gaps.items() for text, source in texts.items()]
+    located += list_unmodelled(plane, tree)
+    gaps = [(name, text) for name, text, _ in located]
     manifests = [manifest for file in files for manifest in file.manifests]
     gaps += [("workloads", text) for text in list_misplaced(paths, manifests, facts, limits)]
     harmless = [*_list_harmless(given, plane)]
@@ -268,9 +268,7 @@ def _read(tree: Tree, opened: Files, files: Sequence[Loaded], limits: Limits) ->
         stand_ins=frozenset(stand_ins),
         long_form=_detach(tree, facts, paths, needs_objects=bool(profiles or omitted or invariants)),
         maintenance=_read_maintenance(given, tree, plane),
-        unread_sources=tuple(
-            source for name in dict.fromkeys(ignorable) for source in facts.gaps.get(name, {}).values() if source
-        ),
+        unread_sources=tuple(source for name, _, source in located if source and name in ignorable),
         lines=lines,
     )
     return replace(spec, accepted=read_accepted(given, spec))
