@@ -28,7 +28,17 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import format_co
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
-WITHOUT_EFFECT = (ENDPOINT, ENDPOINT_TIMERS, TRACK_SCRIPT, "endpoints", "backends", "haproxy", "keepalived", "kube-vip")
+WITHOUT_EFFECT = (
+    ENDPOINT,
+    ENDPOINT_TIMERS,
+    TRACK_SCRIPT,
+    "endpoints",
+    "backends",
+    "haproxy",
+    "keepalived",
+    "kube-vip",
+    "clients",
+)
 """The names of the gaps that are only about the address of the API."""
 STALE_START = "any_state_at_the_start"
 """The switch of the reference with which a new leader lists from any API server, as it does without WatchListClient."""

@@ -95,7 +95,7 @@ class _Merger:
             self._tree[CLIENTS] = found | stated
 
     def _is_wanted(self, name: str, target: str) -> bool:
-        """Whether a client needs an entry. One at a shared address fares as the others there, and one beside its server as that."""
+        """Whether a client needs an entry. One at a shared address, or at that of its own node, tells nothing new."""
         if name in (*ELECTED, *self._tree.get("operators", ())):
             return True
         if target == OWN_NODE:

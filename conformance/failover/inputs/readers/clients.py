@@ -9,7 +9,6 @@ from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, p
 from kubeproof.conformance.failover.inputs.readers.facts import ClientAddress, Facts
 from kubeproof.conformance.failover.inputs.readers.texts import Field, Text, has_variable
 from kubeproof.conformance.failover.inputs.records import ELECTED, KUBE_PROXY, KUBELET, Setting
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 
 VARIABLE = "KUBERNETES_SERVICE_HOST"
@@ -59,8 +58,15 @@ def read_workloads(facts: Facts, manifests: Sequence[Manifest]) -> None:
         if manifest.value["kind"] == "ConfigMap":
             config_maps.setdefault(document.get("metadata", "namespace").text, {})[manifest.name] = document.get("data")
     for manifest, document in zip(manifests, documents, strict=True):
-        owner = find_controller_ref(manifest.value)
-        if owner and (owner.kind in ("Node", "ReplicaSet") or (owner.kind, owner.name) in present):
+        owners = [
+            (own.get("kind").text, own.get("name").text) for own in document.get("metadata", "ownerReferences").list_items()
+        ]
+        kind, name = manifest.value["kind"], manifest.name
+        if kind in ("Pod", "ReplicaSet", "Job") and owners:
+            kind, name = owners[0]
+        if kind == "ReplicaSet" and owners:
+            kind, name = "Deployment", name.rpartition("-")[0] or name
+        if kind == "Node" or (kind != manifest.value["kind"] and (kind, name) in present):
             continue
         of_kube_vip = Facts()
         if kube_vip.read(of_kube_vip, document):
@@ -70,7 +76,7 @@ def read_workloads(facts: Facts, manifests: Sequence[Manifest]) -> None:
         visible = config_maps.get(document.get("metadata", "namespace").text, {})
         for container in _list_containers(document):
             if address := _find_variable(container, visible):
-                facts.client_addresses.append(ClientAddress(owner.name if owner else manifest.name, *address))
+                facts.client_addresses.append(ClientAddress(name, *address))
 
 
 def _list_containers(document: Field) -> Iterator[Field]:
