@@ -12,7 +12,7 @@ from kubeproof.conformance.failover.bounds.servers import DEAD_CONNECTION_S
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.periods import format_seconds
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
-from kubeproof.conformance.failover.inputs.records import DATASTORE, ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint
+from kubeproof.conformance.failover.inputs.records import BUNDLED, DATASTORE, ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -78,10 +78,13 @@ def doubt_times(spec: ClusterSpec, outage: OutageBound) -> str | None:
         returns = any(fault.manner.drops_packets and fault.end < inf for fault in outage.schedule)
         if returns or not hosts <= spec.plane.workers:
             return f"in Kubernetes {version.label}, {Older.NO_PINGS.sentence}"
-    if version.is_one_process:
-        bounds = Bounds(spec.plane, outage.schedule)
-        if any(fault.component for fault in outage.schedule) or any(map(bounds.list_certain_vacancies, ELECTED)):
-            return "k3s exits with all its components if one ends or loses its Lease, which is not modelled"
+    if version.is_one_process and outage.profile:
+        timers = spec.plane.eviction_timers[0]
+        unnoticed_s = timers.controllers.node_monitor_grace_period - timers.node_lease / 2
+        for fault in outage.schedule:
+            is_long = fault.manner.ends_processes and fault.end - fault.start > unnoticed_s
+            if is_long and fault.component in BUNDLED and outage.profile.nodes.keys() & fault.hosts:
+                return f"k3s exits with its kubelet too: to time its pods, stop `kubelet on {fault.hosts[0]}` instead"
     return None
 
 
@@ -96,7 +99,7 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
     if plane.version.distribution != "kubeadm":
         yield f"{plane.version.distribution} and its proxies work as designed: the bugs of its releases are not modelled"
     if plane.version.is_one_process:
-        yield "no k3s server exits because another machine fails, as long as etcd keeps its majority"
+        yield "a k3s server exits if one of its components ends or loses its Lease, but not for a mere election of etcd"
     if members == [DATASTORE]:
         yield "the datastore never fails by itself, and each zone reaches it"
     else:

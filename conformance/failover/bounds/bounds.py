@@ -33,6 +33,7 @@ from kubeproof.conformance.failover.bounds.servers import (
 )
 from kubeproof.conformance.failover.bounds.succession import Succession
 from kubeproof.conformance.failover.inputs.faults import PAST_S, Fault, Schedule
+from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.periods import (
     Period,
     drop_past,
@@ -118,9 +119,28 @@ class Bounds(ServerBounds):
             absences += [own.period for own in self.list_impairments(holder) if own.share_of_checks == 1]
             for member in holder.members:
                 absences += [*self.list_absences(member, ETCD), *self.membership.list_idle(member)]
+            absences += self._list_resignations(holder)
             for period in subtract(self.bound_server(holder.host), absences):
                 periods.append(period._replace(cause=f"{period.cause}, and the address can stay on {holder.host}"))
         return Route(unite(periods), unite(periods), self.doubt_leader(ENDPOINT))
+
+    def _list_resignations(self, holder: Process) -> Iterator[Period]:
+        """Yield when Talos has given up its address, as the pod of its API server was removed (network/operator/vip.go).
+
+        It campaigns again without waiting for that server, so the address may return with a fault of another machine.
+        """
+        server = self.plane.get(holder.host, API_SERVER)
+        others = {other.host for other in self.plane.list_running(ENDPOINT)} - {holder.host}
+        if not (holder.members and server and others):
+            return
+        _, exit_s = server.timers.shutdown.bound_exit(server.timers.shutdown_delay)
+        for fault in self.list_faults(holder.host, API_SERVER):
+            left = fault.start + exit_s + LATENCY_S
+            rivals = [other for other in self.schedule if others.intersection(other.hosts) and other.end >= fault.start]
+            back = min((other.start for other in rivals), default=inf)
+            back = min([back, *[own.start for own in self.list_faults(holder.host, API_SERVER) if own.start > fault.start]])
+            if fault.manner.is_graceful and fault.component and left < back:
+                yield Period(left, min(back, self.find_recovery(holder.host, fault.start)))
 
     def _bound_service(self, endpoint: Endpoint) -> Route:
         """Bound the Service `kubernetes`, whose changes each kube-proxy learns through the endpoint of its node."""
@@ -198,6 +218,23 @@ class Bounds(ServerBounds):
                 if outage.start >= 0 and outage.length >= patience_s and not self._list_faults_during(process, outage):
                     return True
         return False
+
+    def list_exits(self, component: str) -> Iterator[Fault]:
+        """Yield the latest exit of each candidate that would lose its Lease to more than an election of etcd."""
+        for process in self.plane.list_running(component):
+            timing = process.timers.election
+            patience_s = float(timing.renew_deadline - timing.request_timeout - timing.retry_period)
+            step_down_s = float(compute_step_down_time(timing).last) + LATENCY_S
+            for outage in self._bound_candidate(process):
+                own = self._list_faults_during(process, outage)
+                is_election = not own and outage.length < self.election_s + STALL_NOTICED_S + LATENCY_S
+                if outage.start < 0 or outage.length < patience_s or is_election:
+                    continue
+                causes = [fault.start for fault in self.schedule if outage.start <= fault.start <= outage.end and not fault.step]
+                last = max(causes, default=outage.start)
+                if not any(fault.manner.ends_processes and last <= fault.end for fault in own):
+                    time = min(outage.end, last + step_down_s)
+                    yield Fault(Manner.RESET, (process.host,), component, time, time + self.plane.durations.restart)
 
     def may_miss_renewal(self, component: str) -> bool:
         """Whether the candidates that outlive the leader may all be unable to read its Lease, for longer than an election."""

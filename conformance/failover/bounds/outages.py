@@ -130,6 +130,16 @@ def _list_variants(spec: ClusterSpec, failure: Failure) -> Iterator[Schedule]:
 
 
 def _bound_variant(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> Iterator[OutageBound]:
+    """Yield each outage. In k3s, yield it again for the case that servers exit with the leaders in them."""
+    yield from _bound_faults(spec, failure, schedule)
+    if spec.plane.version.is_one_process:
+        bounds = Bounds(spec.plane, schedule)
+        exits = [fault for name in ELECTED for fault in bounds.list_exits(name)]
+        for outage in _bound_faults(spec, failure, (*schedule, *exits)) if exits else ():
+            yield replace(outage, schedule=schedule)
+
+
+def _bound_faults(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> Iterator[OutageBound]:
     slowness = find_slowness(spec.plane, schedule)
     is_impaired = any(fault.manner.fails_requests for fault in schedule)
     for outage in _bound_impaired(spec, failure, schedule) if is_impaired else _bound_outages(spec, failure, schedule):

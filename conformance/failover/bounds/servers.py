@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from functools import cached_property
 from math import inf
 
+from kubeproof.conformance.failover.bounds.bundling import add_bundled_faults
 from kubeproof.conformance.failover.bounds.serving import (
     PROBE_SHARE,
     RECONNECT_S,
@@ -53,7 +54,7 @@ class ServerBounds:
 
     def __init__(self, plane: Plane, schedule: Schedule) -> None:
         self.plane = plane = add_machines(plane, list_steps(schedule))
-        self.schedule = translate_slowness(plane, schedule)
+        self.schedule = add_bundled_faults(plane, translate_slowness(plane, schedule))
         self.impairing = [fault for fault in schedule if fault.manner.fails_requests]
         """The faults that fail requests. Only those that are absences too are in the `schedule`."""
         if self.impairing:

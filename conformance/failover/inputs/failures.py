@@ -328,7 +328,7 @@ def _maintain_host(plane: Plane, kind: Kind, host: str, maintenance: Maintenance
         return read_procedure(plane, name, [step], ("failures",))._replace(origin=origin, is_requested=kind.is_requested)
 
     if kind.name == "rolling-upgrade" and running:
-        yield f"rolling upgrade, at {host}", run("kubeadm-upgrade", "assumed")
+        yield f"rolling upgrade, at {host}", run(f"{plane.version.distribution}-upgrade", "assumed")
     elif kind.name == "member-replacement" and ETCD in running:
         if plane.get(host, API_SERVER):
             procedure = run(maintenance.replacement, maintenance.origin, needs_api=maintenance.is_self_hosted)

@@ -69,6 +69,12 @@ k3s-delete:
 - {remove-member: NODE, needs: api}
 - {stop: NODE, after: machine-stop}
 
+# scripts/upgrade.sh of k3s-upgrade replaces the program, and sends SIGTERM. The containers of the node run on.
+k3s-upgrade:
+- {stop: [etcd on NODE, kube-apiserver on NODE, kube-controller-manager on NODE, kube-scheduler on NODE]}
+- {set-version: NODE}
+- {start: [etcd on NODE, kube-apiserver on NODE, kube-controller-manager on NODE, kube-scheduler on NODE]}
+
 k3s:
 - {run: k3s-delete on NODE}
 - {run: k3s-join on NODE, after: 1m}
@@ -80,6 +86,10 @@ rke2-join:
 - {start: etcd on NODE}
 - {promote: NODE}
 - {start: NODE, after: 2s}
+
+# The restarted server writes all static pods anew. They are taken to be down together.
+rke2-upgrade:
+- {run: k3s-upgrade on NODE}
 
 rke2:
 - {run: k3s-delete on NODE}
@@ -94,6 +104,15 @@ talos-reset:
 - {stop: [kube-apiserver on NODE, kube-controller-manager on NODE, kube-scheduler on NODE]}
 - {remove-member: NODE, after: 5s}
 - {stop: NODE, after: 5s}
+
+# pkg/cluster/kubernetes/talos_managed.go leaves etcd alone. It upgrades all API servers before any other component, so on a
+# single node, only that one gets its version.
+talos-upgrade:
+- {stop: kube-apiserver on NODE}
+- {set-version: kube-apiserver on NODE}
+- {start: kube-apiserver on NODE}
+- {restart: kube-controller-manager on NODE, after: 1m}
+- {restart: kube-scheduler on NODE, after: 30s}
 
 talos:
 - {run: talos-reset on NODE}

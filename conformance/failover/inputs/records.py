@@ -28,6 +28,8 @@ KUBE_PROXY = "kube-proxy"
 ELECTED = (CONTROLLER_MANAGER, SCHEDULER)
 SERVING = (API_SERVER, *ELECTED)
 """What a control-plane node usually runs."""
+BUNDLED = (ETCD, *SERVING)
+"""What shares one process with the kubelet in a server of k3s."""
 COMPONENTS = (ETCD, *SERVING, ENDPOINT, KUBELET)
 """A process of any other component is a replica of the user's own operator."""
 EndpointKind = Literal["balancer", "vip", "lease", "etcd-session", "local", "dns", "single", "service"]

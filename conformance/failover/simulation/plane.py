@@ -367,7 +367,7 @@ class SimulatedPlane(Unobserved):
             is_noticed = seconds > 0 or (fault.component is None and fault.manner.resets_connections)
             if endpoint.kind == "service":
                 is_noticed = fault.manner.is_graceful
-            if is_noticed and fault.hits(record.host, API_SERVER):
+            if is_noticed and self._hits(fault, record.host, API_SERVER):
                 yield seconds, fault, self._balancers[endpoint], self._servers[record.host].name
 
     def _inject(self, given: Fault) -> None:

@@ -87,7 +87,7 @@ def _shrink(plane: Plane, schedule: Schedule) -> Plane:
     if plane.endpoint.is_hosted or any(process.health is not Health.UP for process in plane.processes):
         return plane
     hit = {fault.component for fault in schedule if not (fault.hosts and plane.workers.issuperset(fault.hosts))}
-    if not hit.isdisjoint((None, ETCD)):
+    if not hit.isdisjoint((None, ETCD)) or (hit and plane.version.is_one_process):
         return plane
     processes = [records.Process(ETCD, ETCD, timers=Timers(etcd_election=IDLE_ELECTION_S))]
     standbys = [] if hit else plane.list_processes(CONTROLLER_MANAGER)[1:]

@@ -6,8 +6,9 @@ from kubeproof.conformance.failover.inputs.faults import Fault, Schedule
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ETCD
 from kubeproof.conformance.failover.inputs.steps import Action, Step
+from kubeproof.conformance.failover.simulation.distributions import DistributionPlane
 from kubeproof.conformance.failover.simulation.members import Administrator, ChangingMember
-from kubeproof.conformance.failover.simulation.plane import Goal, SimulatedPlane
+from kubeproof.conformance.failover.simulation.plane import Goal
 from kubeproof.impl.control_plane.endpoint import Balancer
 from kubeproof.impl.control_plane.machine import Machine
 
@@ -15,7 +16,7 @@ COMMIT_S = 0.1
 """A fault that follows a step at the same time waits so long, in which a healthy etcd applies that step."""
 
 
-class MaintainedPlane(SimulatedPlane):
+class MaintainedPlane(DistributionPlane):
     """A plane whose machines, members and backends change."""
 
     def __init__(self, plane: Plane, schedule: Schedule, goal: Goal, seed: int) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from kubeproof.conformance.failover.inputs.flags import LIVENESS
 from kubeproof.conformance.failover.inputs.readers import kubeadm
 from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
 from kubeproof.conformance.failover.inputs.readers.facts import (
@@ -16,7 +17,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     convert_variables,
 )
 from kubeproof.conformance.failover.inputs.readers.texts import Field, nest
-from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, KUBELET, SERVING, Source
+from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, KUBELET, SERVING, Setting, Source, Timers
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
@@ -54,6 +55,8 @@ def read(facts: Facts, document: Field) -> bool:
         facts.keys["node-endpoint"] = KUBE_PRISM
     elif kind in KINDS:
         _read_component(facts, KINDS[kind], document, Extent.PATCH, "")
+        if KINDS[kind] == API_SERVER:
+            _read_probes(facts, document)
     else:
         return False
     facts.keys.setdefault("distribution", Value("talos", document.source))
@@ -98,6 +101,15 @@ def _read_component(facts: Facts, component: str, section: Field, extent: Extent
         facts.add_gap("roles", f"the machines on which {section.source} disables {component} (write `machines`)")
     flags = convert_variables(component, section.get("env").read_entries()) | section.get("extraArgs").read_entries()
     facts.add_flags(component, flags, extent, machine)
+
+
+def _read_probes(facts: Facts, document: Field) -> None:
+    """Read KubeAPIServerConfig, with which the API server has kubeadm's probes by default (talos#13544)."""
+    switch = document.get("startupProbes")
+    if switch.text == "false":
+        facts.add_flags(API_SERVER, {LIVENESS: Setting("never", switch.source)}, Extent.PATCH)
+    else:
+        facts.add_flags(API_SERVER, {LIVENESS: Setting(f"{Timers().liveness:g}s", document.source)})
 
 
 def _read_scheduling(facts: Facts, cluster: Field) -> None:
