@@ -3,6 +3,7 @@
     servers  routing  bounds    etcd, API servers, their clients, and leaders
     coordinated                 leaders under coordinated leader election
     slowness                    the timeouts that a slow disk or link may trip
+    serving                     the share of requests that fail at a server that can be reached
     replacement                 when pods are replaced
     reconfiguration  outcomes   which steps etcd accepts, and what becomes of the rest
     outages                     the entry point: each outage in the worst variant of a failure
