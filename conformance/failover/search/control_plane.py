@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 
+from msgspec import structs
+
 from kubeproof.conformance.failover.inputs.flags import GATES_FLAG, is_decisive
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT
@@ -88,7 +90,19 @@ def reduce_plane(cluster: ClusterFiles, scenario: Scenario, stated: Collection[s
     losses: list[Loss] = []
     if plane and "masters" not in stated and "etcd" not in stated:
         losses = [*_list_losses(plane, scenario, limits)]
-    return GivenPlane([*list_leases(plane)], losses, lost_nodes)
+    given = GivenPlane([*list_leases(plane)], losses, lost_nodes)
+    return _add_node_timers(given, plane) if plane else given
+
+
+def _add_node_timers(given: GivenPlane, plane: Plane) -> GivenPlane:
+    """Where replicas differ, take the timers with which a node is lost soonest. A kubelet renews its Lease four times."""
+    return structs.replace(
+        given,
+        node_grace=min(timers.controllers.node_monitor_grace_period for timers in plane.eviction_timers),
+        heartbeat=max(timers.node_lease for timers in plane.eviction_timers) / 4,
+        toleration=min((server.timers.toleration for server in plane.list_running(API_SERVER)), default=given.toleration),
+        pod_start=plane.durations.pod_start,
+    )
 
 
 def _list_losses(plane: Plane, scenario: Scenario, limits: Limits) -> Iterator[Loss]:

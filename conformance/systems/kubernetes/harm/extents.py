@@ -8,6 +8,7 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from kubeproof.conformance.run.details.exploration import HazardExtent
+from kubeproof.conformance.systems.kubernetes.harm.wording import COPIES, NEIGHBOURS
 from kubeproof.conformance.systems.kubernetes.model.failover.history import count_healthy_pods
 from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import count_requested_pods, list_unfinished_jobs
@@ -84,9 +85,9 @@ class Measure(NamedTuple):
 MEASURES = {
     "more_pods": Measure("pods", _count_surplus, attrgetter("workloads")),
     "overcommitted_node": Measure("pods on a node", _count_loads),
-    "broken_anti_affinity": Measure("pods together", _count_neighbours),
+    "broken_anti_affinity": Measure(NEIGHBOURS, _count_neighbours),
     "miscounted_job": Measure("successes", _count_successes, attrgetter("workloads")),
-    "duplicate_pod": Measure("copies", _count_copies),
+    "duplicate_pod": Measure(COPIES, _count_copies),
     "concurrent_jobs": Measure("Jobs", _count_jobs, attrgetter("workloads")),
     "exceeded_budget": Measure("pods down", _count_unavailable),
 }

@@ -33,21 +33,21 @@ class Damage(NamedTuple):
 
 
 IRREVERSIBLE = {
-    "outage": Damage("the cluster stays down", "replace what is lost"),
-    "lost_write": Damage("the writes stay lost", "apply them again"),
-    "deleted_claim": Damage("the claim stays deleted", "restore its data from a backup"),
-    "deleted_orphan": Damage("the pod stays deleted", "create it again"),
-    "repeated_work": Damage("what the extra pod has done stays", "undo it in the application"),
+    "outage": Damage("permanent", "replace what is lost"),
+    "lost_write": Damage("permanent", "reapply the writes"),
+    "deleted_claim": Damage("permanent", "restore the claim's data from a backup"),
+    "deleted_orphan": Damage("permanent", "create the pod again"),
+    "repeated_work": Damage("permanent", "undo the extra pod's work"),
     "stranded_pod": Damage("it stays while the node is away", "taint the node `out-of-service`"),
 }
 """No component undoes these, even if a later state looks healthy: a new claim of the same name is empty."""
 LASTING = {
-    "broken_anti_affinity": Damage("they stay together", "delete one"),
-    "miscounted_job": Damage("the count stays", "run the missing work in a new Job"),
+    "broken_anti_affinity": Damage("permanent", "delete one"),
+    "miscounted_job": Damage("permanent", "run the missing work in a new Job"),
     "missing_pod": Damage("it stays for up to 24 hours", "annotate the StatefulSet"),
-    "more_pods": Damage("they stay", "delete the surplus"),
-    "overcommitted_node": Damage("they stay", "delete a pod of that node"),
-    "duplicate_pod": Damage("both stay", "stop the old containers"),
+    "more_pods": Damage("permanent", "delete the surplus"),
+    "overcommitted_node": Damage("permanent", "delete a pod of that node"),
+    "duplicate_pod": Damage("permanent", "stop the old containers"),
 }
 """The words for a hazard that is still there when the components rest."""
 UNFINISHED = Damage("the workload does not recover", "delete its stuck pods")
@@ -104,7 +104,7 @@ class Aftermath(NamedTuple):
             return HazardRecovery(True, outcome="heals when a Job's pods finish")
         running = [len(list_running_containers(each.items)) for each in states[: needed + 1]]
         if running != sorted(running):
-            return HazardRecovery(True, outcome="heals after a pod's grace period")
+            return HazardRecovery(True, outcome="heals after `terminationGracePeriodSeconds`")
         seconds = SYNCS_S if needed else 0.0
         if running[-1] > running[0]:
             seconds += self.plane.pod_start

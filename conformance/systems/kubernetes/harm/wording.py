@@ -6,6 +6,9 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
 
+COPIES = "copies"
+NEIGHBOURS = "pods together"
+"""Of these two units, only one is ever allowed."""
 FAULT_NAMES = {
     "crash": "leader crash",
     "apiserver": "apiserver loss",
@@ -31,7 +34,10 @@ def state_harm(answer: HazardAnswer) -> str:
     """Return how large the harm is, and how it ends."""
     clauses = []
     if extent := answer.extent:
-        clauses.append(f"{extent.reached} {extent.unit} instead of {extent.allowed}")
+        size = f"{extent.reached} {extent.unit}"
+        if extent.unit not in (COPIES, NEIGHBOURS):
+            size += f", not {extent.allowed}"
+        clauses.append(size if answer.is_complete else f"at least {size}")
     if answer.recovery:
         clauses.append(state_recovery(answer.recovery))
     return "; ".join(clauses)
@@ -48,6 +54,8 @@ def state_recovery(recovery: HazardRecovery) -> str:
 
 def list_grounds(answer: HazardAnswer) -> Iterator[str]:
     """Yield where the times come from, and what is proven for any size."""
+    if not answer.is_complete:
+        yield "a search has stopped early: other faults may cause it too, and it may get worse"
     reasons: dict[str, list[HazardCause]] = {}
     for cause in answer.causes:
         if cause.timing:
