@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import lru_cache
 
 from msgspec.structs import replace
 
@@ -12,24 +13,32 @@ from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.explore.system import Costs, Label, Model, Narrated
 from kubeproof.conformance.interactive.conditions import CONDITION
 from kubeproof.conformance.interactive.presenter import EnabledStep, Presenter, TrackedState
+from kubeproof.conformance.interactive.screen import Goal
 from kubeproof.conformance.interactive.spaces import Space
 from kubeproof.conformance.interactive.views.failover import make_failover_view
 from kubeproof.conformance.interactive.views.parts import View
+from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.by_hand import UnboundedModel
+from kubeproof.conformance.systems.kubernetes.harm.answering import answer_path
+from kubeproof.conformance.systems.kubernetes.harm.recovery import Aftermath
+from kubeproof.conformance.systems.kubernetes.harm.wording import list_grounds, state_causes, state_harm
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import InvalidInvariant
 from kubeproof.conformance.systems.kubernetes.model.failover.conditions import compile_condition
 from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
+from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.model.failover.labels import label_moves
 from kubeproof.conformance.systems.kubernetes.model.failover.maintenance import ADMINISTRATOR, MACHINES
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import narrate_move
+from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.model.failover.state import Left, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import KINDS, UnboundedCluster, happens_by_itself
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload
 from kubeproof.impl.client.requests import STATEFUL_SETS
 
+STATES_KEPT = 1024
 _ACTORS = ("controller-manager", "scheduler", "network", "apiserver", "etcd", MACHINES, "kubelet", "clock", "user", ADMINISTRATOR)
 """How the names of actors start, in the order in which they are listed."""
 
@@ -40,6 +49,19 @@ class FailoverPresenter(Presenter):
     def __init__(self, unbounded: UnboundedModel, cluster: UnboundedCluster) -> None:
         super().__init__(unbounded)
         self._cluster = cluster
+        plane = convert(unbounded.scenario.plane, GivenPlane)
+        self._aftermath = Aftermath(lru_cache(STATES_KEPT)(self._list_moves), cluster.bounded.settings.workload, plane)
+
+    def _list_moves(self, state: State) -> list[Move]:
+        return [replace(move, after=after) for move, after in self._cluster.generate_within_bounds(state)]
+
+    def explain(self, goal: Goal, steps: Sequence[EnabledStep]) -> Goal:
+        path = [*map(_get_move, steps)]
+        if goal.id not in HAZARDS or path[-1].after.past.roster:  # During maintenance, the administrator decides the end.
+            return goal
+        hazard = next(each for each in (*self._model.observable, *self._model.always) if each.id == goal.id)
+        answer = answer_path(hazard, path, self._cluster.bounded.settings, self._aftermath)
+        return replace(goal, when=state_causes(answer.causes), harm=state_harm(answer), grounds=tuple(list_grounds(answer)))
 
     def start(self) -> TrackedState:
         state = plain.make_initial_state(self._model)

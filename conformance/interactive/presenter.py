@@ -20,6 +20,7 @@ from kubeproof.conformance.explore.system import (
     list_budget_names,
 )
 from kubeproof.conformance.interactive.conditions import compile_tree_condition, make_example
+from kubeproof.conformance.interactive.screen import Goal
 from kubeproof.conformance.interactive.spaces import Space, admit_messages, build_plain_space, name_bounds
 from kubeproof.conformance.interactive.views.parts import View
 from kubeproof.conformance.interactive.views.raft import is_raft, make_raft_view
@@ -64,6 +65,10 @@ class Presenter:
         limits = {name: self._unbounded.bounded.budgets.get(name, 0) for name in self._model.budgets}
         budgets = {name: left for name, left in limits.items() if left is not None}
         return TrackedState(plain.make_initial_state(self._model), budgets)
+
+    def explain(self, goal: Goal, steps: Sequence[EnabledStep]) -> Goal:  # noqa: ARG002
+        """Return a goal that these steps have reached, with what the model knows of its causes and its end."""
+        return goal
 
     def follow(self, tracked: TrackedState, step: EnabledStep) -> TrackedState:
         """Return the state after a step."""

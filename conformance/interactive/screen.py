@@ -56,7 +56,8 @@ class Goal(Struct, frozen=True, kw_only=True):
     from which a `recovery` is impossible.
 
     The `sentence` of an invariant or a recovery says what should hold.
-    `detail` names the objects concerned, once the goal is reached.
+    `detail` names the objects concerned, once the goal is reached. A hazard of a failover then also has the faults of the
+    path with their times (`when`), its size and its end (`harm`), and the timers and theorems behind these (`grounds`).
     """
 
     id: str
@@ -64,6 +65,9 @@ class Goal(Struct, frozen=True, kw_only=True):
     sentence: str
     prevention: str = ""
     detail: str = ""
+    when: str = ""
+    harm: str = ""
+    grounds: tuple[str, ...] = ()
 
 
 class Screen(Struct, frozen=True, kw_only=True):

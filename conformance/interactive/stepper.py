@@ -179,13 +179,17 @@ class Position:
             path=self.steps,
             actors=group_choices(self.stepper.presenter, [choice for choice in choices if not choice.is_fault]),
             faults=group_choices(self.stepper.presenter, [choice for choice in choices if choice.is_fault]),
-            reached=self.reached,
+            reached=self._explain_reached(),
             goals=[*self.stepper.goals.all.values()],
             budgets=dict(self.tracked.budgets),
             bounds=self.stepper.presenter.list_bounds(self.tracked),
             hidden=self.stepper.list_enabled(self).hidden,
             is_converged=self._choose_next({self.tracked.state}) is None,
         )
+
+    def _explain_reached(self) -> list[Goal]:
+        steps = [position._last[1] for position in self._list_positions() if position._last is not None]
+        return [self.stepper.presenter.explain(goal, steps) for goal in self.reached] if steps else self.reached
 
     def list_frames(self) -> list[Frame]:
         """Return the first state, and each step with the state after it."""

@@ -262,9 +262,17 @@ function drawReached(goals, earlierIds = []) {
     const tone = chooseTone(goal);
     const label = goal.kind === "hazard" ? "Hazard" : "Violated";
     const line = [element("b", {}, `${label}: ${goal.id}`), " ", goal.kind === "invariant" && "Expected: ", formatCode(goal.sentence)];
-    const notes = [goal.detail, goal.prevention && `Prevention: ${goal.prevention}`].filter(Boolean);
+    const notes = [
+      goal.detail,
+      goal.when && `When: ${goal.when}. Harm: ${goal.harm}.`,
+      goal.prevention && `Prevention: ${goal.prevention}`,
+    ].filter(Boolean);
     if (!notes.length) return element("div", { class: `reached is-${tone}` }, line);
     const paragraphs = notes.map((note) => element("p", {}, formatCode(note)));
+    if (goal.grounds.length) {
+      const grounds = goal.grounds.map((ground) => element("p", {}, ground));
+      paragraphs.push(element("details", {}, element("summary", {}, "Timers and theorems"), grounds));
+    }
     return element("details", { class: `reached is-${tone}`, open: isNew(goal) }, element("summary", {}, line), paragraphs);
   });
 }
