@@ -36,5 +36,5 @@ def _make_real_jobs(options: ReplayOptions, execution: Execution) -> list[Job]:
     from kubeproof.conformance.record.interruption import interrupt_on_signals
 
     execution.resources.enter_context(interrupt_on_signals())
-    cluster = execution.resources.enter_context(closing(RealCluster()))
+    cluster = execution.resources.enter_context(closing(RealCluster(options.read_lasting())))
     return [Job(options.kind, path, cluster.replay, is_local=True) for path in options.files]

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from kubeproof.conformance.commands.options import Options, reject_option
+from kubeproof.conformance.run.durations import parse_duration
+from kubeproof.conformance.run.verdict import InvalidInput
 
 
 class ReplayOptions(Options):
@@ -12,6 +14,7 @@ class ReplayOptions(Options):
     node: str | None = None
     model: str | None = None
     real: bool = False
+    lasting: str | None = None
 
     kind = "replay"
     patterns = ("files",)
@@ -20,3 +23,12 @@ class ReplayOptions(Options):
         """Raise InvalidInput for options that exclude each other."""
         if self.real and (self.node or self.model):
             raise reject_option("--real", "--real replays Runs of `failover --search`, which have no --node or --model")
+        if self.read_lasting() is not None and not self.real:
+            raise reject_option("--lasting", "--lasting needs --real, as the model has no time")
+
+    def read_lasting(self) -> float | None:
+        """Return the seconds for which the fault lasts. Raises InvalidInput."""
+        try:
+            return None if self.lasting is None else float(parse_duration(self.lasting))
+        except ValueError as error:
+            raise InvalidInput("--lasting", None, str(error)) from None

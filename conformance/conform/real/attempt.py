@@ -21,6 +21,7 @@ from kubeproof.conformance.conform.real.counterexample import RecordedStep
 from kubeproof.conformance.conform.real.gate import NO_RESPONSE, HeldWrite, get_version
 from kubeproof.conformance.conform.real.hazards import Observation
 from kubeproof.conformance.conform.real.heartbeats import Heartbeats
+from kubeproof.conformance.conform.real.lasting import Lasting
 from kubeproof.conformance.conform.real.requests import get_path, is_step
 from kubeproof.conformance.conform.real.schedule import Schedule
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted, wait_for
@@ -95,7 +96,8 @@ def _identify(request: Request) -> tuple[str, str, str]:
 class Attempt:
     """One replay. Its methods raise Refuted, Inconclusive and LimitReached."""
 
-    def __init__(self, plane: ControlPlane, steps: list[RecordedStep], limits: Limits) -> None:
+    def __init__(self, plane: ControlPlane, steps: list[RecordedStep], limits: Limits, lasting: Lasting | None = None) -> None:
+        self._lasting = lasting
         self._plane = plane
         self._client = plane.client
         self._steps = steps
@@ -162,7 +164,7 @@ class Attempt:
                 processes.append(step.data.takeover.old)
             yield from filter(None, map(get_lease, processes))
 
-    def _start(self, process: str) -> Component:
+    def _start(self, process: str, takeover: Takeover | None = None) -> Component:
         lease = get_lease(process)
         if lease is None:
             raise Refuted(f"{process} is no candidate for a Lease")
@@ -172,10 +174,13 @@ class Attempt:
             CONTROLLERS[name] for name in ("replicasets", *(write.controller for write in writes)) if name in CONTROLLERS
         }
         stale = [cache for step in self._steps for cache in step.data.stale if cache.holder == process]
+        timers = self._lasting.plane if self._lasting else None
         self._kill(process)
         with defer_signals():
-            component = Component(self._plane, EXECUTABLES[lease], controllers, self._limits)
+            component = Component(self._plane, EXECUTABLES[lease], controllers, self._limits, timers)
             self._components[process] = component
+        if self._lasting and takeover:
+            self._lasting.depose(takeover, self._get_component(takeover.old), component)
         self._leaders[lease] = process
         component.wait_until_active({cache.collection for cache in stale if CONTROLLERS.get(cache.controller) in controllers})
         return component
@@ -198,7 +203,7 @@ class Attempt:
         elif step.action == TICK:
             self._schedule.wait_for_next(self._limits)
         elif step.action in (DISCONNECT, RECONNECT):
-            self._heartbeats.connected ^= {step.actor.removeprefix(f"{syncs.KUBELET}-")}
+            self._switch_connection(step.actor.removeprefix(f"{syncs.KUBELET}-"))
         for request in step.writes:
             self._write(request, is_delayed=step.action == ARRIVE)
         if step.data.observed:
@@ -283,7 +288,23 @@ class Attempt:
             if _identify(arrival) in delayed and not is_waiting and arrival.sender in self._components:
                 self._in_flight.append((arrival, self._wait_for_write(arrival)))
 
+    def _switch_connection(self, node: str) -> None:
+        self._heartbeats.connected ^= {node}
+        if self._lasting is None or node in self._heartbeats.connected:
+            return
+        manager = self._get_component(self._leaders[syncs.MANAGER])
+
+        def is_reported() -> bool:
+            return any(write.target.name == node and write.target.subresource == "status" for write in manager.gate.waiting)
+
+        self._writes.settle(manager)
+        self._heartbeats.renew(node)
+        self._lasting.silence(node, is_reported)
+
     def _take_over(self, takeover: Takeover) -> None:
+        if self._lasting:
+            self._start(takeover.new, takeover)
+            return
         if takeover.cause == faults.PAUSE:
             self._get_component(takeover.old).pause()
         else:

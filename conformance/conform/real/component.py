@@ -21,6 +21,8 @@ from kubeproof.conformance.conform.real.waiting import wait_for
 from kubeproof.conformance.operators.harness.activity import get_probe
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import write_kubeconfig
+from kubeproof.conformance.systems.kubernetes.model.failover import syncs
+from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import LEASES
 from kubeproof.impl.control_plane.names import SCHEDULER
@@ -38,38 +40,49 @@ In a Run each pod needs a whole node, so all feasible nodes tie.
 
 
 class Component:
-    """A process that becomes leader. Its informers get no event after the revision at which their collection is `frozen`."""
+    """A process that becomes leader. Its informers get no event after the revision at which their collection is `frozen`.
 
-    def __init__(self, plane: ControlPlane, executable: str, controllers: Collection[str], limits: Limits) -> None:
+    With `timers`, it has those of a Run, and waits until the Lease of its predecessor expires.
+    """
+
+    def __init__(
+        self, plane: ControlPlane, executable: str, controllers: Collection[str], limits: Limits, timers: GivenPlane | None = None
+    ) -> None:
         self.executable = executable
         self.frozen: dict[str, int] = {}
         self._plane = plane
         self._limits = limits
         self._lease = LEASES.path(SYSTEM_NAMESPACE, executable)
         self._predecessor = self._find_leader()
-        if self._predecessor:
+        if self._predecessor and timers is None:
             plane.client.require("PATCH", self._lease, {"spec": {"leaseDurationSeconds": 1}}, MERGE_PATCH)
         self.gate = Gate(plane.client.pool, plane.make_tls_context())
-        self._process = Process(plane.guard, executable, self._configure(controllers))
+        self._process = Process(plane.guard, executable, self._configure(controllers, timers))
 
-    def _configure(self, controllers: Collection[str]) -> dict[str, object]:
+    def _configure(self, controllers: Collection[str], timers: GivenPlane | None) -> dict[str, object]:
         """Write the component's configuration files, and return its flags."""
         kubeconfig = self._plane.guard.folder / f"{self.gate.server_port}.kubeconfig"
         write_kubeconfig(kubeconfig, {"gate": self.gate.url}, self._plane.identity.certificate, self._plane.client.token)
+        lease, renew_deadline, retry_period = LEASE, RENEW_DEADLINE, RETRY_PERIOD
+        if timers:
+            own = timers.find_lease(syncs.SCHEDULER if self.executable == SCHEDULER else syncs.MANAGER)
+            lease, renew_deadline, retry_period = (
+                f"{seconds:f}s" for seconds in (own.duration, own.renew_deadline, own.retry_period)
+            )
         if self.executable != SCHEDULER:
             return {
                 "secure-port": 0,
                 "kubeconfig": kubeconfig,
                 "controllers": ",".join(sorted(controllers)),
                 "kube-api-content-type": JSON,
-                "node-monitor-period": "1s",
-                "node-monitor-grace-period": f"{GRACE_S}s",
+                "node-monitor-period": "200ms" if timers else "1s",
+                "node-monitor-grace-period": f"{timers.node_grace if timers else GRACE_S}s",
                 "node-eviction-rate": 10,
                 "kube-api-qps": 1000,
                 "kube-api-burst": 1000,
-                "leader-elect-lease-duration": LEASE,
-                "leader-elect-renew-deadline": RENEW_DEADLINE,
-                "leader-elect-retry-period": RETRY_PERIOD,
+                "leader-elect-lease-duration": lease,
+                "leader-elect-renew-deadline": renew_deadline,
+                "leader-elect-retry-period": retry_period,
             }
         preference = {"weight": 1, "preference": {"matchExpressions": [{"key": PREFERRED, "operator": "Exists"}]}}
         affinity = {"addedAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [preference]}}
@@ -77,7 +90,7 @@ class Component:
             "apiVersion": "kubescheduler.config.k8s.io/v1",
             "kind": "KubeSchedulerConfiguration",
             "clientConnection": {"kubeconfig": str(kubeconfig), "contentType": JSON},
-            "leaderElection": {"leaseDuration": LEASE, "renewDeadline": RENEW_DEADLINE, "retryPeriod": RETRY_PERIOD},
+            "leaderElection": {"leaseDuration": lease, "renewDeadline": renew_deadline, "retryPeriod": retry_period},
             "podMaxBackoffSeconds": 1,
             "profiles": [{"pluginConfig": [{"name": "NodeAffinity", "args": affinity}]}],
         }
@@ -88,6 +101,14 @@ class Component:
     def _find_leader(self) -> str:
         return str(fields.at(self._plane.client.find(self._lease), "spec", "holderIdentity") or "")
 
+    def has_taken_over(self) -> bool:
+        """Whether the Lease has got a new holder since the start of the process."""
+        return self._find_leader() not in ("", self._predecessor)
+
+    def read_renewal(self) -> str:
+        """Return the time of the last renewal in whole seconds, as a standby observes it."""
+        return str(fields.at(self._plane.client.find(self._lease), "spec", "renewTime")).partition(".")[0]
+
     def wait_until_active(self, collections: Collection[str]) -> None:
         """Wait until the process is leader, and watches these collections."""
 
@@ -97,7 +118,7 @@ class Component:
             watches = (
                 bool(informers) and informers.keys() >= {*collections} and all(informer.write for informer in informers.values())
             )
-            return watches and self._find_leader() not in ("", self._predecessor)
+            return watches and self.has_taken_over()
 
         wait_for(is_active, f"{self.executable} to become leader", self._limits)
         self.wait_until_idle()

@@ -24,6 +24,7 @@ from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.coordinated.model import SYSTEM as ELECTION
 from kubeproof.conformance.systems.kubernetes.model.failover import conditions, faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
+from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.model.failover.roster import Action
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Request, Step
 from kubeproof.conformance.systems.kubernetes.objects import fields
@@ -63,6 +64,7 @@ class Counterexample(NamedTuple):
     members: int
     is_true: Callable[[Sequence[Object]], bool] | None = None
     elected: str = ""
+    plane: GivenPlane = GivenPlane()
 
 
 def read_counterexample(path: str, limits: Limits) -> Counterexample:
@@ -105,7 +107,8 @@ def read_counterexample(path: str, limits: Limits) -> Counterexample:
         raise InvalidInput(path, 1, "expected an outage of etcd or of the last API server: a real replay has no address or zones")
     if violated == faults.OUTAGE and any(action.name == Action.BEGIN for action, _ in way):
         raise InvalidInput(path, 1, "expected an outage without maintenance: a real replay changes no members of etcd")
-    return Counterexample(violated, steps, _count_members(scenario, way), _compile_invariant(scenario, violated))
+    plane = msgspec.convert(scenario.plane, GivenPlane)
+    return Counterexample(violated, steps, _count_members(scenario, way), _compile_invariant(scenario, violated), plane=plane)
 
 
 def _count_members(scenario: Scenario, way: recorded.Way) -> int:

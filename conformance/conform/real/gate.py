@@ -21,13 +21,13 @@ from urllib.parse import parse_qsl, urlencode
 
 from urllib3 import HTTPConnectionPool
 
-from kubeproof.conformance.conform.real.client import JSON
+from kubeproof.conformance.conform.real.client import JSON, SYSTEM_NAMESPACE
 from kubeproof.conformance.conform.real.proxy import Handler, Proxy
 from kubeproof.conformance.conform.real.requests import RESOURCES, Target, find_target
 from kubeproof.conformance.record.kubernetes.client import stream_lines
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.apiserver.messages import Response
-from kubeproof.impl.client.requests import Object
+from kubeproof.impl.client.requests import LEASES, Object
 
 INFORMED = {resource.everywhere: resource.plural for resource in RESOURCES.values()}
 INITIAL_EVENTS_END = "k8s.io/initial-events-end"
@@ -101,6 +101,9 @@ class Gate(Proxy):
         self.writes: list[HeldWrite] = []
         """All writes so far, each of which has a thread that may wait for a response."""
         self.lock = Lock()
+        self.has_read_lease = False
+        self.is_cut_off = False
+        """Whether all new requests fail, as in a partition."""
 
     def release_event(self, frozen: dict[str, int]) -> bool:
         """Release the oldest event, if there is one. A `frozen` collection gets none after its revision."""
@@ -135,6 +138,11 @@ class _Handler(Handler):
     server: Gate
 
     def _serve(self, body: bytes) -> None:
+        if self.server.is_cut_off:
+            self._respond(NO_RESPONSE.code, NO_RESPONSE.body)
+            return
+        if self.path.startswith(LEASES.path(SYSTEM_NAMESPACE)):
+            self.server.has_read_lease = True
         if target := find_target(self.command, self.path):
             self._hold(target, body)
             return

@@ -38,9 +38,10 @@ class Heartbeats:
         while not self._is_closed.wait(PERIOD_S):
             for node in self.connected.copy():
                 with suppress(Inconclusive):  # The API server may be restarting.
-                    self._renew(node)
+                    self.renew(node)
 
-    def _renew(self, node: str) -> None:
+    def renew(self, node: str) -> None:
+        """Send one heartbeat. Raises Inconclusive."""
         lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": node}}
         renewed = lease | {"spec": {"renewTime": micro_timestamp(time.time())}}
         self._client.send("PATCH", f"{LEASES.path(NAMESPACE, node)}?fieldManager=kubeproof", renewed, APPLY_PATCH)

@@ -17,6 +17,7 @@ from kubeproof.conformance.conform.real.coordinated.election import SERVER_FLAGS
 from kubeproof.conformance.conform.real.coordinated.recipes import RECIPES
 from kubeproof.conformance.conform.real.counterexample import Counterexample, read_counterexample
 from kubeproof.conformance.conform.real.hazards import CHECKS, LASTING, Observation
+from kubeproof.conformance.conform.real.lasting import Lasting, explain_untimed
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted
 from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.record.etcd.server import EtcdFailed
@@ -37,7 +38,8 @@ ATTEMPTS_MAX = 3
 class RealCluster:
     """Replays Runs one after the other. They share the control plane, which takes longest to start, until it is closed."""
 
-    def __init__(self) -> None:
+    def __init__(self, lasting_s: float | None = None) -> None:
+        self._lasting_s = lasting_s
         self._stack = ExitStack()
         self._plane: ControlPlane | None = None
 
@@ -73,6 +75,11 @@ class RealCluster:
             raise Inconclusive(f"--real has no check for {counterexample.violated or 'whether a workload converges'}")
         if obstacle := find_obstacle(counterexample.steps):
             raise Inconclusive(obstacle)
+        lasting = None
+        if self._lasting_s is not None:
+            if obstacle := explain_untimed(counterexample.violated, counterexample.steps):
+                raise Inconclusive(obstacle)
+            lasting = Lasting(self._lasting_s, counterexample.plane, limits)
         reason = ""
         for attempt in range(1, ATTEMPTS_MAX + 1):
             details.attempts = attempt
@@ -80,7 +87,7 @@ class RealCluster:
                 plane = self._get_plane(counterexample.members, SERVER_FLAGS if counterexample.elected else {}, limits)
                 details.version = plane.client.require("GET", "/version")["gitVersion"]
                 if not counterexample.elected:
-                    return _attempt(plane, counterexample, limits)
+                    return _attempt(plane, counterexample, limits, lasting)
                 with closing(Election(plane, counterexample.elected, limits)) as election:
                     observed = RECIPES[counterexample.violated](election)
                 _note_steps(path, election.steps, details)
@@ -112,9 +119,9 @@ def _find_violation(counterexample: Counterexample, observed: Observation) -> st
     return None if counterexample.is_true(observed.objects) else "the invariant is false of the real objects"
 
 
-def _attempt(plane: ControlPlane, counterexample: Counterexample, limits: Limits) -> str:
+def _attempt(plane: ControlPlane, counterexample: Counterexample, limits: Limits, lasting: Lasting | None) -> str:
     is_lasting = counterexample.violated in LASTING
-    with closing(Attempt(plane, counterexample.steps, limits)) as attempt:
+    with closing(Attempt(plane, counterexample.steps, limits, lasting)) as attempt:
         finding = _find_violation(counterexample, attempt.run(is_lasting=is_lasting))
     if finding is None:
         problem = f"all steps are possible, but do not lead to {counterexample.violated}"
