@@ -26,11 +26,12 @@ from kubeproof.impl.release import Behaviour
 def add_redundancy(cluster: ClusterFiles, faults: int, limits: Limits, *, loses_zones: bool) -> Remedy | None:
     """Return few changes with which a cluster survives so many lost machines, and perhaps a zone. Raises LimitReached."""
     plane = cluster.plane
-    if plane is None:
+    if plane is None or cluster.lines is None:
         return None
+    spec = ClusterSpec(plane, (), (), {}, lines=cluster.lines)
 
     def survives(changes: Sequence[Change]) -> bool:
-        _, changed = _apply_changes(plane, changes)
+        _, changed = _apply_changes(spec, changes)
         return not any(list_machine_losses(changed, faults, limits)) and not (loses_zones and find_zone_loss(changed))
 
     known = [*list_changes(API_WRITES, faults)]
@@ -41,13 +42,12 @@ def add_redundancy(cluster: ClusterFiles, faults: int, limits: Limits, *, loses_
         fewer = [other for other in needed if other is not change]
         if survives(fewer):
             needed = fewer
-    sentences, changed = _apply_changes(plane, needed)
+    sentences, changed = _apply_changes(spec, needed)
     place = _locate(cluster, "endpoint" if changed.hosts == plane.hosts else "zones")
     return Remedy(", and ".join(sentences), replace(cluster, plane=changed), place, unaffected=RESTORE)
 
 
-def _apply_changes(plane: Plane, changes: Sequence[Change]) -> tuple[list[str], Plane]:
-    spec = ClusterSpec(plane, (), (), {})
+def _apply_changes(spec: ClusterSpec, changes: Sequence[Change]) -> tuple[list[str], Plane]:
     sentences = []
     for change in changes:
         if changed := change(spec):

@@ -20,7 +20,8 @@ from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How
 from kubeproof.conformance.scenarios.scenario import Scenario
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import CRASH, NONE, read_faults
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import CRASH, NONE, PAUSE, read_faults
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS
 from kubeproof.conformance.systems.kubernetes.objects.references import make_ref
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS, omit_names
 
@@ -118,6 +119,9 @@ def _find_counterpart(remedy: Remedy, repetition: Repetition, planned: Sequence[
         after = max(alike, key=lambda scenario: len({*kinds}.intersection(list_faults(scenario))))
     else:
         after = _keep_activity(before, remedy)
+    if remedy.unaffected == PAUSE and DELAYS in after.size:
+        # Only the timers decide whether two leaders overlap, and delays would use up the budget of the other fixes.
+        after = structs.replace(after, size=after.size | {DELAYS: 0})
     return replace(
         searched.search, scenarios=[structs.replace(after, options=after.options | {"fault": ",".join(kinds) or NONE})]
     )
