@@ -43,7 +43,7 @@ OF_ELECTIONS = {
     "deposed_leader": Harm("make a healthy leader exit", "start no older version unless it is to become leader"),
 }
 HARMS = {
-    "more_pods": Harm("cause surplus pods", "use a ResourceQuota on pods, or a StatefulSet"),
+    "more_pods": Harm("cause surplus pods", "tolerate them; only StatefulSets have none"),
     "two_leaders": Harm("overlap its successor", "none; a lower --leader-elect-renew-deadline shortens it"),
     "overcommitted_node": Harm("overcommit a node", "give every pod a controller, which replaces it if the kubelet rejects it"),
     "miscounted_job": Harm("make a Job count too many successes", "set `completionMode: Indexed`"),
@@ -52,11 +52,11 @@ HARMS = {
     "duplicate_pod": Harm("run a pod twice", "stop all containers before restoring"),
     "deleted_replacement": Harm("delete a pod's replacement", "let the application survive one more restart"),
     "deleted_claim": Harm("delete a claim without a scale-down", "set `whenScaled: Retain`"),
-    "missing_pod": Harm("leave a StatefulSet a pod short", "set `whenScaled: Retain`, or scale up after the claim is deleted"),
+    "missing_pod": Harm("leave a StatefulSet a pod short", "set `whenScaled: Retain`"),
     "unexpected_job": Harm("hide a Job from its CronJob", "monitor the Jobs, not the CronJob's `status.active`"),
     "concurrent_jobs": Harm("run two Jobs despite `Forbid`", "end each Job before the next is due, with `activeDeadlineSeconds`"),
-    "exceeded_budget": Harm("exceed a disruption budget", "evict one pod at a time, after checking that the others are ready"),
-    "deleted_orphan": Harm("delete an orphaned pod", "remove the pods' `ownerReferences` yourself"),
+    "exceeded_budget": Harm("exceed a disruption budget", "none; check the other pods before each eviction"),
+    "deleted_orphan": Harm("delete an orphaned pod", "none; avoid orphaning pods that are new"),
     "remaining_dependent": Harm("end a foreground deletion early", "wait for the pods too, with `kubectl wait --for=delete`"),
     "repeated_work": Harm("start a pod for a complete Job", "make the Job's work idempotent"),
     "broken_anti_affinity": Harm("break a required anti-affinity", "to keep the pods off one node, give them one `hostPort`"),

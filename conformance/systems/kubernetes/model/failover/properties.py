@@ -63,7 +63,7 @@ class Hazard(NamedTuple):
 HAZARDS = {
     "more_pods": Hazard(
         "There are more pods than were ever requested.",
-        "a ResourceQuota on `pods`, which rejects the surplus; or a StatefulSet, whose pods have fixed names",
+        "a StatefulSet in place of a Deployment or ReplicaSet, as its pods have fixed names; nothing for other kinds",
     ),
     "two_leaders": Hazard(
         "Two schedulers or controller managers both act as leader.",
@@ -83,11 +83,11 @@ HAZARDS = {
     ),
     "lost_write": Hazard(
         "A restore of etcd loses writes that were acknowledged.",
-        "recovering from an up-to-date member (etcd --force-new-cluster), not a backup; frequent backups only lose less",
+        "nothing, once a backup is restored; an up-to-date member (etcd --force-new-cluster) or frequent backups lose less",
     ),
     "duplicate_pod": Hazard(
         "After a restore of etcd, two pods with the same name run at once.",
-        "stopping the containers on all nodes before the API servers start on the restored data",
+        "no setting; stop the containers on all nodes before the API servers start on the restored data",
     ),
     "deleted_replacement": Hazard(
         "A deletion that was meant for a StatefulSet's pod hits its replacement, which has the same name.",
@@ -99,7 +99,7 @@ HAZARDS = {
     ),
     "missing_pod": Hazard(
         "A StatefulSet stays a pod short until the next resync, as no event requeues it.",
-        "`whenScaled: Retain`, or scaling up only after the claim is deleted; any change of the StatefulSet repairs it",
+        "`whenScaled: Retain`; any change of the StatefulSet repairs it",
     ),
     "unexpected_job": Hazard(
         "A CronJob never lists the Job of its latest scheduled time as active.",
@@ -108,15 +108,15 @@ HAZARDS = {
     ),
     "concurrent_jobs": Hazard(
         "Two Jobs of a CronJob are active despite `concurrencyPolicy: Forbid`.",
-        "an `activeDeadlineSeconds` that ends each Job before the next is due; a lock in the application only limits the harm",
+        "an `activeDeadlineSeconds` that ends each Job long before the next is due; a lock in the application only limits the harm",
     ),
     "exceeded_budget": Hazard(
         "An eviction leaves fewer healthy pods than its PodDisruptionBudget requires.",
-        "evicting one pod at a time, after checking that the others are ready; a higher `minAvailable` only limits the harm",
+        "no setting; check the other pods before each eviction, as a higher `minAvailable` only limits the harm",
     ),
     "deleted_orphan": Hazard(
         "The garbage collector deletes a pod that a user has asked to orphan.",
-        "removing the pods' `ownerReferences` yourself, or not deleting an owner just after it has created pods",
+        "no setting; it takes a stale cache, so avoid deleting an owner just after it has created pods",
     ),
     "remaining_dependent": Hazard(
         "An owner that is deleted in the foreground is removed before one of its pods.",

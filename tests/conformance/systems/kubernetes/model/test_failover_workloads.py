@@ -281,7 +281,7 @@ def test_hazards_are_reported_with_runs_that_replay() -> None:
         "hazard/more_pods",
         "hazard/two_leaders",
     ]
-    assert b"prevented by a ResourceQuota" in junit.getvalue()
+    assert b"prevented by a StatefulSet" in junit.getvalue()
     surplus = result.as_json()["observable"][0]  # type: ignore[index]
     assert replay(surplus["run"], Limits()).verdict is Verdict.HOLDS
 
