@@ -15,11 +15,14 @@ def is_small(pod: Object) -> bool:
     return bool(pod["spec"]["containers"][0]["resources"]["requests"]["cpu"] == SMALL_CPU)
 
 
+def is_always_admitted(pod: Object) -> bool:
+    """Whether a kubelet runs a pod whatever else it runs."""
+    return is_small(pod) and "ports" not in pod["spec"]["containers"][0]
+
+
 def fits_anywhere(pod: Object) -> bool:
     """Whether no other pod keeps this one off a node. Pods that the model lacks can then make any feasible node the best."""
-    spec = pod["spec"]
-    has_rules = "affinity" in spec or "topologySpreadConstraints" in spec or "ports" in spec["containers"][0]
-    return is_small(pod) and not has_rules
+    return is_always_admitted(pod) and "affinity" not in pod["spec"] and "topologySpreadConstraints" not in pod["spec"]
 
 
 def add_no_schedule(node: Object) -> Object:

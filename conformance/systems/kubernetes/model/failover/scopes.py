@@ -10,6 +10,7 @@ from __future__ import annotations
 from functools import cache
 
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CONTAINERS, OUTAGES, Items, intern_tuple
+from kubeproof.conformance.systems.kubernetes.model.failover.placing import is_always_admitted
 
 _NODE_COLLECTIONS = frozenset(("nodes", CONTAINERS, OUTAGES))
 
@@ -35,3 +36,12 @@ def select_for_control_plane(items: Items) -> Items:
 def select_for_node(items: Items, node: str) -> Items:
     """Narrow the result of `select_for_cluster` to what concerns one node's kubelet, and the eviction of its pods."""
     return tuple([item for item in items if node in item.tokens])
+
+
+def split_node(items: Items) -> list[Items]:
+    """Split the result of `select_for_node` into a part for each name of a pod, unless its pods compete for something."""
+    residents = [item for item in items if item.collection in ("pods", CONTAINERS)]
+    if not residents or not all(is_always_admitted(item.value) for item in residents):
+        return [items]
+    names = dict.fromkeys([item.name for item in residents])
+    return [tuple([item for item in items if item.name == name or item not in residents]) for name in names]

@@ -232,7 +232,9 @@ class Steps:
         if isinstance(workload, CronJob):
             items = self._before_faults.apply(items, compute_effect((), ((None, make_clock(1)),))).items
         while workload.is_running and (syncs := self.syncs.list_fresh(items)):
-            items = self._before_faults.apply(items, syncs[0].effect).items
+            # A small pod can get any node, but the first ones are spread evenly.
+            sync = min(syncs, key=partial(_count_neighbours, items)) if workload.given.is_revised else syncs[0]
+            items = self._before_faults.apply(items, sync.effect).items
         return items
 
     def _set_up(self, items: Items, request: Sent) -> Items:
@@ -463,6 +465,13 @@ class Steps:
         if DEADLINE not in self.settings.workload.given.job or select_collection(items, OUTAGES):
             return False
         return not any(map(_has_kept_deadline, items))
+
+
+def _count_neighbours(items: Items, sync: Sync) -> int:
+    """Return how many pods are already on the node to which a sync binds one."""
+    if sync.task.kind != SCHEDULER:
+        return 0
+    return sum(pod.node == sync.task.node for pod in select_collection(items, "pods"))
 
 
 def plan_delay_moves(delay: Delay, uses: Sequence[Sync]) -> list[Plan]:

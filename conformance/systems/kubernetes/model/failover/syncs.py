@@ -143,6 +143,7 @@ class Syncs:
         self._exchange = cache(self._serve_request)
         self._of_tasks = cache(self._sync_all)
         self._of_workloads = cache(self._sync_workloads)
+        self._of_node = cache(self._sync_node)
         self._of_nodes = cache(self._sync_cluster)
         self._with_cache = lru_cache(1 << 18)(self._sync_stale)
         self._removal = cache(self._remove_from_node)
@@ -229,7 +230,7 @@ class Syncs:
         task = Task(KUBELET, pod.uid, pod.node)
         effects = list[Effect]()
         for _ in range(REMOVAL_SYNCS):
-            for sync in self._of_tasks(self._node_tasks, items):
+            for sync in self._of_node(items):
                 if sync.task == task and not sync.effect.successes:
                     effects.append(sync.effect)
                     items = apply_difference(items, sync.effect.named)
@@ -249,11 +250,16 @@ class Syncs:
 
     def _sync_cluster(self, items: Items) -> tuple[Sync, ...]:
         """Return the syncs of the scheduler and the node lifecycle controller, followed by those for each node."""
-        per_node = [
-            self._of_tasks(self._node_tasks, scopes.select_for_node(items, node.name))
-            for node in select_collection(items, "nodes")
-        ]
+        per_node = [self._of_node(scopes.select_for_node(items, node.name)) for node in select_collection(items, "nodes")]
         return sum(per_node, self._of_tasks(_generate_cluster_tasks, scopes.select_for_control_plane(items)))
+
+    def _sync_node(self, items: Items) -> tuple[Sync, ...]:
+        """Return the syncs of one kubelet, and the evictions from its node."""
+        if not self._is_revised:
+            return self._sync_all(self._node_tasks, items)
+        return tuple(
+            dict.fromkeys([sync for part in scopes.split_node(items) for sync in self._of_tasks(self._node_tasks, part)])
+        )
 
     def _sync_all(self, tasks: Callable[[Items], Iterable[Task]], items: Items) -> tuple[Sync, ...]:
         reader = _Reader(items, _group_by_collection(items))
