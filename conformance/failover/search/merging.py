@@ -13,8 +13,8 @@ from kubeproof.conformance.failover.search.running import SearchResult
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SearchBound, WorkloadSearch
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.findings import AnyFinding, Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import OUTSIDE_FAILOVER
 from kubeproof.conformance.systems.kubernetes.harm.merging import merge_answers
@@ -23,12 +23,14 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME
 ASSUMED = (
     "users delete pods only in the searches that need it (--set deletions=1 adds that to all)",
     "containers never fail; the steps call the old and the new image app:1 and app:2",
+    "no toleration ends in the seconds for which a node that is ready again keeps its taint NoExecute",
 )
 
 
 def merge_accounts(plan: SearchPlan, done: Sequence[SearchResult]) -> Account:
     """Return what the searches and their plan have checked, found and left open."""
     account = Account()
+    findings: dict[tuple[str, str], AnyFinding] = {}
     for searched in done:
         result = searched.result
         where = searched.search.title
@@ -36,14 +38,29 @@ def merge_accounts(plan: SearchPlan, done: Sequence[SearchResult]) -> Account:
         account.checked += [name for name, verdict in properties.items() if verdict is Verdict.HOLDS]
         account.gaps += [gap._replace(reason=f"{where}: {gap.reason}") for gap in result.gaps]
         if result.property:
-            account.findings.append(Finding(result.property, f"{where}: {result.message}", step=searched.details.steps or None))
+            # Each group of faults finds what needs no fault.
+            finding = Finding(result.property, f"{where}: {result.message}", step=searched.details.steps or None)
+            findings.setdefault((where, result.property), finding)
         elif not result.gaps:
             account.outside |= searched.details.not_judged or {}
+    account.findings += findings.values()
     account.extend(plan.account)
     if not done:
         omitted = [f"not modelled: {text}" for text in plan.not_modelled]
         account.gaps.append(Gap(GapKind.UNCHECKED, "; ".join(["no workload was searched", *omitted])))
     return account
+
+
+def list_size_gaps(done: Sequence[SearchResult]) -> Iterable[Gap]:
+    """Yield a gap for each search that has excluded a forbidden hazard only with fewer replicas than the user has."""
+    violated = {searched.result.property for searched in done}
+    for searched in done:
+        search = searched.search
+        hazards = tuple([hazard for hazard in searched.list_unsettled() if hazard not in violated])
+        if hazards and search.owner:
+            size = f"{searched.scenario.size['replicas']} of {search.owner.replicas} replicas"
+            reason = f"{search.title}: fault={search.faults} was searched only with {size}; choose a size with --set replicas=N"
+            yield Gap(GapKind.LIMIT, reason, hazards, limit=Limit.SIZE)
 
 
 def merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[SearchResult]) -> ExplorationDetails:
@@ -113,7 +130,10 @@ def _list_reductions(done: Sequence[SearchResult]) -> Iterable[str]:
     for searched in done:
         if searched.stopped_at and not searched.same_as:
             larger = f"the {searched.search.title} with {searched.stopped_at} replicas"
-            yield f"{larger} was too large to finish; the hazards that it has reached are included"
+            yield f"{larger} was too large to finish under fault={searched.search.faults}; the hazards that it has reached are included"
+    idle = [search for search, scenario, *_ in done if search.owner and scenario.given["kind"] != search.owner.ref.kind]
+    if idle:
+        yield "a Deployment changes nothing during evictions, so their steps have only its ReplicaSet"
     owners = {searched.search.workload: searched for searched in done if searched.search.owner}
     if len(owners) > 1:
         yield "one workload changes at a time, and takes no capacity from the others"

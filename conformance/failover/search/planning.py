@@ -29,7 +29,7 @@ from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import assess
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.given import Activity
+from kubeproof.conformance.systems.kubernetes.model.failover.given import EVICTION, Activity
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
@@ -44,7 +44,10 @@ FULL_REPLICAS_MAX = 8
 
 @dataclass
 class Search:
-    """What happens to one workload, as a scenario for each size, the smallest first. A built-in workload has no `owner`."""
+    """What happens to one workload under one group of faults, as a scenario for each size, the smallest first.
+
+    A built-in workload has no `owner`.
+    """
 
     scenarios: list[Scenario]
     owner: UserWorkload | None = None
@@ -64,6 +67,11 @@ class Search:
     def title(self) -> str:
         """What happens to which workload."""
         return f"{self.activity} of {self.workload}" if self.activity else self.workload
+
+    @property
+    def faults(self) -> str:
+        """Its kinds of fault, as the option `fault` lists them."""
+        return str(self.scenarios[0].options.get("fault", faults.CRASH))
 
     @cached_property
     def key(self) -> str:
@@ -149,6 +157,26 @@ def _choose_faults(scenario: Scenario, plane: GivenPlane) -> tuple[str, ...]:
     return faults.OF_CONTROL_PLANE
 
 
+def _group_faults(scenario: Scenario) -> list[str]:
+    """Return the kinds of fault of each search. A path with one fault has one kind, so the groups together have all paths.
+
+    Restores and lost nodes take the most states. Apart, they have shortcuts, and do not keep the other searches small.
+    """
+    kinds = faults.read_faults(str(scenario.options.get("fault", faults.CRASH)))
+    if not kinds or scenario.size["faults"] != 1 or scenario.size.get("outages"):
+        return [",".join(kinds) or faults.NONE]
+    etcd = str(scenario.options.get("etcd", faults.STACKED))
+    restoring = [faults.RESTORE]
+    if faults.loses_quorum(scenario.size["masters"], 1, etcd) or msgspec.convert(scenario.plane, GivenPlane).may_lose_quorum:
+        restoring.append(faults.MACHINE)
+    groups = (
+        [kind for kind in kinds if kind not in (*restoring, faults.NODE)],
+        [kind for kind in kinds if kind in restoring],
+        [kind for kind in kinds if kind == faults.NODE],
+    )
+    return [",".join(group) for group in groups if group]
+
+
 def _apply_settings(scenario: Scenario, settings: dict[str, int | str], stated: Collection[str]) -> Scenario:
     chosen = {key: value for key, value in settings.items() if key not in stated}
     size = scenario.size | {key: value for key, value in chosen.items() if isinstance(value, int)}
@@ -228,7 +256,10 @@ class _Planner:
             sizes = [owner.replicas]
         else:
             sizes = range(least, min(owner.replicas, REPLICAS_MAX) + 1)
-        self._plan.searches.append(Search([self._build(owner, activity, size, invariants) for size in sizes], owner, activity))
+        scenarios = [self._build(owner, activity, size, invariants) for size in sizes]
+        for group in _group_faults(self._base):
+            own = [replace(scenario, options=scenario.options | {"fault": group}) for scenario in scenarios]
+            self._plan.searches.append(Search(own, owner, activity))
         if unmodelled := owner.list_unmodelled(is_detailed=bool(invariants)):
             text = f"{join_with_and(unmodelled)} of {owner.ref}"
             self._plan.not_modelled = [*dict.fromkeys([*self._plan.not_modelled, text])]
@@ -242,6 +273,10 @@ class _Planner:
         size = scenario.size | {"replicas": replicas}
         if owner.ref.kind in ("CronJob", "DaemonSet"):
             size["scalings"] = 0
+        given = replace(given, is_revised=True)
+        if (given.kind, activity) == ("Deployment", EVICTION) and not size["scalings"] and not invariants:
+            # The Deployment then never changes its ReplicaSet, and nothing else reads the status of that.
+            given = replace(given, kind="ReplicaSet")
         toleration = find_toleration(get_job_spec(owner.value)["template"])
         if toleration is not None and isfinite(toleration):
             scenario = replace(scenario, plane=scenario.plane | {"toleration": toleration})

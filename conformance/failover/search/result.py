@@ -9,8 +9,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
+from msgspec import structs
+
 from kubeproof.conformance.failover.search.fixes.advice import add_fixes
-from kubeproof.conformance.failover.search.merging import merge_accounts, merge_details
+from kubeproof.conformance.failover.search.merging import list_size_gaps, merge_accounts, merge_details
 from kubeproof.conformance.failover.search.planning import Search, SearchPlan, plan_searches
 from kubeproof.conformance.failover.search.reading import ClusterFiles, read_cluster
 from kubeproof.conformance.failover.search.running import Searcher, SearchResult
@@ -31,9 +33,11 @@ from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invari
 from kubeproof.conformance.systems.kubernetes.invariants.static import select_for
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import GUARANTEES, HAZARDS
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
+from kubeproof.conformance.workers.executor import WorkerLost
+from kubeproof.conformance.workers.interruptions import make_gap
 
 STATES_MAX = 150_000
-"""The smallest size of a search stops here, unless the user sets `replicas` or a time limit."""
+"""A size without which a search has no verdict stops here, unless the user sets `replicas` or a time limit."""
 STEPPED_REPLICAS_MAX = 3
 """With more replicas, a state has too many moves to choose from by hand."""
 ALL_HAZARDS = (*HAZARDS, *ELECTION_HAZARDS)
@@ -69,12 +73,17 @@ def choose_scenario(name: str, scenario: Scenario, stated: Sequence[str], expect
     _, plan = read_plan(name, scenario, stated, expected, Limits())
     if not plan.searches:
         raise InvalidInput(scenario.files[0], None, f"expected a workload that can be searched: {_explain_nothing(plan)}")
-    first, *others = plan.searches
+    first = plan.searches[0]
+    groups = [search.faults for search in plan.searches if search.title == first.title]
+    others = [*{search.title: search for search in plan.searches if search.title != first.title}.values()]
     note = ""
     if others and scenario.files:
         note = f"this is the {first.title}; for another, use --set workload={' or '.join(map(_select, others[:3]))}"
     smallest, *larger = first.scenarios
-    return [smallest, *[each for each in larger if each.size["replicas"] <= STEPPED_REPLICAS_MAX]][-1], note
+    chosen = [smallest, *[each for each in larger if each.size["replicas"] <= STEPPED_REPLICAS_MAX]][-1]
+    if len(groups) > 1:
+        chosen = structs.replace(chosen, options=chosen.options | {"fault": ",".join(groups)})
+    return chosen, note
 
 
 def _select(search: Search) -> str:
@@ -99,10 +108,15 @@ def explore_files(
     # Under a limit of memory, each search frees its own memos.
     with nullcontext() if limits.has_memory_limit else _share_memos():
         searcher = Searcher(name, forbidden, limits, how)
-        done = Schedule(searcher).run_all(plan.searches, most)
+        try:
+            done = Schedule(searcher).run_all(plan.searches, most)
+        except WorkerLost as loss:
+            return report_gap(subject, "exploration", make_gap(loss))
         details = merge_details(cluster, plan, done)
         add_fixes(details, cluster, done, searcher, scenario, stated)
     account = merge_accounts(plan, done)
+    if "replicas" not in stated:
+        account.gaps += list_size_gaps(done)
     for invariant in expected.configured:
         if invariant.written_kinds:
             account.outside[invariant.name] = f"it reads {invariant.written_kinds[0].plural}, which only `manifests` has"

@@ -1,4 +1,4 @@
-"""Runs one search of a plan at one size, and completes the result of its last size."""
+"""Runs one search of a plan at one size."""
 
 from __future__ import annotations
 
@@ -15,6 +15,9 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.scenario import Scenario
+
+AT_ANY_SIZE = ("two_leaders", "outage", "lost_write")
+"""The hazards of the control plane, to which the replicas of a workload make no difference."""
 
 
 class SearchResult(NamedTuple):
@@ -37,6 +40,13 @@ class SearchResult(NamedTuple):
         """The hazards that it has reached."""
         return [hazard for hazard in self.details.observable or () if hazard.steps is not None]
 
+    def list_unsettled(self) -> list[str]:
+        """Return the forbidden hazards that it has not reached, but that the user's larger workload might."""
+        owner = self.search.owner
+        if self.result.verdict is not Verdict.HOLDS or owner is None or self.scenario.size["replicas"] >= owner.replicas:
+            return []
+        return [hazard for hazard in self.scenario.forbid if hazard not in AT_ANY_SIZE]
+
 
 @dataclass(frozen=True)
 class Searcher:
@@ -55,10 +65,6 @@ class Searcher:
             forbid = [hazard for hazard in self.forbidden if hazard in known]
         scenario = msgspec.structs.replace(scenario, expected=Verdict.HOLDS, property=None, forbid=forbid)
         return SearchResult(search, scenario, explore_scenario(self.name, scenario, self.limits, _limit_states(self.how, most)))
-
-    def finish(self, searched: SearchResult) -> SearchResult:
-        """Return the result of a search's last size as it is reported. This runs in the process that has searched."""
-        return searched
 
 
 def _limit_states(how: How, most: int | None) -> How:

@@ -1,12 +1,13 @@
-"""Decides at which sizes the searches of a plan run.
+"""Decides at which sizes, and in which processes, the searches of a plan run.
 
 Each search starts with the fewest replicas, and is repeated with one more while that is likely to fit into its share of the
-states. So the sizes depend on the input, and not on the speed of the machine.
+states. So the sizes depend on the input, and neither on the speed of the machine nor on its processors. All sizes of
+a search run in one process, since they meet many of the same objects.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -16,18 +17,22 @@ from kubeproof.conformance.failover.search.merging import merge_hazards
 from kubeproof.conformance.failover.search.planning import Search
 from kubeproof.conformance.failover.search.running import Searcher, SearchResult
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
+from kubeproof.conformance.run.gaps import Limit
 from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.kept import PackedResult, pack_result, unpack_result
 from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.workers.processes import make_local_executor
 
-SHARED_STATES = 120_000
+SHARED_STATES = 240_000
 """The larger sizes of all searches share so many states."""
+SHARE_MAX = 40_000
+"""No search gets more of these."""
 TIME_SHARE = 0.5
 """Under a time limit, a search leaves the rest of the remaining time to those after it. It then gets what they have left."""
-GROWTH = 8
-"""One more replica multiplies the states by about so much."""
+GROWTH = 3
+"""The states grow with about this power of the replicas. Once two sizes have run, their ratio is the better estimate."""
 
 
 @dataclass(frozen=True)
@@ -37,12 +42,10 @@ class Schedule:
     searcher: Searcher
 
     def run_all(self, searches: Sequence[Search], most: int | None) -> list[SearchResult]:
-        """Run each distinct search once. All get their smallest size first, so that a time limit leaves none without a result."""
+        """Run each distinct search once. A size without which there is no verdict gets `most` states. Raises WorkerLost."""
         distinct = {search.key: search for search in reversed(searches)}
-        results = self._run_smallest([search for search in searches if distinct[search.key] is search], most)
-        if not any(_has_run_out_of_time(first, self.searcher.limits) for first in results):
-            results = [self._grow(first, SHARED_STATES // len(results)) for first in results]
-        by_key = {searched.search.key: self.searcher.finish(searched) for searched in results}
+        results = self._run_distinct([search for search in searches if distinct[search.key] is search], most)
+        by_key = {searched.search.key: searched for searched in results}
         done = []
         for search in searches:
             equal = by_key[search.key]
@@ -50,44 +53,86 @@ class Schedule:
                 done.append(equal)
             elif equal.result.property:  # It is searched again, so that its steps have the right names.
                 (scenario,) = [scenario for scenario in search.scenarios if scenario.size == equal.scenario.size]
-                done.append(self.searcher.finish(self.searcher.run_size(search, scenario, None)))
+                done.append(self.searcher.run_size(search, scenario, None))
             else:
                 done.append(equal._replace(search=search, same_as=equal.search.workload))
         return done
 
-    def _run_smallest(self, searches: Sequence[Search], most: int | None) -> list[SearchResult]:
-        """Run each search at its smallest size. Only the last one that waits may use all the time that remains.
+    @property
+    def _processes(self) -> int:
+        """How many searches run at a time. A limit of memory is that of one process."""
+        return 1 if self.searcher.limits.has_memory_limit else self.searcher.how.threads
 
-        One that has used up its share starts again after the others, and is then faster for the steps that it has memoized.
-        """
-        results: dict[int, SearchResult] = {}
-        waiting = [*range(len(searches))]
-        while waiting:
-            stopped = []
-            for index in waiting:
-                if index in results and _is_expired(self.searcher.limits):
-                    continue
-                search = searches[index]
-                limits = self.searcher.limits if index == waiting[-1] else self.searcher.limits.share(TIME_SHARE)
-                searched = replace(self.searcher, limits=limits).run_size(search, search.scenarios[0], most)
-                results[index] = _keep_hazards(searched, results[index]) if index in results else searched
-                if _has_run_out_of_time(searched, limits):
-                    stopped.append(index)
-            waiting = stopped
+    def _run_distinct(self, searches: Sequence[Search], most: int | None) -> list[SearchResult]:
+        """Under a time limit, all searches get their smallest size first, so that none is left without a result."""
+        limits = self.searcher.limits
+        share = min(SHARE_MAX, SHARED_STATES // max(1, len(searches)))
+        results = self._run_smallest(searches, most) if limits.has_time_limit else {}
+
+        def grow(search: Search) -> SearchResult:
+            return self._grow(results.get(search.key) or self.searcher.run_size(search, search.scenarios[0], most), share)
+
+        def settle(search: Search) -> SearchResult:
+            return self._enlarge(results[search.key], search.scenarios[-1], most)
+
+        if not any(map(_has_run_out_of_time, results.values())):
+            results |= self._distribute(grow, searches)
+        if all(searched.result.verdict is Verdict.HOLDS for searched in results.values()):
+            results |= self._distribute(settle, [searched.search for searched in results.values() if _can_settle(searched)])
         return [*results.values()]
+
+    def _distribute(self, run: Callable[[Search], SearchResult], searches: Sequence[Search]) -> dict[str, SearchResult]:
+        """Run searches in parallel, and return their results by their keys. Each checks the limits itself."""
+
+        def work(index: int) -> tuple[int, Scenario, Result, int]:
+            searched = run(searches[index])
+            # The search is not sent back, since it refers to all objects of the user.
+            return index, searched.scenario, searched.result, searched.stopped_at
+
+        executor = make_local_executor(min(self._processes, len(searches)))
+        finished = sorted(executor.map_unordered(work, range(len(searches)), lambda: None))
+        return {
+            searches[index].key: SearchResult(searches[index], scenario, result, stopped_at=stopped_at)
+            for index, scenario, result, stopped_at in finished
+        }
+
+    def _run_smallest(self, searches: Sequence[Search], most: int | None) -> dict[str, SearchResult]:
+        """Run each search at its smallest size. Only one for which no other waits may use all the time that remains.
+
+        One that has used up its share starts again after the others.
+        """
+        whole = self.searcher.limits
+        results: dict[str, SearchResult] = {}
+        waiting = searches
+
+        def run(search: Search) -> SearchResult:
+            earlier = results.get(search.key)
+            if earlier and _is_expired(whole):
+                return earlier
+            is_last = search is waiting[-1] or len(waiting) <= self._processes
+            searcher = replace(self.searcher, limits=whole if is_last else whole.share(TIME_SHARE))
+            searched = searcher.run_size(search, search.scenarios[0], most)
+            return _keep_hazards(searched, earlier) if earlier else searched
+
+        while waiting:
+            results |= self._distribute(run, waiting)
+            waiting = [search for search in waiting if _has_run_out_of_time(results[search.key]) and not _is_expired(whole)]
+        return results
 
     def _grow(self, last: SearchResult, share: int) -> SearchResult:
         """Repeat a search at larger sizes. Return the first that does not hold, or else the largest within its share."""
+        previous = 0
         for scenario in last.search.scenarios[1:]:
-            if last.result.verdict is not Verdict.HOLDS or (last.details.distinct or 0) * GROWTH > share:
+            states = last.details.distinct or 0
+            growth = states / previous if previous else (scenario.size["replicas"] / last.scenario.size["replicas"]) ** GROWTH
+            if last.result.verdict is not Verdict.HOLDS or last.stopped_at or states * growth > share:
                 break
+            previous = states
             last = self._enlarge(last, scenario, share)
-            if last.stopped_at:
-                break
         return last
 
-    def _enlarge(self, last: SearchResult, scenario: Scenario, share: int) -> SearchResult:
-        """Return the result of the next size. If that is too large, return the last one with the hazards of both.
+    def _enlarge(self, last: SearchResult, scenario: Scenario, share: int | None) -> SearchResult:
+        """Return the result of a larger size. If that is too large, return the last one with the hazards of both.
 
         The unfinished search has no result to keep. So that it does not run again, the one that it adds its hazards to is kept.
         """
@@ -99,13 +144,14 @@ class Schedule:
             scenario,
             self.searcher.forbidden,
             self.searcher.how.exact,
+            self.searcher.how.explains,
         )
         entry = Entry[PackedResult]((search, share), PackedResult)
         if self.searcher.how.keeps_result and (kept := entry.recall()):
             _delete_runs(last.hazards)
             return last._replace(result=unpack_result(kept), stopped_at=replicas)
         larger = self.searcher.run_size(last.search, scenario, share)
-        if larger.result.verdict is not Verdict.UNKNOWN or (larger.details.distinct or 0) <= share:
+        if share is None or larger.result.verdict is not Verdict.UNKNOWN or (larger.details.distinct or 0) <= share:
             return _keep_hazards(larger, last)
         last = _keep_hazards(last, larger)._replace(stopped_at=replicas)
         if (
@@ -117,8 +163,14 @@ class Schedule:
         return last
 
 
-def _has_run_out_of_time(searched: SearchResult, limits: Limits) -> bool:
-    return searched.result.verdict is Verdict.UNKNOWN and _is_expired(limits)
+def _can_settle(searched: SearchResult) -> bool:
+    """Whether a forbidden hazard needs the user's own size, and the search has a scenario of that size."""
+    owner = searched.search.owner
+    return bool(owner and searched.list_unsettled() and searched.search.scenarios[-1].size["replicas"] == owner.replicas)
+
+
+def _has_run_out_of_time(searched: SearchResult) -> bool:
+    return searched.result.verdict is Verdict.UNKNOWN and any(gap.limit is Limit.TIME for gap in searched.result.gaps)
 
 
 def _is_expired(limits: Limits) -> bool:
