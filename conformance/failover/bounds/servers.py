@@ -106,8 +106,8 @@ class ServerBounds:
 
     def is_hidden(self, server: str, fault: Fault) -> bool:
         """Whether an API server does not run before a fault, nor after it."""
-        others = [other for other in self.list_faults(server, API_SERVER) if other.manner.ends_processes]
-        return any(other.start <= fault.start and fault.end < other.end for other in others)
+        others = self.list_faults(server, API_SERVER)
+        return any(other.manner.ends_processes for other in others if other.start <= fault.start and fault.end < other.end)
 
     def list_absences(self, host: str, component: str) -> list[Period]:
         """Return the periods in which a process certainly does not work."""
@@ -257,11 +257,13 @@ class ServerBounds:
             if fault.start < exited and fault.end <= exited and end < inf:
                 cause = f"the stopped API server on {server} waits up to {format_seconds(exited - fault.start)} for its watches"
             yield Period(fault.start, end, cause)
+        ending = [fault for fault in faults if fault.manner.ends_processes]
         for period in storage:
-            starts = [fault.end for fault in faults if fault.manner.ends_processes and fault.start <= period.start <= fault.end]
+            during = [fault for fault in ending if fault.start <= period.end and period.start <= fault.end]
+            starts = [fault.end for fault in during if fault.start <= period.start]
             first_exit = min(starts) + STORAGE_WAIT_S if starts else period.start + process.timers.liveness
-            for fault in faults:
-                if fault.manner.ends_processes and period.start < fault.start and not self.is_hidden(server, fault):
+            for fault in during:
+                if period.start < fault.start and not self.is_hidden(server, fault):
                     first_exit = min(first_exit, fault.end + STORAGE_WAIT_S)
             if first_exit < period.end:
                 # The kubelet doubles its back-off, so the last one is at most as long as all before it, plus the first.
