@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 
 from kubeproof.conformance.failover.inputs.flags import LIVENESS
+from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, Shutdown
 from kubeproof.conformance.failover.inputs.readers import k3s, kube_vip
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, parse_host, parse_hosts
 from kubeproof.conformance.failover.inputs.readers.facts import (
@@ -70,7 +71,7 @@ def read_all(facts: Facts, nodes: Sequence[Field], pods: Sequence[Field]) -> Non
             facts.proxy_pods[component] = pod.source
             component = ENDPOINT
         else:
-            _read_container(facts, component, container, name)
+            _read_container(facts, component, container, pod.get("spec"))
         if name:
             _read_health(facts, pod, component)
             hosts.setdefault(component, set()).add(name)
@@ -166,7 +167,8 @@ def _place_processes(facts: Facts, hosts: dict[str, set[str]]) -> None:
                     facts.running[name].runs.add(component)
 
 
-def _read_container(facts: Facts, component: str, container: Field, node: str) -> None:
+def _read_container(facts: Facts, component: str, container: Field, spec: Field) -> None:
+    node = spec.get("nodeName").text
     flags = convert_variables(component, container.get("env").read_entries()) | read_command(container)
     extent = Extent.WHOLE if flags else Extent.PART
     if component == ETCD:
@@ -187,6 +189,8 @@ def _read_container(facts: Facts, component: str, container: Field, node: str) -
         flags["etcd-servers"] = flags["etcd-servers"]._replace(text=LOCALHOST)
     if component == API_SERVER:
         flags[LIVENESS] = _read_liveness(facts, container.get("livenessProbe"))
+        if spec.get(GRACE_PERIOD).value not in (None, Shutdown().kill_s):
+            flags[GRACE_PERIOD] = spec.get(GRACE_PERIOD).setting
     facts.add_flags(component, flags, extent, node)
 
 
