@@ -50,10 +50,17 @@ from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET
 from kubeproof.conformance.failover.inputs.spec import LEADER, PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.failover.inputs.workloads import Loss
+from kubeproof.conformance.failover.leadership import (
+    ROLLOUT_COMPLETES,
+    check_overlaps,
+    check_rollouts,
+    list_blocked_rollouts,
+    list_rollouts,
+)
 from kubeproof.conformance.failover.objections import Objection, object_to_untimed_address
 from kubeproof.conformance.failover.observing import choose_goal, observe
 from kubeproof.conformance.failover.simulation.plane import Goal
-from kubeproof.conformance.failover.simulation.simulation import Observation, compute_read_chance, simulate
+from kubeproof.conformance.failover.simulation.simulation import SIMULATED_MAX_S, Observation, compute_read_chance, simulate
 from kubeproof.conformance.failover.skew import (
     UNSUPPORTED,
     VERSION_SKEW,
@@ -64,7 +71,14 @@ from kubeproof.conformance.failover.skew import (
 )
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, Decision, decide, report_gap
-from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, FailoverDetails, MissingPods, Outage, OutageTimes
+from kubeproof.conformance.run.details.failover import (
+    STEPS_ACCEPTED,
+    TWO_LEADERS,
+    FailoverDetails,
+    MissingPods,
+    Outage,
+    OutageTimes,
+)
 from kubeproof.conformance.run.findings import Finding, accept
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -76,8 +90,6 @@ KIND = "failover"
 SEEDS = 3
 WITNESS_SEEDS = 2
 """For each seed, so many further simulations look for an excess that a bound allows."""
-SIMULATED_MAX_S = 3600.0
-"""A longer schedule has only its bounds."""
 SLOW_MOVE_S = 60
 """The slowest usual virtual address is that of Talos (talos#11786)."""
 AGREEMENT_S = 2.0
@@ -161,6 +173,7 @@ class Checker:
         self._defects = [*list_defects(spec)]
         self._unsafe_timers = [*list_unsafe_timers(spec)]
         self._concerns = [*self._defects, *list_skew_concerns(spec), *list_unread(spec), *self._unsafe_timers, *list_slips(spec)]
+        self._concerns += list_blocked_rollouts(spec)
 
     def summarize_bounds(self, failure: Failure) -> FailoverDetails:
         """Return one row of the table with only its bounds, which `check` will reuse. Raises LimitReached."""
@@ -177,6 +190,7 @@ class Checker:
             hazards=[],
             assumptions_made=[],
             not_modelled=[],
+            services=spec.plane.operator_services,
             clients=[*spec.plane.clients],
             operators=spec.plane.operators,
         )
@@ -199,6 +213,10 @@ class Checker:
             runs.append(self.observe(failure, schedule, len(runs)))
         objections = [*self._check_limits(failure, [*outages.values()], runs), *self._check_invariants(failure, outages)]
         account = Account(checked=[*spec.limits, *[invariant.name for invariant in spec.invariants]])
+        two_leaders, overlapping = check_overlaps(spec, failure, schedule, outages, seeds, self._limits)
+        objections += [*overlapping, *check_rollouts(spec, failure, outages)]
+        if list_rollouts(failure):
+            account.checked.append(ROLLOUT_COMPLETES)
         versions = account_for_skew(spec.plane, () if failure.beside else failure.schedule)
         account.extend(versions)
         notes = [*list_notes(spec, failure, outages)]
@@ -236,6 +254,8 @@ class Checker:
             layout=summarize_plane(spec) if with_layout else None,
             operators=spec.plane.operators,
             clients=[*spec.plane.clients],
+            services=spec.plane.operator_services,
+            two_leaders=two_leaders,
             versions=[f"1.{minor}" for minor in list_minors(spec.plane)],
             procedure=walk_through(spec.plane, failure, self._limits),
             latency=slowness.summarize() if slowness else None,
@@ -326,7 +346,7 @@ class Checker:
                 yield self._explain(failure, group, runs)
             if name == PODS_REPLACED and spec.omitted:
                 yield Objection(name, GapKind.UNREAD, [], "some workloads are not timed", shortened("; ".join(spec.omitted)))
-            elif not own:
+            elif not own and name != TWO_LEADERS:
                 advice = advise("name manifests in `workloads`", spec.lines.locate_key("require", name), is_tested=False)
                 reason = f"`require` has {name}, but no workload has pods"
                 yield Objection(name, GapKind.UNREAD, [], "a limit is not checked", reason, advice)
@@ -496,6 +516,8 @@ def _describe_lack(plane: Plane, limit: str, names: Sequence[str]) -> str:
         return "no API writes through the Service `kubernetes`"
     if limit in plane.clients:
         return f"no API writes of {limit}"
+    if limit in plane.operator_services:
+        return f"no endpoint of the Service of {plane.operator_services[limit]}"
     return f"{'too few pods' if limit == PODS_REPLACED else 'no leader'} of {name_some(names)}"
 
 
@@ -510,6 +532,8 @@ def _state_lack(plane: Plane, limit: str, names: Sequence[str], *, is_certain: b
         return f"API writes of {limit} {may}stop"
     if limit in plane.announcers:
         return f"the addresses that {limit} announces {may}lack a leader"
+    if limit in plane.operator_services:
+        return f"the Service of {plane.operator_services[limit]} {'has' if is_certain else 'may have'} no endpoint"
     subject = "controllers and scheduler" if names == [*ELECTED] else name_some(names)
     verb = "lacks" if is_certain and len(names) == 1 else f"{may}lack"
     return f"{subject} {verb} {'pods' if limit == PODS_REPLACED else 'a leader'}"

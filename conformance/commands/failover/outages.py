@@ -10,7 +10,7 @@ from msgspec import structs
 
 from kubeproof.conformance.report.diagnosis import Note, Table, make_table
 from kubeproof.conformance.report.tables import GAP
-from kubeproof.conformance.run.details.failover import FailoverDetails, OutageTimes
+from kubeproof.conformance.run.details.failover import TWO_LEADERS, FailoverDetails, OutageTimes
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
@@ -60,6 +60,8 @@ def _select_worst(rows: Sequence[FailoverDetails]) -> list[FailoverDetails]:
             distinct.setdefault((row.accepted is None, *[times.worst for times in row.times.values()]), row)
         failing = [*distinct.values()][:FAILING_ROWS_MAX]
     longest = [max(rows, key=partial(_find_maximum, names)) for names in _choose_columns(rows).values()]
+    if any(map(_find_unusual_overlap, rows)):
+        longest.append(max(rows, key=_find_unusual_overlap))
     chosen = {row.failure for row in (*failing, *longest)}
     return [row for row in rows if row.failure in chosen]
 
@@ -88,12 +90,28 @@ def tabulate_outages(rows: Sequence[FailoverDetails], *, joins_leaders: bool = F
     columns = _choose_columns(rows, joins_leaders=joins_leaders)
     is_simulated = any(times.typical is not None for row in rows for times in row.times.values())
     heads = ["outage, typical/max" if is_simulated else "outage", *columns]
-    return [heads, *[[row.failure, *[format_cell(row, names) for names in columns.values()]] for row in rows]]
+    table = [heads, *[[row.failure, *[format_cell(row, names) for names in columns.values()]] for row in rows]]
+    if TWO_LEADERS in rows[0].limits or any(map(_find_unusual_overlap, rows)):
+        return [[*cells, last] for cells, last in zip(table, ["two leaders", *map(_format_overlap, rows)], strict=True)]
+    return table
+
+
+def _find_unusual_overlap(row: FailoverDetails) -> float:
+    return max((overlap.worst for overlap in row.two_leaders.values() if not overlap.is_usual), default=0.0)
+
+
+def _format_overlap(row: FailoverDetails) -> str:
+    """Return the longest time with two leaders, and whose they are."""
+    if not row.two_leaders:
+        return "never"
+    name, overlap = max(row.two_leaders.items(), key=lambda item: item[1].worst)
+    typical = "max " if overlap.typical is None else f"{overlap.typical:.0f}/"
+    return f"{typical}{ceil(overlap.worst)} s, {SUBJECTS.get(name, name)}"
 
 
 def _choose_columns(rows: Sequence[FailoverDetails], *, joins_leaders: bool = False) -> dict[str, list[str]]:
     """Return the keys of `times` under each head. Of many workloads, those that fare alike share a column."""
-    others = [name for name in rows[0].times if name in (*SUBJECTS, *rows[0].operators, *rows[0].clients)]
+    others = [name for name in rows[0].times if name in (*SUBJECTS, *rows[0].operators, *rows[0].services, *rows[0].clients)]
     workloads = [name for name in rows[0].times if name not in others]
     groups: dict[object, list[str]] = {}
     for name in workloads:
@@ -116,6 +134,8 @@ def name_column(row: FailoverDetails, name: str) -> str:
         return f"leader of {name}"
     if name in row.clients:
         return f"API writes of {name}"
+    if name in row.services:
+        return f"Service of {row.services[name]}"
     return SUBJECTS.get(name, f"pods of {name}")
 
 

@@ -95,6 +95,8 @@ def _explain_times(row: FailoverDetails) -> Iterator[str]:
         if times.cause and not find_excess(row, name):
             others.setdefault(times.cause, []).append(name_column(row, name))
     yield from (f"{name_first(names)}: {cause}" for cause, names in others.items())
+    for name, overlap in row.two_leaders.items():
+        yield f"two leaders of {name} for up to {format_seconds(overlap.worst)}: {overlap.cause}"
 
 
 def _explain_hazards(rows: Rows) -> Iterator[str]:

@@ -9,11 +9,10 @@ from dataclasses import replace
 from fractions import Fraction
 from functools import partial
 from itertools import chain, count
-from math import ceil, inf
+from math import ceil, floor, inf
 from typing import Any
 
 from kubeproof.conformance.failover.advice.caveats import name_some
-from kubeproof.conformance.failover.advice.overlaps import compare_overlaps
 from kubeproof.conformance.failover.inputs.expansion import spread_over_zones
 from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, RETRY_AFTER, WATCH_GRACE
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
@@ -34,7 +33,7 @@ from kubeproof.conformance.failover.inputs.records import (
 )
 from kubeproof.conformance.failover.inputs.spec import LEADER, LIMITS, PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.systems.election.coordinated_time import GATE
-from kubeproof.conformance.systems.election.failover_time import Timing
+from kubeproof.conformance.systems.election.failover_time import Timing, compute_fencing_margin, compute_longest_work
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
@@ -65,12 +64,12 @@ def list_changes(limit: str, faults: int) -> Iterator[Change]:
     yield from (_add_balancer, _close_connections, _check_readiness, _delay_shutdown, _check_sooner, _use_local_server)
     yield from (_elect_sooner, partial(_add_members, 2 * faults + 1), _add_tiebreaker, _spread_members)
     yield partial(_add_servers, faults + 1)
-    yield partial(_shorten_leases, (ENDPOINT,), 5, 3, 1)
+    yield partial(_shorten_leases, (ENDPOINT,), 3, 1)
     if limit not in LIMITS:
-        yield partial(_add_replica, limit)
+        yield from (partial(_release_lease, limit), partial(_add_replica, limit))
     if limit == LEADER or limit not in LIMITS:
         components = ELECTED if limit == LEADER else (limit,)
-        yield from (partial(_shorten_leases, components, 15, 10, 2), partial(_shorten_leases, components, 8, 4, 1))
+        yield from (partial(_shorten_leases, components, renew, retry) for renew, retry in ((10, 2), (4, 1), (3, 1)))
     yield from (_stack_etcd, partial(_add_members, 5))
     if limit == API_WRITES:
         yield _keep_connections
@@ -432,16 +431,20 @@ def _elect_later(timeout_ms: int, spec: ClusterSpec) -> Changed:
 
 
 def _restore_leases(spec: ClusterSpec) -> Changed:
-    def is_hasty(process: Process) -> bool:
-        return process.timers.election.renew_deadline < Timing().renew_deadline
+    usual = Timing()
 
-    def restore(process: Process) -> Process:
-        timing = Timing(release_on_cancel=process.timers.election.release_on_cancel)
-        return replace(process, timers=process.timers._replace(election=timing))
+    def is_hasty(process: Process) -> bool:
+        return process.timers.election.renew_deadline < usual.renew_deadline
+
+    def restore(timing: Timing) -> Timing:
+        return Timing(lease, release_on_cancel=timing.release_on_cancel)
 
     names = [name for name in ELECTED if any(map(is_hasty, spec.plane.list_processes(name)))]
-    sentence = f"give {' and '.join(names)} the default lease duration, renew deadline and retry period (15s, 10s, 2s)"
-    return _change_processes(spec, sentence, names, restore)
+    lease = _choose_lease(spec.plane, names, usual.renew_deadline, usual.retry_period)
+    sentence = (
+        f"give {' and '.join(names)} the default renew deadline and retry period (10s, 2s), and a lease duration of {lease}s"
+    )
+    return _change_elections(spec, sentence, names, restore)
 
 
 def _enable_pre_vote(spec: ClusterSpec) -> Changed:
@@ -461,25 +464,72 @@ def _stop_coordinating(spec: ClusterSpec) -> Changed:
     return _change_processes(spec, f"turn off the feature gate {GATE} of {' and '.join(names)}", names, change)
 
 
-def _shorten_leases(components: Collection[str], lease: int, renew: int, retry: int, spec: ClusterSpec) -> Changed:
-    def shorten(process: Process) -> Process:
-        timing = process.timers.election
-        if timing.lease_duration <= lease or process.endpoint is None:
+def _change_elections(
+    spec: ClusterSpec, sentence: str, components: Collection[str], change: Callable[[Timing], Timing]
+) -> Changed:
+    def change_candidate(process: Process) -> Process:
+        if process.endpoint is None:  # It has no Lease.
             return process
-        timing = Timing(Fraction(lease), Fraction(renew), Fraction(retry), timing.release_on_cancel)
-        return replace(process, timers=process.timers._replace(election=timing))
+        return replace(process, timers=process.timers._replace(election=change(process.timers.election)))
+
+    return _change_processes(spec, sentence, components, change_candidate)
+
+
+def _choose_lease(plane: Plane, components: Collection[str], renew: Fraction, retry: Fraction) -> Fraction:
+    """Return the shortest Lease that outlasts the work of a leader with these timers, so that only a pause can cause two."""
+    releases = any(own.timers.election.release_on_cancel for name in components for own in plane.list_processes(name))
+    return Fraction(floor(compute_longest_work(Timing(renew + 1, renew, retry, releases))) + 1)
+
+
+def _shorten_leases(components: Collection[str], renew: int, retry: int, spec: ClusterSpec) -> Changed:
+    lease = _choose_lease(spec.plane, components, Fraction(renew), Fraction(retry))
+
+    def shorten(timing: Timing) -> Timing:
+        if timing.lease_duration <= lease:
+            return timing
+        return Timing(lease, Fraction(renew), Fraction(retry), timing.release_on_cancel)
 
     flags = f"--leader-elect-lease-duration={lease}s --leader-elect-renew-deadline={renew}s --leader-elect-retry-period={retry}s"
     if ENDPOINT in components:
         flags = f"vip_leaseduration={lease}, vip_renewdeadline={renew} and vip_retryperiod={retry} of kube-vip"
     elif components != ELECTED:
         flags = f"its lease duration to {lease} s, renew deadline to {renew} s and retry period to {retry} s"
-    changed = _change_processes(spec, f"set {flags}, with which a leader exits after shorter outages", components, shorten)
-    if changed is None or ENDPOINT in components:  # The formulas assume a timeout of requests that kube-vip may not have.
-        return changed
-    sentence, after = changed
-    overlaps = "; ".join(compare_overlaps(spec.plane, after.plane, components))
-    return f"{sentence} ({overlaps})" if overlaps else sentence, after
+    return _change_elections(spec, f"set {flags}, with which a leader exits after shorter outages", components, shorten)
+
+
+def lengthen_lease(component: str, seconds: int, spec: ClusterSpec) -> Changed:
+    """Give a component a Lease of at least some seconds."""
+
+    def lengthen(timing: Timing) -> Timing:
+        return replace(timing, lease_duration=max(timing.lease_duration, Fraction(seconds)))
+
+    sentence = f"give {component} a lease duration of {seconds} s, for which a failover then waits"
+    return _change_elections(spec, sentence, (component,), lengthen)
+
+
+def _release_lease(operator: str, spec: ClusterSpec) -> Changed:
+    """Let an operator release its Lease. It works until that has ended, so it may need a shorter renew deadline."""
+    if operator not in spec.plane.operators:
+        return None
+    timing = spec.plane.list_processes(operator)[0].timers.election
+    if timing.release_on_cancel:
+        return None
+    sentence = f"let {operator} release its Lease when it stops (LeaderElectionReleaseOnCancel)"
+    released = replace(timing, release_on_cancel=True)
+    while compute_fencing_margin(released, Fraction(1)) <= 0:
+        renew = Fraction(floor(released.renew_deadline * Fraction(9, 10)))
+        if renew < 2 * timing.retry_period:
+            return None
+        released = replace(released, renew_deadline=renew)
+    if released.renew_deadline != timing.renew_deadline:
+        sentence += f", with a renew deadline of {released.renew_deadline} s"
+    return _change_timers(spec, sentence, operator, election=released)
+
+
+def make_standbys_ready(operator: str, spec: ClusterSpec) -> Changed:
+    """Let all replicas of an operator pass their readiness probes."""
+    pod = spec.plane.get_pod(operator)._replace(ready="always")
+    return _change_timers(spec, f"let the standbys of {operator} serve and be ready too", operator, pod=pod)
 
 
 def _tolerate_less(spec: ClusterSpec) -> Changed:

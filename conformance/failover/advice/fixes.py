@@ -4,11 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Collection, Hashable, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from math import ceil, inf
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.advice.changes import Change, list_changes, list_longer_timeouts
+from kubeproof.conformance.failover.advice.changes import (
+    Change,
+    lengthen_lease,
+    list_changes,
+    list_longer_timeouts,
+    make_standbys_ready,
+)
 from kubeproof.conformance.failover.advice.locating import locate_change, locate_failure
 from kubeproof.conformance.failover.advice.walkthrough import find_blockade
 from kubeproof.conformance.failover.bounds.outages import OutageBound, bound_failure
@@ -21,9 +27,10 @@ from kubeproof.conformance.failover.inputs.revisions import list_revisions
 from kubeproof.conformance.failover.inputs.spec import PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.failover.inputs.steps import Action
 from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.failover import ClusterChange
+from kubeproof.conformance.run.details.failover import TWO_LEADERS, ClusterChange
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.election.failover_time import compute_longest_work
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 WORTHWHILE = 0.8
@@ -62,6 +69,7 @@ def find_fix(
     """
     names = {outage.name for outage in outages}
     limit = outages[0].limit
+    pauses = [story for story in spec.scripted if any(fault.manner.pauses_processes for fault in story.schedule)]
     spec = replace(spec, kinds=tuple(kind for kind in spec.kinds if kind.name in failure.kinds), scripted=())
     endpoint = ENDPOINT
     used = [spec.plane.writers.get(limit), *[replica.endpoint for replica in spec.plane.list_processes(limit)]]
@@ -88,6 +96,8 @@ def find_fix(
         if key not in known:
             try:
                 known[key] = _bound_longest(changed, _list_alike(spec, changed, failure), names, limits)
+                if known[key] < original and any(_adds_leader(spec, changed, story) for story in pauses):
+                    known[key] = inf
             except InvalidInput:  # The user's steps or objects do not fit the change, which is not their mistake.
                 known[key] = inf
         return known[key]
@@ -101,6 +111,8 @@ def find_fix(
         candidates = [*filter(is_setting, advised)]
     if exceeds(bound_outage(candidates), target):
         candidates = [*list_changes(limit, len(failure.parts))]
+        if operator := spec.plane.operator_services.get(limit):
+            candidates = [partial(make_standbys_ready, operator), *list_changes(operator, len(failure.parts))]
         if order := _find_order(spec, failure, names, target, limits):
             # If an installer's steps fail all by themselves, a setting is the likelier cause.
             is_usual = failure.procedure and failure.procedure.origin and not failure.beside
@@ -125,6 +137,25 @@ def find_fix(
             needed = fewer
     workloads = [outage.profile.ref for outage in outages if outage.profile]
     return Advice(_describe_changes(spec, needed, endpoint, workloads), shortest=shortest, applied=needed)
+
+
+def _adds_leader(before: ClusterSpec, after: ClusterSpec, story: Failure) -> bool:
+    """Whether a change lets a story have two leaders, as a Lease does that becomes shorter than a pause."""
+    old = bound_failure(before, story)
+    new = bound_failure(after, read_scripted(after.plane, story.name, story.steps))
+    return any(outage.overlap.length and not old[name].overlap.length for name, outage in new.items())
+
+
+def find_longer_lease(spec: ClusterSpec, failure: Failure, component: str, limits: Limits) -> Advice | None:
+    """Return a Lease that outlasts a leader's work and its pauses, if that breaks no other limit."""
+    work_s = float(max(compute_longest_work(process.timers.election) for process in spec.plane.list_running(component)))
+    paused_s = sum(fault.end - fault.start for fault in failure.schedule if fault.manner.pauses_processes and fault.end < inf)
+    for factor in (1, 2, 4):  # After its pause, a machine may need a while to reach the API.
+        change = partial(lengthen_lease, component, ceil(work_s + factor * paused_s) + 1)
+        changed = _apply_all(spec, [change])
+        if changed and bound_failure(changed, failure)[component].overlap.length <= spec.limits[TWO_LEADERS]:
+            return None if _breaks_limits(spec, changed, limits) else Advice(_describe_changes(spec, [change], ENDPOINT, ()))
+    return None
 
 
 def _describe_changes(

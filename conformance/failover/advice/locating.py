@@ -109,7 +109,7 @@ def _locate_setting(lines: Lines, old: Process, new: Process) -> Place:
     if old.component == ENDPOINT:
         return lines.locate_endpoint("election")
     if old.component not in COMPONENTS:
-        return lines.locate_key("operators", old.component, "election")
+        return lines.locate_key("operators", old.component, "election" if old.timers.pod == new.timers.pod else "ready")
     if old.timers == new.timers:
         place = lines.locate_key("machines", old.host, "uses", old.component)
         return place if place.line or old.members else lines.locate_endpoint("used-by")

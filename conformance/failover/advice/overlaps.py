@@ -1,6 +1,6 @@
 """Says for how long the timers of a cluster's elections allow two leaders, by the formulas of `failover --lease`.
 
-Even the default timers allow two. So a cluster is compared with these, and a fix with the timers that it replaces.
+Even the default timers allow two. So a cluster is compared with these.
 """
 
 from __future__ import annotations
@@ -11,7 +11,6 @@ from fractions import Fraction
 
 from kubeproof.conformance.failover.advice.locating import ELECTION_FLAGS
 from kubeproof.conformance.failover.inputs.periods import format_seconds
-from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, Process
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.run.details.failover import Concern
@@ -42,18 +41,6 @@ def list_unsafe_timers(spec: ClusterSpec) -> Iterator[Concern]:
                     [place],
                     f"lengthen the lease of {component}; `{command}` says by how much",
                 )
-
-
-def compare_overlaps(before: Plane, after: Plane, components: Iterable[str]) -> Iterator[str]:
-    """Yield a sentence for each component that can have two leaders after a change of its timers."""
-    for component in components:
-        old, new = before.list_processes(component), after.list_processes(component)
-        if old != new and (overlaps := _find_overlaps(new)):
-            failure = max(overlaps, key=overlaps.__getitem__)
-            yield (
-                f"{state_condition([failure])}, {component} can then have two leaders {_format_overlap(overlaps[failure])}, "
-                f"and with its present timers {_format_overlap(_find_overlaps(old).get(failure))}"
-            )
 
 
 def _find_overlaps(processes: Iterable[Process]) -> dict[str, Fraction]:

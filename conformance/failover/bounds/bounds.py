@@ -336,6 +336,9 @@ class Bounds(ServerBounds):
         periods = self.bound_access(process)
         for fault in self.list_faults(process.host, process.component):
             end = fault.end + bound_retransmission(fault) + LATENCY_S
+            if fault.manner.pauses_processes:  # A leader may find only then that it has to exit.
+                step_down_s = float(compute_step_down_time(process.timers.election).last)
+                end = max(end, fault.end + step_down_s + self.plane.durations.restart + LATENCY_S)
             periods.append(Period(fault.start, end, f"no other {process.component} can take over"))
         return unite(periods)
 

@@ -9,6 +9,8 @@ from math import inf
 
 from kubeproof.conformance.failover.bounds.bounds import Bounds
 from kubeproof.conformance.failover.bounds.outcomes import list_outcomes
+from kubeproof.conformance.failover.bounds.overlap import bound_overlap
+from kubeproof.conformance.failover.bounds.readiness import bound_unready
 from kubeproof.conformance.failover.bounds.replacement import Replacements, Shortage
 from kubeproof.conformance.failover.bounds.routing import list_dead_backends
 from kubeproof.conformance.failover.bounds.servers import LATENCY_S
@@ -18,7 +20,7 @@ from kubeproof.conformance.failover.bounds.succession import bound_takeover_seco
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.faults import Fault, Schedule
 from kubeproof.conformance.failover.inputs.manners import Manner
-from kubeproof.conformance.failover.inputs.periods import Period, drop_past, find_longest, finish_work, unite
+from kubeproof.conformance.failover.inputs.periods import NO_OUTAGE, Period, drop_past, find_longest, finish_work, unite
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET, Timers
 from kubeproof.conformance.failover.inputs.spec import LEADER, PODS_REPLACED, ClusterSpec
@@ -60,6 +62,8 @@ class OutageBound:
     """Whether its periods are only those of one attempt to recover. It then has a `doubt`."""
     share: float = 1.0
     """The share of a client's writes that fail in its longest period."""
+    overlap: Period = NO_OUTAGE
+    """The length and the cause of the longest time in which an elected component may have two leaders."""
 
     @property
     def worst(self) -> Period:
@@ -90,6 +94,7 @@ def _choose_worst(spec: ClusterSpec, failure: Failure, variants: Iterable[Schedu
                 may_recur=known.may_recur or outage.may_recur,
                 delay=known.delay or outage.delay,
                 missing=max(known.missing, outage.missing),
+                overlap=find_longest([known.overlap, outage.overlap]),
             )
         if not spec.profiles and all(outage.worst.end == inf for outage in worst.values()):
             break
@@ -166,7 +171,7 @@ def _bound_impaired(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> 
             yield replace(outage, share=shares.get(worst.cause, 1.0))
         elif worst.end == inf:
             periods = best.periods or [Period(worst.start, worst.start + LATENCY_S, worst.cause)]
-            yield replace(best, periods=periods, schedule=schedule, doubt=worst.cause, may_recur=True)
+            yield replace(best, periods=periods, schedule=schedule, overlap=outage.overlap, doubt=worst.cause, may_recur=True)
         else:
             yield outage
 
@@ -197,13 +202,19 @@ def _bound_outages(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> I
     for name, endpoint in plane.writers.items():
         periods = bounds.blame_etcd(drop_past([*list_dead_backends(bounds, endpoint), *bounds.bound_writes(endpoint)]))
         yield OutageBound(name, name, periods, schedule, delay=bounds.bound_route(endpoint).doubt)
+    slowness = find_slowness(plane, schedule)
+    is_erratic = bool(slowness and (slowness.doubt or slowness.is_stall)) or any(
+        fault.manner.fails_requests for fault in schedule
+    )
+    overlaps = {name: bound_overlap(bounds, name, is_erratic=is_erratic) for name in (*ELECTED, *plane.operators)}
     for name in ELECTED:
-        yield OutageBound(
-            name, LEADER, bounds.without_leader[name], schedule, bounds.doubt_election(name), delay=bounds.doubt_leader(name)
-        )
+        periods = bounds.without_leader[name]
+        doubt = bounds.doubt_election(name)
+        yield OutageBound(name, LEADER, periods, schedule, doubt, delay=bounds.doubt_leader(name), overlap=overlaps[name])
     for timers in plane.eviction_timers:
-        for name in plane.operators:
-            yield _bound_operator(bounds, timers, name)
+        leaders = {name: _bound_operator(bounds, timers, name) for name in plane.operators}
+        yield from (replace(outage, overlap=overlaps[name]) for name, outage in leaders.items())
+        yield from (_bound_endpoints(bounds, name, leaders[operator]) for name, operator in plane.operator_services.items())
         if spec.workloads:
             replacements = Replacements(bounds, timers, spec.profiles, failure.equals, spec.workloads.preemption_s)
             for profile in spec.profiles:
@@ -238,6 +249,14 @@ def _bound_operator(bounds: Bounds, timers: Timers, name: str) -> OutageBound:
     # The new pod has never seen the Lease, and so waits for all of it.
     shortage = first._replace(start_s=first.start_s + float(own.election.lease_duration))
     return replace(outage, periods=periods, profile=profile, shortages=[shortage])
+
+
+def _bound_endpoints(bounds: Bounds, name: str, leader: OutageBound) -> OutageBound:
+    """Bound the time in which the Service of an operator has no working endpoint."""
+    shortages = leader.shortages
+    if bounds.plane.get_pod(leader.name).ready == "always":  # A new pod then waits for no Lease.
+        shortages = [shortage._replace(start_s=bounds.plane.durations.pod_start) for shortage in shortages]
+    return replace(leader, name=name, limit=name, periods=bound_unready(bounds, leader.name, leader.periods), shortages=shortages)
 
 
 def _bound_workload(

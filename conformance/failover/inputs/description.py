@@ -72,7 +72,14 @@ class GivenVrrp(Struct):
     process: Duration | None = None
 
 
-class GivenOperator(Struct):
+class GivenRollingUpdate(Struct, rename="kebab"):
+    """The limits of a Deployment's rolling update, as pods or percentages."""
+
+    max_surge: Count | str = "25%"
+    max_unavailable: Count | str = "25%"
+
+
+class GivenOperator(Struct, rename="kebab"):
     """A Deployment of the user whose replicas elect a leader."""
 
     replicas: Annotated[int, Meta(ge=1, le=15)] | None = None
@@ -80,6 +87,9 @@ class GivenOperator(Struct):
     election: GivenElection = field(default_factory=GivenElection)
     toleration: Duration | None = None
     announces: bool = False
+    ready: Literal["always", "leader"] | None = None
+    probe_period: Duration | None = None
+    strategy: Literal["Recreate", "RollingUpdate"] | GivenRollingUpdate = "RollingUpdate"
 
 
 class GivenEndpoint(Struct, rename="kebab"):
@@ -112,6 +122,8 @@ class GivenStep(Struct, rename="kebab"):
     silence: list[str] = []
     isolate: list[str] = []
     partition: list[str] = []
+    pause: list[str] = []
+    roll_out: list[str] = []
     stall: list[str] = []
     slow_disk: list[str] = []
     slow_link: list[str] = []

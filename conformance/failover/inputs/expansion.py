@@ -37,6 +37,7 @@ from kubeproof.conformance.failover.inputs.records import (
     Vrrp,
     point_to,
 )
+from kubeproof.conformance.failover.inputs.rollouts import read_pod
 from kubeproof.conformance.failover.inputs.spec import LIMITS
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
@@ -273,6 +274,7 @@ def _list_replicas(plane: Plane, name: str, given: GivenOperator) -> list[Proces
     if given.toleration is not None:
         toleration = read_seconds(given.toleration, (*keys, "toleration"))
     timers = Timers(_read_election(given.election, Timing(), (*keys, "election")), toleration=toleration)
+    timers = timers._replace(pod=read_pod(given, replicas, keys))
     return [replace(_make_process(plane, name, host), timers=timers, endpoint=make_service(plane)) for host in hosts]
 
 

@@ -44,6 +44,8 @@ class Fault(NamedTuple):
     """The share of requests that it fails, if its manner fails any."""
     passes_checks: bool = False
     """Whether it spares the requests of /readyz and /livez."""
+    is_relieved: bool = False
+    """Whether it is a part of a rolling update, in which another pod is ready meanwhile."""
 
     @property
     def creates(self) -> bool:
@@ -73,6 +75,7 @@ VERBS = {
     "silence": Manner.SILENT,
     "isolate": Manner.ISOLATED,
     "partition": Manner.ISOLATED,
+    "pause": Manner.PAUSED,
     "stall": Manner.STALLED,
     "slow-disk": Manner.SLOW_DISK,
     "slow-link": Manner.SLOW_LINK,

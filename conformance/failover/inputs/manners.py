@@ -13,8 +13,8 @@ from typing import Literal, NamedTuple, Self
 class Traits(NamedTuple):
     """What a fault does to each part that it hits. No trait has a default, so that each manner has to decide it."""
 
-    processes: Literal["running", "failing", "hanging", "killed", "terminated"]
-    """Whether they run on, respond with errors, leave requests waiting, get SIGKILL, or get SIGTERM."""
+    processes: Literal["running", "failing", "hanging", "paused", "killed", "terminated"]
+    """Whether they run on, respond with errors, leave requests waiting, stand still, get SIGKILL, or get SIGTERM."""
     link: Literal["healthy", "slow", "cut", "peerless"]
     """The network between them and all others. Without peers, they reach no other member of etcd, but their clients."""
     disk: Literal["healthy", "slow", "stalled"]
@@ -28,6 +28,7 @@ class Manner(Enum):
     GRACEFUL = "graceful", Traits(processes="terminated", link="healthy", disk="healthy")
     SILENT = "silent", Traits(processes="killed", link="cut", disk="healthy")
     ISOLATED = "isolated", Traits(processes="running", link="cut", disk="healthy")
+    PAUSED = "paused", Traits(processes="paused", link="cut", disk="healthy")
     STALLED = "stalled", Traits(processes="running", link="healthy", disk="stalled")
     SLOW_DISK = "slow disk", Traits(processes="running", link="healthy", disk="slow")
     SLOW_LINK = "slow link", Traits(processes="running", link="slow", disk="healthy")
@@ -50,6 +51,11 @@ class Manner(Enum):
     def ends_processes(self) -> bool:
         """Whether processes have to start again afterwards."""
         return self.traits.processes in ("killed", "terminated")
+
+    @property
+    def pauses_processes(self) -> bool:
+        """Whether processes notice nothing until it ends, and then resume with what they believed before."""
+        return self.traits.processes == "paused"
 
     @property
     def is_graceful(self) -> bool:

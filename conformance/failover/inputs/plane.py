@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import NamedTuple
 
+from kubeproof.conformance.failover.inputs.lifecycle import Pod
 from kubeproof.conformance.failover.inputs.records import (
     COMPONENTS,
     ELECTED,
@@ -99,6 +100,11 @@ class Plane:
         return [component for component in self._by_component if component not in COMPONENTS]
 
     @cached_property
+    def operator_services(self) -> dict[str, str]:
+        """The operators that say when they are ready, by the names of their Services' outages."""
+        return {f"{name}/service": name for name in self.operators if self.get_pod(name).ready}
+
+    @cached_property
     def coordinated(self) -> list[str]:
         """The components whose leaders an API server elects."""
         return [name for name in ELECTED if any(process.timers.is_coordinated for process in self.list_running(name))]
@@ -170,6 +176,10 @@ class Plane:
     def get(self, host: str, component: str) -> Process | None:
         """Return the process of a component on a machine."""
         return self._by_component.get(component, {}).get(host)
+
+    def get_pod(self, operator: str) -> Pod:
+        """Return what all replicas of an operator share."""
+        return self.list_processes(operator)[0].timers.pod
 
     def get_endpoint(self, client: Process) -> Endpoint:
         """Return the address that a process uses, which is that of users unless it has its own."""

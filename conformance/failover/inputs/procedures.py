@@ -29,6 +29,7 @@ from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.membership import Membership
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import DATASTORE, ETCD, SERVING, Health
+from kubeproof.conformance.failover.inputs.rollouts import ROLL_OUT, roll_out
 from kubeproof.conformance.failover.inputs.steps import Action, Step
 from kubeproof.conformance.failover.inputs.versions import VERSIONED, parse_minor
 from kubeproof.conformance.run.configuration import Keys, convert, reject_key
@@ -36,7 +37,7 @@ from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 RUN = "run"
-ALL_VERBS = tuple(dict.fromkeys([*VERBS, *map(str, Action), RUN]))
+ALL_VERBS = tuple(dict.fromkeys([*VERBS, ROLL_OUT, *map(str, Action), RUN]))
 OPTIONS = {
     "like": (Action.CREATE,),
     "to": (Action.SET_VERSION, RUN),
@@ -80,7 +81,7 @@ def load_shipped() -> Mapping[str, Sequence[GivenStep]]:
 
 def read_procedure(plane: Plane, name: str, steps: Sequence[GivenStep], keys: Keys, *, is_story: bool = False) -> Procedure:
     """Read a list of steps. Those of a story have fixed times, and the others wait for each other. Raises InvalidKey."""
-    is_maintenance = not is_story or any(verb not in VERBS for step in steps for verb in _list_verbs(step))
+    is_maintenance = not is_story or any(verb not in (*VERBS, ROLL_OUT) for step in steps for verb in _list_verbs(step))
     reader = _Reader(plane, is_maintenance=is_maintenance)
     for number, step in enumerate(steps):
         reader.read(step, (*keys, number), is_story=is_story)
@@ -184,6 +185,11 @@ class _Reader:
             for target in targets:
                 self._run(target, given, keys)
                 self._now = max(self._now, self._exited)
+        elif verb == ROLL_OUT:
+            if is_ordered:
+                raise reject_key((*keys, verb), "expected this verb only in `stories`")
+            time = self._advance(PAUSE_S)
+            self.entries += [fault.delay(time) for target in targets for fault in roll_out(self.plane, target, (*keys, verb))]
         elif restarts and is_ordered and has_machines:
             self._add_steps(Action.STOP, targets, given, (*keys, verb), is_ordered=True)
             if given.length is not None:

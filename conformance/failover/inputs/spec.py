@@ -16,13 +16,14 @@ from kubeproof.conformance.failover.inputs.readers.facts import Tree
 from kubeproof.conformance.failover.inputs.records import Source
 from kubeproof.conformance.failover.inputs.workloads import Profile, Workloads
 from kubeproof.conformance.run.configuration import reject_key
+from kubeproof.conformance.run.details.failover import TWO_LEADERS
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 LEADER = "leader"
 PODS_REPLACED = "pods-replaced"
-LIMITS = (API_WRITES, SERVICE_WRITES, LEADER, PODS_REPLACED)
+LIMITS = (API_WRITES, SERVICE_WRITES, LEADER, TWO_LEADERS, PODS_REPLACED)
 """Each of the user's operators and clients has a limit too, under its own name."""
 
 
@@ -76,7 +77,7 @@ class ClusterSpec:
 
 def read_limits(given: Description, plane: Plane, *, has_workloads: bool) -> dict[str, float]:
     """Return the user's limits, and an infinite one for all else, since that must still recover. Raises InvalidKey."""
-    known = (*LIMITS, *plane.operators, *plane.clients)
+    known = (*LIMITS, *plane.operators, *plane.operator_services, *plane.clients)
     limits = {}
     for name, value in given.require.items():
         if name not in known:
@@ -84,7 +85,7 @@ def read_limits(given: Description, plane: Plane, *, has_workloads: bool) -> dic
         limits[name] = read_seconds(value, ("require", name))
     limits.setdefault(API_WRITES, inf)
     limits.setdefault(LEADER, inf)
-    for name in (*plane.writers, *plane.announcers):
+    for name in (*plane.writers, *plane.operator_services, *plane.announcers):
         limits.setdefault(name, inf)
     if has_workloads:
         limits.setdefault(PODS_REPLACED, inf)

@@ -74,6 +74,8 @@ class Goal(NamedTuple):
     """Which of the two this run gets."""
     order: tuple[str, ...] = ()
     """The machines that get the leaders and connections, ahead of those that fail."""
+    counts_leaders: bool = False
+    """Whether the run lasts until its horizon, to observe when these components have two leaders."""
 
 
 def _make_election_options(record: records.Process) -> ElectionOptions:
@@ -117,7 +119,8 @@ class SimulatedPlane(Unobserved):
         endpoints = {**plane.writers, NODE_WRITES: plane.node_endpoint}
         self._probed = {name: endpoint for name, endpoint in endpoints.items() if name in goal.names}
         self._users = {endpoint: self._add_client(endpoint) for endpoint in dict.fromkeys(self._probed.values())}
-        needed = {*goal.names, CONTROLLER_MANAGER} if goal.faults else goal.names
+        self._served = {name: operator for name, operator in plane.operator_services.items() if name in goal.names}
+        needed = {*goal.names, *self._served.values(), CONTROLLER_MANAGER} if goal.faults or self._served else goal.names
         self._candidates = {name: self._add_candidates(name) for name in (*ELECTED, *plane.operators) if name in needed}
         self._coordinated = [name for name in plane.coordinated if name in self._candidates]
         retries = [process.timers.election.retry_period for name in self._candidates for process in plane.list_running(name)]
@@ -382,6 +385,8 @@ class SimulatedPlane(Unobserved):
                 self._link(process, self._network.cut)
             if self._impaired and fault.manner.fails_requests:
                 self._impaired.impair(process, fault)
+            if fault.manner.pauses_processes:
+                process.pause()
             if fault.manner.is_graceful:
                 self._terminate(process)
             elif fault.manner.ends_processes:
@@ -474,6 +479,8 @@ class SimulatedPlane(Unobserved):
                 self._link(process, self._network.restore)
             if self._impaired and fault.manner.fails_requests:
                 self._impaired.repair(process, fault)
+            if not any(other.manner.pauses_processes and self._hits(other, *key) for other in self._active):
+                process.resume()
             if fault.manner.ends_processes:
                 self._start_after(2 * HANDOVER_MS / 1000 + self._stream.between(0, 250) / 1000, *key)
 
@@ -492,7 +499,9 @@ class SimulatedPlane(Unobserved):
 
     def _find_leader(self, component: str | None) -> tuple[str, ...]:
         if component and component != ETCD:
-            return tuple(host for host, process in self._candidates.get(component, {}).items() if process.leads)[-1:]
+            return tuple(
+                host for host, process in self._candidates.get(component, {}).items() if process.leads and not process.is_paused
+            )[-1:]
         return tuple(host for host, member in self._members.items() if member.is_leader)[-1:]
 
     def _restart(self, host: str, component: str) -> None:

@@ -22,6 +22,7 @@ from kubeproof.conformance.failover.inputs.faults import Fault, Schedule
 from kubeproof.conformance.failover.inputs.periods import Period, find_longest, unite
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, Endpoint, Health, Timers
+from kubeproof.conformance.failover.simulation.lifecycle import SAMPLE_S, OperatorService, Stopwatch, count_leaders
 from kubeproof.conformance.failover.simulation.plane import STEP_S, Goal
 from kubeproof.conformance.failover.simulation.serving import PATIENCE_S, list_failing_spans
 from kubeproof.conformance.failover.simulation.steps import MaintainedPlane
@@ -44,6 +45,8 @@ SLOW_WATCH_S = (10.0, 60.0)
 """A slow disk or link is watched for forty times its latency, within these limits."""
 IMPAIRED_WATCH_S = 60.0
 """A server that never serves again is watched for so long after the start of the last fault."""
+SIMULATED_MAX_S = 3600.0
+"""A longer schedule has only its bounds."""
 AFTERMATH_S = 30.0
 """A run may last so long after a step or a watched period, even if the bounds expect no outage from it."""
 
@@ -66,6 +69,8 @@ class Observation(NamedTuple):
     """Those of them that it may still have applied later."""
     shares: Mapping[str, float] = {}
     """The share of the writes that have failed in a client's longest stay on impaired servers."""
+    overlaps: Mapping[str, list[Period]] = {}
+    """When each component had two leaders, if the goal asks for that."""
 
 
 def compute_read_chance(candidates: int) -> float:
@@ -110,6 +115,8 @@ class _Simulation(MaintainedPlane):
         """When each write has succeeded, by when it was sent."""
         self._exposures: dict[Endpoint, list[tuple[float, bool]]] = defaultdict(list)
         """When each write was sent, and whether that was to an impaired server."""
+        self._overlaps = {name: Stopwatch() for name in self._candidates if goal.counts_leaders}
+        self._unready = {name: Stopwatch() for name in self._served}
         self._retired: dict[str, float] = {}
         self._depositions: dict[str, list[float]] = defaultdict(list)
         self._holders: dict[str, str] = {}
@@ -134,6 +141,8 @@ class _Simulation(MaintainedPlane):
             self._plan(fault)
         for seconds, fault, balancer, server in warnings:
             self._at(fault.start - seconds, balancer.stopping.add, server)
+        if self._overlaps or self._served:
+            self._at(0.0, self._sample, {name: self._make_service(operator) for name, operator in self._served.items()})
         terms = self._list_terms()
         self._pass(lead_s + 0.05)
         ends = [*[fault.start for fault in self._schedule if fault.step], *[window.end for window in self._windows]]
@@ -157,6 +166,7 @@ class _Simulation(MaintainedPlane):
         outages = {name: self._list_outages(name) for name in self._goal.names}
         return self._seen._replace(
             outages=outages,
+            overlaps={name: watch.periods for name, watch in self._overlaps.items()},
             shares={name: spans[find_longest(spans)] for name in self._probed if (spans := self._find_failing_spans(name))},
             elections=max(0, len(terms) - 1),
             refused=self._administrator.refused,
@@ -199,13 +209,34 @@ class _Simulation(MaintainedPlane):
         """Stop the electors that can no longer change an observation, since their requests are most of the work."""
         for component, candidates in self._candidates.items():
             taints_nodes = component == CONTROLLER_MANAGER and self._nodes
-            is_needed = taints_nodes or self._may_be_deposed(component)
+            is_needed = taints_nodes or self._overlaps or self._served or self._may_be_deposed(component)
             if not is_needed and self._has_recovered(component, self._find_last_start(inf)):
                 self._retired.setdefault(component, self._now)
                 for process in candidates.values():
                     process.crash()
 
     # ---- observations
+
+    def _make_service(self, operator: str) -> OperatorService:
+        pod = self._plane.get_pod(operator)
+        phase_s = pod.probe_period_s * self._stream.between(0, 100) / 100
+        return OperatorService(pod, self._candidates[operator], phase_s, partial(self._is_cut, component=operator))
+
+    def _sample(self, services: Mapping[str, OperatorService]) -> None:
+        """Note which components have two leaders, and which Services of operators have no endpoint, again and again."""
+        now = self._now
+        self._at(now + SAMPLE_S, self._sample, services)
+        for name, watch in self._overlaps.items():
+            watch.sample(now, holds=count_leaders(self._candidates[name]) > 1)
+        for name, service in services.items():
+            serves = service.serves(now, has_controller=count_leaders(self._candidates[CONTROLLER_MANAGER]) > 0)
+            self._unready[name].sample(now, holds=not (serves or self._is_rolling(self._served[name])))
+
+    def _is_rolling(self, operator: str) -> bool:
+        """Whether a rolling update has a ready pod in place of one that it has stopped."""
+        ready_s = self._plane.get_pod(operator).probe_period_s + 2 * STEP_S
+        relieved = [fault for fault in self._schedule if fault.is_relieved and fault.component == operator]
+        return any(fault.start <= self._now <= fault.end + ready_s for fault in relieved)
 
     def _list_windows(self) -> Iterator[Period]:
         """Yield the periods in which an outage may start at any time, and not only with a fault. Users keep writing in them."""
@@ -300,10 +331,12 @@ class _Simulation(MaintainedPlane):
         return (can_be_better and is_returning) or not self._has_recovered(name, max(self._depositions[name], default=-inf))
 
     def _is_done(self) -> bool:
+        if self._overlaps or any(watch.is_running for watch in self._unready.values()):
+            return False
         if any(map(self._may_be_deposed, self._coordinated)):
             return False
         last = self._find_last_start(inf)
-        if self._now < last or not all(self._has_recovered(name, last) for name in self._goal.names):
+        if self._now < last or not all(self._has_recovered(self._served.get(name, name), last) for name in self._goal.names):
             return False
         return all(
             (name in self._tainted and fault.end == inf) or max(self._seen.heartbeats[fault], default=0) > fault.end
@@ -311,6 +344,8 @@ class _Simulation(MaintainedPlane):
         )
 
     def _list_outages(self, name: str) -> list[Period]:
+        if name in self._unready:
+            return self._unready[name].list_periods()
         sudden = [fault for fault in self._schedule if not (fault.step or fault.manner.is_slow)]
         periods = [Period(fault.start, self._find_recovery(name, fault.start)) for fault in sudden]
         periods += [Period(time, self._find_recovery(name, time)) for time in self._depositions[name]]

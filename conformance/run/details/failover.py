@@ -9,6 +9,8 @@ from kubeproof.conformance.run.verdict import Details, Verdict
 
 STEPS_ACCEPTED = "steps-accepted"
 """The property that etcd and the API accept each step of a procedure in the end, if nothing else fails."""
+TWO_LEADERS = "two-leaders"
+"""The limit on the time in which two replicas of a component work as its leader."""
 
 
 class Outage(Struct):
@@ -29,6 +31,19 @@ class MissingPods(Struct):
     """The pods that it should have."""
     certain: bool
     """Whether it lacks so many if it is hit; false if that depends on where the scheduler has put them."""
+
+
+class TwoLeaders(Struct):
+    """The time in which a former leader works beside its successor."""
+
+    typical: float | None
+    """The median seconds of the simulations; null if there were none."""
+    worst: float
+    """The bound in seconds."""
+    cause: str
+    """How it happens."""
+    is_usual: bool
+    """Whether it needs no pause, and is no longer than with the default timers."""
 
 
 class OutageTimes(Struct):
@@ -238,6 +253,10 @@ class FailoverDetails(Details):
     """The keys of `times` that are the user's own operators."""
     clients: list[str] = field(default_factory=list)
     """The keys of `times` that are the writes of a client with an address of its own."""
+    services: dict[str, str] = field(default_factory=dict)
+    """The keys of `times` that are the time without an endpoint of an operator's Service, each with that operator."""
+    two_leaders: dict[str, TwoLeaders] = field(default_factory=dict)
+    """The components and operators that can have two leaders."""
     degraded: list[str] = field(default_factory=list)
     """What is wrong with the cluster before any failure."""
     unsafe_timers: list[str] = field(default_factory=list)
