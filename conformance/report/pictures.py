@@ -41,8 +41,8 @@ class Picture(NamedTuple):
     states: Sequence[SpecificationState] = ()
     frames: Sequence[Frame] = ()
     """For a counterexample, the state after each step, as the interactive page draws it."""
-    steps: Mapping[int, int] = {}
-    """The step of the picture for each position in the evidence that describes one."""
+    has_steps: bool = False
+    """Whether each item of the evidence is one of its steps."""
 
     @property
     def is_drawn(self) -> bool:
@@ -120,16 +120,11 @@ def _restore_steps(path: str, history: History) -> History | None:
 
 
 def _draw_steps(path: str, history: History, evidence: Sequence[Evidence]) -> Picture:
-    from kubeproof.conformance.scenarios.recorded import LOOP
-
-    positions = [position for position, item in enumerate(evidence) if item.what != LOOP]
-    steps = {}
-    if len(positions) == len(history.events):
-        steps = {position: step for step, position in enumerate(positions)}
+    has_steps = len(evidence) == len(history.events)
     frames = _list_frames(path, history)
     if sequence := draw_sequence(history):
-        return Picture(path, sequence=sequence, frames=frames, steps=steps)
-    return Picture(path, _lay_out_events(history, history.lines[-1]), frames=frames, steps=steps)
+        return Picture(path, sequence=sequence, frames=frames, has_steps=has_steps)
+    return Picture(path, _lay_out_events(history, history.lines[-1]), frames=frames, has_steps=has_steps)
 
 
 def _list_frames(path: str, history: History) -> Sequence[Frame]:

@@ -52,7 +52,7 @@ from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.story import join_remarks, number_steps
+from kubeproof.conformance.run.story import number_steps
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, format_step_count
 from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
@@ -412,7 +412,7 @@ def _attach_run(hazard: ExploredHazard, name: str, scenario: Scenario, model: Mo
     """Mark a hazard as reached by these steps, whose Run is at `path`."""
     story = recorded.describe_steps(model, way)
     hazard.steps = number_steps(story)
-    hazard.sentences = join_remarks(story)
+    hazard.sentences = story
     hazard.summary = _summarize_path(model, way)
     hazard.run = str(path)
     hazard.replay = _format_replay_command(name, scenario, path)
@@ -647,7 +647,7 @@ def save_counterexample(name: str, scenario: Scenario, model: Model, violation: 
     steps = number_steps(story)
     prevention = model.preventions.get(violation.property)
     summary = _summarize_path(model, violation.way)
-    explored = ExploredViolation(violation.property, violation.sentence, steps, summary, prevention, join_remarks(story))
+    explored = ExploredViolation(violation.property, violation.sentence, steps, summary, prevention, story)
     return ExplorationDetails(
         steps=len(violation.way),
         loop=len(violation.loop) or UNSET,

@@ -22,7 +22,6 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.run import Event, Header, LineSink, write_run
-from kubeproof.conformance.run.story import Remark, Story
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.own_model import OwnModel, is_own
 from kubeproof.conformance.scenarios.own_system import CheckedSystem
@@ -190,15 +189,15 @@ def _make_event(model: Model, action: Action, state: GlobalState) -> Event:
     )
 
 
-def describe_steps(model: Model, way: Way, *, marks_loop: bool = True) -> Story:
-    """Describe each step for people, with the changed states. A remark may mark where a final loop begins."""
+def describe_steps(model: Model, way: Way, *, marks_loop: bool = True) -> list[str]:
+    """Describe each step for people, with the changed states. The first of a final loop says so."""
     states = [make_initial_state(model), *(state for _, state in way)]
     texts = [step.sentence for step in narrate_path(model, way)]
     texts = texts or [describe_action(model, action, before, after) for (action, after), before in zip(way, states, strict=False)]
-    lines: list[str | Remark] = [*texts]
-    if marks_loop and states.index(states[-1]) < len(way):
-        lines.insert(states.index(states[-1]), Remark(LOOP))
-    return lines
+    start = states.index(states[-1])
+    if marks_loop and start < len(way):
+        texts[start] = f"{LOOP} {texts[start]}"
+    return texts
 
 
 def describe_action(model: Model, action: Action, before: GlobalState, after: GlobalState) -> str:

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
@@ -37,7 +37,7 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.run import SPECIFICATION, Event, Header, RunReader
 from kubeproof.conformance.run.simulation import Outcome
-from kubeproof.conformance.run.story import Story, join_remarks, number_steps
+from kubeproof.conformance.run.story import number_steps
 from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict, shortened
 from kubeproof.conformance.scenarios import recorded, reproduced
 from kubeproof.conformance.scenarios.own_model import OwnModel, import_model
@@ -129,8 +129,8 @@ def _compare(path: str, run: RunReader[Event], maker: Replayer, details: ReplayD
     """Make the Run again, and note in `details` how far that has come."""
     comparison = Comparison(run)
     details.steps = maker.steps
-    details.evidence = [Evidence(path, None, sentence) for sentence in number_steps(maker.story)]
-    details.sentences = join_remarks(maker.story) or msgspec.UNSET
+    details.evidence = [Evidence(path, None, sentence) for sentence in number_steps(maker.sentences)]
+    details.sentences = [*maker.sentences] or msgspec.UNSET
     try:
         finding = maker.make(comparison)
         comparison.end()
@@ -192,7 +192,7 @@ class Replayer(NamedTuple):
 
     make: Callable[[Comparison], AnyFinding | None]
     steps: int | None = None
-    story: Story = ()
+    sentences: Sequence[str] = ()
 
 
 def _choose_replayer(path: str, header: Header, limits: Limits, node: str | None, own: OwnModel | None) -> Replayer:

@@ -99,7 +99,7 @@ def test_a_custom_model_runs_only_if_it_is_named():
     Path("wheel.py").write_text(WHEEL.format(following={0: 1, 1: 2, 2: 1}, wanted=ARRIVES.format(goal=3)))
     found = find("explore", "--model", "wheel.py")
     require_reproduction(found, "run", "--model", "wheel.py")
-    # The line that announces the loop is no step.
+    # The announcement of the loop is no step of its own.
     assert re.findall(r'data-step="(\d)">(\d)', Path("page.html").read_text()) == [("0", "1"), ("1", "2"), ("2", "3")]
     assert draw("report", found["counterexample"]) == ("unknown", None, "run")
 

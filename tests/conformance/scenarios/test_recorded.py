@@ -70,7 +70,6 @@ def test_a_way_that_goes_round_says_from_where() -> None:
     model = Model(Lamp(), ("lamp",))
     assert number_steps(recorded.describe_steps(model, random_way(model, 1, steps=3))) == [
         "1. lamp: switch -> on",
-        "From here on the same again and again:",
-        "2. lamp: switch -> off",
+        "2. From here on the same again and again: lamp: switch -> off",
         "3. lamp: switch -> on",
     ]
