@@ -218,6 +218,7 @@ class Narrated(NamedTuple):
     `conflict` names the objects that contradict each other after the step, if any. It follows the message of a violation.
     `args` describe the step for tools, and are added to its event in a Run. `headline` is a shorter sentence, for the list of
     next steps. If a model knows which steps explain a path, these have a short `gist`, and a step that is a `fault` has its kind.
+    A sentence that `adds_only_state` to its headline is not needed beside a picture of that state.
     """
 
     actor: str
@@ -227,6 +228,7 @@ class Narrated(NamedTuple):
     headline: str = ""
     gist: str = ""
     fault: str = ""
+    adds_only_state: bool = False
 
 
 class Label(NamedTuple):

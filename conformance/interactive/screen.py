@@ -49,6 +49,8 @@ class PastStep(Struct, frozen=True, kw_only=True):
     is_fault: bool
     address: str
     reached: list[str]
+    adds_only_state: bool = False
+    """Whether the sentence is the headline and the actor's new state."""
 
 
 class Goal(Struct, frozen=True, kw_only=True):

@@ -202,10 +202,12 @@ class Position:
         before, step = self._last
         presenter = self.stepper.presenter
         (label,) = presenter.label(before.tracked, [step])
+        narrated = presenter.narrate(before.tracked, step)
         return PastStep(
             actor=label.actor,
             headline=label.sentence,
-            sentence=presenter.narrate(before.tracked, step).sentence,
+            sentence=narrated.sentence,
+            adds_only_state=narrated.adds_only_state and label.sentence == narrated.headline,
             is_fault=presenter.is_fault(step),
             address=self.address,
             reached=[goal.id for goal in self.reached],

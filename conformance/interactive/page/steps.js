@@ -78,8 +78,7 @@ function drawCaption(step, number) {
   if (!step) return element("p", { class: "last-step" }, element("b", {}, "The initial state."), " Choose a next step or a fault, or search for the shortest way to a hazard.");
   const caption = (text) => element("p", { class: "last-step" }, element("b", {}, `After step ${number}:`), " ", formatNames(text));
   // A sentence of Raft ends with the member's state in shorthand, which the picture has in full.
-  const isRedundant = shown.screen.view.kind === "raft" && step.sentence.startsWith(`${step.headline} (`) && step.sentence.endsWith(")");
-  if (isRedundant) return caption(step.headline);
+  if (shown.screen.view.kind === "raft" && step.adds_only_state) return caption(step.headline);
   if (step.sentence.length <= CAPTION_MAX) return caption(step.sentence);
   return [caption(step.headline), element("details", { class: "hint" }, element("summary", {}, "all that this step did"), step.sentence)];
 }

@@ -71,11 +71,15 @@ class Running(NamedTuple):
         return self.member.server.leadership.leads
 
     def __str__(self) -> str:
+        return f"{self.member.node.raft.state.name} {self.describe_progress()}"
+
+    def describe_progress(self) -> str:
+        """Return its term, its indexes and its pending work."""
         server = self.member.server
         raft = self.member.node.raft
         synced = self.member.wal.synced.entries[-1].index
         committed = dict(server.kv.committed.meta).get("consistent_index", 0)
-        progress = f"{raft.state.name} term {raft.term}, log synced to {synced}, applied {self.applied}, committed {committed}"
+        progress = f"term {raft.term}, log synced to {synced}, applied {self.applied}, committed {committed}"
         pending = f", to do: {', '.join(self.member.phases)}" if self.member.phases else ""
         return f"{progress}, revision {server.kv.revision}{pending}"
 

@@ -54,13 +54,15 @@ def _narrate_action(states: tuple[Local, ...], action: Action) -> Narrated:
         assert isinstance(after, Running)
         clauses += _describe_effects(before, after, step)
         role = after.member.node.raft.state
-        summary = f" ({str(after).replace(role.name, f'{ROLES[role]},', 1)})"
+        summary = f" ({ROLES[role]}, {after.describe_progress()})"
     *first, last = clauses
     headline = f"{actor} {', '.join(first)}{', and ' if first else ''}{last}"
     reached = [part.step.state for part in action.taken]
     contradictions = dict.fromkeys(state.how for state in reached if isinstance(state, client.Contradicted))
     initiator = actor if component == action.component else "client"
-    return Narrated(initiator, "; ".join([headline + summary, *contradictions]), headline=headline)
+    return Narrated(
+        initiator, "; ".join([headline + summary, *contradictions]), headline=headline, adds_only_state=not contradictions
+    )
 
 
 def _describe_cause(before: Running, cause: Event | Message) -> str:

@@ -77,7 +77,9 @@ def _narrate_action(states: tuple[Local, ...], action: Action) -> Narrated:
     summary = ""
     if isinstance(after, Running):
         summary = f" ({ROLES[after.role]}, {after.describe_progress()})"
-    return Narrated(actor, "; ".join([headline + summary, *contradictions]), headline=headline)
+    return Narrated(
+        actor, "; ".join([headline + summary, *contradictions]), headline=headline, adds_only_state=not contradictions
+    )
 
 
 def _describe_step(before: Local, taken: Taken) -> str:
