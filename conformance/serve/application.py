@@ -21,13 +21,13 @@ from kubeproof.conformance.serve.http import (
     send_response,
     wait_until_closed,
 )
-from kubeproof.conformance.serve.notes import note
+from kubeproof.conformance.serve.notes import note_warning
 from kubeproof.conformance.serve.run_file import UNUSED_CREDENTIALS
 from kubeproof.conformance.serve.websocket import TEXT, WebSocket, is_websocket
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_to_json, is_yaml
-from kubeproof.impl.apiserver import impersonation, unimplemented
+from kubeproof.impl.apiserver import impersonation
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
-from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.messages import OwnWarning, Request, Response
 from kubeproof.impl.apiserver.watch import Event
 
 if TYPE_CHECKING:
@@ -61,7 +61,7 @@ class Application:
     """Passes requests to a handler, and sends the events of watches as they happen."""
 
     def __init__(
-        self, handler: RequestHandler, token: str, streams: PodStreams | None = None, warn: Callable[[str], None] = note
+        self, handler: RequestHandler, token: str, streams: PodStreams | None = None, warn: Callable[[str], None] = note_warning
     ) -> None:
         self._handler = handler
         self._streams = streams
@@ -118,9 +118,9 @@ class Application:
     def _note_gaps(self, warnings: Iterable[str]) -> None:
         """Log each warning about what the reference does not implement once, since many clients hide warnings."""
         for warning in warnings:
-            if warning.startswith(unimplemented.PREFIX) and warning.isprintable() and warning not in self._noted:
+            if isinstance(warning, OwnWarning) and warning.isprintable() and warning not in self._noted:
                 self._noted.add(warning)
-                self._warn(f"warning: {warning}")
+                self._warn(str(warning))
 
     async def _watch_over_http(self, number: int, request: Request, response: Response, receive: Receive, send: Send) -> None:
         async def send_line(line: bytes) -> None:

@@ -37,6 +37,11 @@ def note(text: str) -> None:
             os.write(sys.stderr.fileno(), line)
 
 
+def note_warning(text: str) -> None:
+    """Note a warning."""
+    note(f"warning: {text}")
+
+
 def note_error(where: str, error: Exception) -> None:
     """Note an error that should not happen, with the place in the code."""
     note(f"{where}: {report_internal_error(error)}")

@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator
 from typing import Protocol
 
+from kubeproof.impl.apiserver.messages import OwnWarning
+
 
 class Match(Protocol):
     """The part of a text that a pattern matches."""
@@ -38,6 +40,6 @@ class Libraries(Hashable, Protocol):
 
 def warn_of_skipped(warnings: list[str], what: str) -> None:
     """Tell the client once that a feature was skipped, because the server has no libraries."""
-    warning = f"kubeproof has skipped {what}: simulated and explored clusters have neither CEL nor RE2"
+    warning = OwnWarning(f"kubeproof has skipped {what}: simulated and explored clusters have neither CEL nor RE2")
     if warning not in warnings:
         warnings.append(warning)

@@ -57,3 +57,7 @@ class Response(NamedTuple):
     headers: Mapping[str, str] = {}
     awaited_version: int = 0
     denied_verb: str = ""
+
+
+class OwnWarning(str):
+    """A warning that only the reference gives. `kubeproof serve` also logs it."""

@@ -21,7 +21,7 @@ from kubeproof.impl.apiserver.delete_options import delete_options
 from kubeproof.impl.apiserver.deletion import delete
 from kubeproof.impl.apiserver.errors import ApiError, TooEarly, no_such_address, quoted
 from kubeproof.impl.apiserver.impersonation import acting_user
-from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.messages import OwnWarning, Request, Response
 from kubeproof.impl.apiserver.patches import patch
 from kubeproof.impl.apiserver.paths import Directory, Target
 from kubeproof.impl.apiserver.registry.kinds import KINDS
@@ -32,14 +32,13 @@ from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.settings import DEFAULT_SETTINGS, Settings
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
 from kubeproof.impl.apiserver.strategy import Kind, Object
-from kubeproof.impl.apiserver.unimplemented import PREFIX
 from kubeproof.impl.apiserver.users import ADMIN, MASTERS, User
 from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.apiserver.write_options import read_options
 from kubeproof.impl.apiserver.writes import create, not_found, update, update_or_create
 
 CONNECTIONS = "pods/attach", "pods/exec", "pods/portforward"
-NOT_ENFORCED = PREFIX + "allows everything to {user} and to all other users: start it with --authorization RBAC to enforce roles"
+NOT_ENFORCED = "kubeproof allows everything to {user} and to all other users: start it with --authorization RBAC to enforce roles"
 
 
 class ApiServer:
@@ -97,7 +96,7 @@ class ApiServer:
                 raise no_such_address()
             if self._warns_of_roles and MASTERS not in context.user.groups:
                 self._warns_of_roles = False
-                context.warnings.append(NOT_ENFORCED.format(user=quoted(context.user.name)))
+                context.warnings.append(OwnWarning(NOT_ENFORCED.format(user=quoted(context.user.name))))
             if deprecation := target.kind.strategy.deprecation:
                 context.warnings.append(deprecation)
             code, body = yield from self._answered(request, target, context)

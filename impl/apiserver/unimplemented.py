@@ -12,12 +12,10 @@ from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.context import Admission, Context, Write
+from kubeproof.impl.apiserver.messages import OwnWarning
 from kubeproof.impl.apiserver.registry.pod_template import TEMPLATES, template_of
 from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.apiserver.strategy import Object
-
-PREFIX = "kubeproof "
-"""Warnings that start with this are the reference's own, and `kubeproof serve` also logs them."""
 
 
 class Gap(NamedTuple):
@@ -35,7 +33,7 @@ class Gap(NamedTuple):
     def warning(self, kind: str) -> str:
         """The warning for an object of a kind."""
         part, where = self.field or self.subresource, " with --masters" if self.only_simulated else ""
-        return f"{PREFIX}does not implement {part and f'{part} of '}{kind}{where}: {self.consequence}"
+        return OwnWarning(f"kubeproof does not implement {part and f'{part} of '}{kind}{where}: {self.consequence}")
 
 
 def _of(group: str, *plurals: str) -> tuple[str, ...]:
@@ -121,7 +119,8 @@ def _warn_of_missing(pod: Object, context: Context) -> Operation[None]:
         key = f"/{kind.lower()}s/{pod['metadata']['namespace']}/{name}"
         is_key = bool(name.strip(".")) and "/" not in name  # the names in volumes are not validated
         if not (is_key and (yield from storage.get(key, ignore_not_found=True))):
-            context.warnings.append(f"{PREFIX}starts pods without their {kind} {name}, for which a real kubelet would wait")
+            text = f"kubeproof starts pods without their {kind} {name}, for which a real kubelet would wait"
+            context.warnings.append(OwnWarning(text))
 
 
 def _required(spec: Object) -> Iterator[tuple[str, str]]:

@@ -13,6 +13,7 @@ from typing import Any, Literal, NamedTuple, TypeVar, cast
 
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.errors import ApiError
+from kubeproof.impl.apiserver.messages import OwnWarning
 from kubeproof.impl.apiserver.names import LABEL
 from kubeproof.impl.apiserver.schema import parse
 from kubeproof.impl.apiserver.storage import Operation
@@ -28,7 +29,7 @@ SHOWN_MAX = 2048
 """Characters of a response that an error quotes."""
 
 
-class SkippedWebhook(str):
+class SkippedWebhook(OwnWarning):
     """The warning that a webhook was not called."""
 
 

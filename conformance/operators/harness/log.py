@@ -96,7 +96,7 @@ class Log:
 
     def warn(self, text: str) -> None:
         """Note something that the cluster has omitted."""
-        self.warnings[text.removeprefix("warning: ")] = None
+        self.warnings[text] = None
 
     def count_operator_writes(self) -> int:
         """Return the number of the operator's writes in this step that have been checked."""
