@@ -13,13 +13,15 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import wraps
 from numbers import Integral
-from typing import Any
+from typing import Any, TypeVar
 
 from kubeproof.conformance.explore.own_file import File, shorten_value
 from kubeproof.conformance.explore.plain import is_same_value
-from kubeproof.conformance.explore.system import Event, Local, Message, Model, Step, System
+from kubeproof.conformance.explore.system import Event, Eventually, Local, Message, Model, Property, Recoverable, Step, System
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.own_fields import find_first_problem
+
+Claim = TypeVar("Claim", Property, Recoverable, Eventually)
 
 
 def add_model_checks(file: File, name: str, build: Callable[..., Model]) -> Callable[..., Model]:
@@ -32,12 +34,31 @@ def add_model_checks(file: File, name: str, build: Callable[..., Model]) -> Call
             raise file.make_error(f"{name}: expected a Model, got {shorten_value(repr(model))}")
         if problem := find_first_problem(model):
             raise file.make_error(f"{name}: {problem}")
+        model = _fill_sentences(model)
         if type(model.system).__module__.startswith("kubeproof."):
             return model
         system = CheckedSystem(model.system, tuple(model.component_names), file)
         return replace(model, system=system, record=None)  # no trace checker supports the system's own events
 
     return build_checked
+
+
+def _fill_sentences(model: Model) -> Model:
+    """Let the id of a property stand for its empty sentence."""
+
+    def fill(claims: Iterable[Claim]) -> tuple[Claim, ...]:
+        return tuple(
+            claim if claim.sentence and claim.sentence.strip() else replace(claim, sentence=claim.id) for claim in claims
+        )
+
+    return replace(
+        model,
+        always=fill(model.always),
+        sometimes=fill(model.sometimes),
+        observable=fill(model.observable),
+        recoverable=fill(model.recoverable),
+        eventually=fill(model.eventually),
+    )
 
 
 @dataclass(frozen=True, slots=True)

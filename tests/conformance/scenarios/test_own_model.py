@@ -92,6 +92,13 @@ def test_a_counterexample_happens_again_with_the_file_only(tmp_path: Path) -> No
     assert "expected the model of the Run, lock.py:model" in replay(run, Limits(), model=f"{other}:other").message
 
 
+def test_the_id_stands_for_an_empty_sentence(tmp_path: Path) -> None:
+    path = written(tmp_path, ('"No two clients hold the lock."', '""'), ('"A client holds the lock."', '" "'))
+    with import_model(str(path)) as own:
+        model = own.build()
+    assert [claim.sentence for claim in (*model.always, *model.sometimes)] == ["exclusive", "held"]
+
+
 def test_walks_find_the_bug_too() -> None:
     with import_model(str(LOCK)) as own:
         result = walk("lock", own.make_scenario(settings=["expires=true"]), 1000, 1, Limits())
