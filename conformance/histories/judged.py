@@ -14,7 +14,7 @@ from kubeproof.conformance.histories.explain import Explanation, describe_operat
 from kubeproof.conformance.histories.history import NEVER, History, Operation
 from kubeproof.conformance.histories.judge import LINEARIZABLE, judge
 from kubeproof.conformance.histories.model import Model, format_edn
-from kubeproof.conformance.histories.origins import find_unwritten, find_writer
+from kubeproof.conformance.histories.origins import find_lookalike, find_unwritten, find_writer
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation, WrongResponse
 from kubeproof.conformance.run.details.evidence import Evidence
@@ -26,6 +26,7 @@ from kubeproof.conformance.run.verdict import shortened
 ASK_FOR_LINEARIZABLE = "make the clients ask for linearizable reads, as others may be stale"
 LOG_AS_INFO = "log :info in place of :fail if the outcome is unknown, as after a timeout"
 LOG_ALL_WRITES = "start with an empty store, and log the writes of all clients"
+LOG_ONE_TYPE = "make the clients log a value in the same type when they write and read it"
 CORRECT_LOGGING = "correct the clients, if they have logged a request or a response wrongly"
 REPORT = "report this to the makers of the store"
 
@@ -96,6 +97,11 @@ def _explain_finding(
     writer = find_writer(model, file.list_failed(), item, stuck)
     if writer is None:
         finding = finding._replace(sentence=f"{reads}, which no operation has written there")
+        if lookalike := find_lookalike(model, history, item):
+            other, value = lookalike
+            cause = f"process {other.process} writes {shortened(format_edn(value))}, which differs only in its type"
+            write = Evidence(file.path, other.line, shortened(describe_operation(model, other)))
+            return finding._replace(cause=cause), WrongResponse([cite(stuck), write], [LOG_ONE_TYPE])
         return finding, WrongResponse([cite(stuck)], [LOG_ALL_WRITES, CORRECT_LOGGING, REPORT])
     finding = finding._replace(
         sentence=f"{reads}, which only a failed operation has written",

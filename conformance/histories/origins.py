@@ -10,7 +10,7 @@ from collections.abc import Hashable, Iterator
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.histories.history import History, Operation
-from kubeproof.conformance.histories.model import CasRegister, KeyValue, Model, Register
+from kubeproof.conformance.histories.model import CasRegister, KeyValue, Model, Register, format_edn
 from kubeproof.conformance.histories.transactions import Transactions
 from kubeproof.conformance.histories.versioned_register import VersionedRegister
 
@@ -43,6 +43,21 @@ def find_writer(model: Model, candidates: History, item: Item, reader: Operation
     earlier = [each for each in candidates if each.call < reader.end and model.takes(each.request, each.answer)]
     writers = [each for each in earlier if item in _list_written(model, each)]
     return max(writers, key=lambda writer: writer.call, default=None)
+
+
+def find_lookalike(model: Model, history: History, item: Item) -> tuple[Operation, Any] | None:
+    """Return the first operation that writes the item in another type, such as 1 for "1", with the value that it writes."""
+    text = _erase_type(item.value)
+    for operation in history:
+        for key, value in _list_written(model, operation):
+            if key == item.key and _erase_type(value) == text:
+                return operation, value
+    return None
+
+
+def _erase_type(value: Any) -> str:
+    """Return a value without the marks of a string, a keyword or a floating-point number."""
+    return format_edn(value).strip('"').removeprefix(":").removesuffix(".0")
 
 
 def _list_written(model: Model, operation: Operation) -> Iterator[Item]:

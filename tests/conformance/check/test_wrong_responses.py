@@ -3,7 +3,13 @@
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.histories.judged import ASK_FOR_LINEARIZABLE, CORRECT_LOGGING, LOG_ALL_WRITES, LOG_AS_INFO
+from kubeproof.conformance.histories.judged import (
+    ASK_FOR_LINEARIZABLE,
+    CORRECT_LOGGING,
+    LOG_ALL_WRITES,
+    LOG_AS_INFO,
+    LOG_ONE_TYPE,
+)
 from kubeproof.conformance.histories.model import Register
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.check.screens import diagnose
@@ -35,6 +41,10 @@ def write(value, outcome="ok", function="write"):
         ([write(3, "fail"), write("[3 4]", "ok", "cas")], [4, 2], LOG_AS_INFO),
         ([write("[[:append 1 3]]", "fail", "txn"), ("txn", "[[:r 1 nil]]", "ok", "[[:r 1 [3]]]")], [4, 2], LOG_AS_INFO),
         ([write("[1 [nil 3]]", "fail"), ("read", "[1 [nil nil]]", "ok", "[1 [1 3]]")], [4, 2], LOG_AS_INFO),
+        ([write('"3"'), READ], [4, 1], LOG_ONE_TYPE),
+        ([write(3.0), READ], [4, 1], LOG_ONE_TYPE),
+        ([write(":a"), ("read", "nil", "ok", '"a"')], [4, 1], LOG_ONE_TYPE),
+        ([write('[1 "3"]'), ("read", "[2 nil]", "ok", "[2 3]")], [4], LOG_ALL_WRITES),
         ([write(1), READ], [4], LOG_ALL_WRITES),
         ([READ, write(3, "fail")], [2], LOG_ALL_WRITES),
         ([write("[1 3]", "fail"), ("read", "[2 nil]", "ok", "[2 3]")], [4], LOG_ALL_WRITES),
