@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.risks import NAMES_RESOLVE, Effect, Risk, locate, make_fact
+from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS, Found
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
@@ -24,7 +25,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.selectors import (
     read_reference,
 )
 from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
-from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 ROUTING = re.compile(
     r"(?:Ingress|Route(?:TCP|UDP)?|VirtualService|HTTPProxy|WebhookConfiguration|APIService|ResourceDefinition)$"
@@ -50,8 +51,10 @@ def find_dead_ends(
         for keys, wanted, port in list_backends(ref, manifest):
             if service := _find_service(new, wanted):
                 if not _has_port(service, port, _list_port_fields(new, manifest)):
-                    text = f"it sends requests to the port {port}, which {wanted} lacks"
+                    text = f"it sends requests to the port {port}, which {wanted} lacks{_name_ports(service)}"
                     fix = f"name a port of {wanted}, or add this one to it"
+                    if meant := [each for each in _list_ports(service) if str(each.get("targetPort")) == str(port)]:
+                        fix = f"write {meant[0]['port']}, the port of {wanted}, in place of its targetPort"
                     yield make_fact(
                         NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, ("port", str(port)), wanted, fix=fix
                     )
@@ -107,6 +110,16 @@ def _find_controller(version: AppVersion, ingress: Manifest) -> str:
     return str(name or "")
 
 
+def _list_ports(service: Found) -> list[Json]:
+    return [*service.value["spec"].get("ports", ())]
+
+
+def _name_ports(service: Found) -> str:
+    """Return the end of a sentence about a missing port, with the existing ones."""
+    ports = [f"{port['port']} named {port['name']}" if port.get("name") else str(port["port"]) for port in _list_ports(service)]
+    return f" (it has {join_names(ports) or 'none'})"
+
+
 def _has_port(service: Found, wanted: object, fields: Collection[str]) -> bool:
     spec = service.value["spec"]
     known = [str(port.get(name)) for port in spec.get("ports", ()) for name in fields]
@@ -147,7 +160,7 @@ def _check_monitor(version: AppVersion, ref: Ref, manifest: Manifest) -> Iterato
     known = [port.get("name") for found in selected for port in found.value["spec"].get("ports", ())]
     for index, endpoint in enumerate(list_mappings(spec, "endpoints")):
         if (port := endpoint.get("port")) and port not in known:
-            text = f"it scrapes the port {port}, which {selected[0].ref} lacks"
+            text = f"it scrapes the port {port}, which {selected[0].ref} lacks{_name_ports(selected[0])}"
             location = locate(manifest.origin, "spec", "endpoints", index, "port")
             fix = f"name a port of {selected[0].ref}, or give one of its ports this name"
             yield make_fact(NAMES_RESOLVE, ref, location, text, ("port", str(port)), fix=fix)

@@ -242,7 +242,7 @@ def route(name="web", path="/"):
 DEFAULT_CLASS = annotate(storage_class(), {"storageclass.kubernetes.io/is-default-class": "true"})
 OTHER_KINDS = {
     "differs in class": (None, "", lambda x: [DEFAULT_CLASS, VOLUME, claim(storageClassName=x, volumeName="thing")]),
-    "which Service web lacks": (81, 80, lambda x: [ingress(x)]),
+    "which Service web lacks (it has 80": (81, 80, lambda x: [ingress(x)]),
     "which the input lacks": ("shop", "web", lambda x: [route(x)]),
     "cannot be applied": (1, "1", lambda x: [SETTINGS | {"data": {"a": x}}]),
     "in base64": ("hunter-2", "${PASSWORD}", lambda x: [plain("Secret", data={"a": x})]),
