@@ -124,7 +124,7 @@ def _is_alike(one: Ref, other: Ref) -> bool:
 
 
 def _make_risk(user: Found, target: Ref) -> Risk:
-    location = locate(user.origin, "spec", *next(find_naming_paths(user.value["spec"], target.name), ()))
+    location = locate(user.origin, "spec", *next(find_naming_paths(user.value["spec"], target.kind, target.name), ()))
     text = f"{target} may not exist: the change starts to use it, and neither version has it"
     risk = Risk(user.ref, location, text, "absent", Effect.WARNING, target=target, accepted_as=EXTERNAL)
     if user.kind.name == AUTOSCALER:
@@ -132,8 +132,10 @@ def _make_risk(user: Found, target: Ref) -> Risk:
     return risk
 
 
-def find_naming_paths(value: object, name: str) -> Iterator[tuple[Key, ...]]:
-    """Yield the paths of the fields that refer to a name. The `name` of a list's element only names that element."""
+def find_naming_paths(value: object, kind: str, name: str) -> Iterator[tuple[Key, ...]]:
+    """Yield the paths of the fields that refer to an object. They spell its kind, as `secretRef.name` and `secretName` do."""
     for keys, child in walk(value):
-        if child == name and (str(keys[-1]).endswith("Name") or (keys[-1] == "name" and isinstance(keys[-2], str))):
-            yield keys
+        if child == name:
+            ending = ".".join(map(str, keys[-3:])).lower()
+            if ending.endswith("name") and (kind.lower() in ending or "scaleTargetRef" in keys):
+                yield keys

@@ -74,6 +74,8 @@ class Risk(NamedTuple):
     """What removes it, unless its text says so."""
     reason: str = ""
     """The text without the path of the field, for a reader who sees its line."""
+    related: WrittenField | None = None
+    """The field of another object that does not fit its location."""
 
     @property
     def key(self) -> Hashable:

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from difflib import get_close_matches
 
-from kubeproof.conformance.manifests.app_version import AppVersion
+from kubeproof.conformance.manifests.app_version import AppVersion, exists_everywhere
 from kubeproof.conformance.manifests.citing import Keys
 from kubeproof.conformance.manifests.fields.rows import list_ports
 from kubeproof.conformance.manifests.resolving import AUTOSCALER, find_naming_paths
@@ -27,6 +27,10 @@ from kubeproof.impl.apiserver.label_selectors import selector_of
 SIMILARITY_MIN = 0.85
 PROBES = frozenset(("startupProbe", "readinessProbe", "livenessProbe"))
 TOPOLOGY_KEYS = (HOSTNAME, ZONE, "topology.kubernetes.io/region")
+KIND_WORDS = re.compile(r"-(?:sa|(?:service-?)?account|secrets?|credentials|cm|config(?:-?map)?|pvc|claim)$")
+"""The endings by which names repeat the kind of their object."""
+COPIERS = re.compile(r"reflector\.v1\.k8s\.emberstack\.com/|replicator\.v1\.mittwald\.de/|kubed\.appscode\.com/sync")
+"""The annotations that have an object copied to other namespaces."""
 
 
 def find_slips(version: AppVersion, objects: Sequence[Found], decoder: Decoder) -> Iterator[Risk]:
@@ -51,7 +55,7 @@ def find_slips(version: AppVersion, objects: Sequence[Found], decoder: Decoder) 
         elif find_pod_template(found.value):
             yield from _check_topology_keys(found)
             yield from _check_probe_ports(found, version)
-    yield from _check_references(version, present)
+    yield from _check_references(version, objects)
 
 
 def _check_selector(found: Found, workloads: Sequence[Found]) -> Iterator[Risk]:
@@ -157,17 +161,51 @@ def _check_topology_keys(workload: Found) -> Iterator[Risk]:
             yield _warn(workload, keys, f"{value} is no standard label of nodes", f"write {meant}, unless your nodes have it")
 
 
-def _check_references(version: AppVersion, present: set[Ref]) -> Iterator[Risk]:
-    """Yield each name that leads out of the input, while an object with nearly that name is unused."""
-    unused = present - {reference.target for reference in version.users}
+def _check_references(version: AppVersion, objects: Sequence[Found]) -> Iterator[Risk]:
+    """Yield each name that leads out of the input, although that has an unused object which may be meant."""
+    present = {*version.providers, *[found.ref for found in objects if found.origin]}  # The others are only assumed.
+    unused = sorted(version.providers.keys() - {reference.target for reference in version.users})
     for (target, key), users in version.users.items():
         user = version.by_ref[users[0]]
-        if key or target in present or user.is_saved:
+        if key or target in present or target.kind == "Namespace" or exists_everywhere(target) or user.is_saved:
             continue
-        names = [ref.name for ref in unused if (ref.kind, ref.namespace) == (target.kind, target.namespace)]
-        if meant := _find_similar(target.name, names):
-            keys = ("spec", *next(find_naming_paths(user.value["spec"], target.name), ()))
-            yield _warn(user, keys, f"these manifests lack {target}", f"write {meant}, which they have and no pod uses", target)
+        candidates = (ref for ref in unused if ref.kind == target.kind and _may_be_meant(version, ref, target, user.ref))
+        if meant := next((ref for ref in candidates if not _is_named(version, ref)), None):
+            yield _warn_of_reference(version, user, target, meant)
+
+
+def _may_be_meant(version: AppVersion, candidate: Ref, target: Ref, user: Ref) -> bool:
+    """Return whether an object has nearly the name of an absent one, or that very name in another namespace."""
+    if candidate.namespace == target.namespace:
+        short, long = sorted((KIND_WORDS.sub("", ref.name) for ref in (candidate, target)), key=len)
+        has_same_stem = f"-{long}".endswith(f"-{short}")  # Charts put the name of the release before it.
+        return has_same_stem or bool(_find_similar(target.name, [candidate.name]))
+    if candidate.name != target.name or COPIERS.search(version.providers[candidate][0].origin.text):
+        return False
+    return not (version.may_be_in(candidate, target.namespace) or version.may_be_in(user, candidate.namespace))
+
+
+def _is_named(version: AppVersion, wanted: Ref) -> bool:
+    """Return whether an object has a use that no pod requires, as in an optional volume, an Ingress or a custom resource."""
+    return any(
+        any(find_naming_paths(manifest.value, wanted.kind, wanted.name))
+        for ref, manifest in version.given
+        if wanted.namespace in ("", ref.namespace) and manifest not in version.providers[wanted]
+    )
+
+
+def _warn_of_reference(version: AppVersion, user: Found, target: Ref, meant: Ref) -> Risk:
+    if meant.namespace == target.namespace:
+        field = "name"
+        text = f"these manifests lack {target}, but have the unused {meant.name}"
+        fix = f"write {meant.name}, or rename that to {target.name}"
+    else:
+        field = "namespace"
+        text = f"its {target} is in the namespace {meant.namespace}, not in {target.namespace}"
+        fix = f"move {target} to {target.namespace}, since pods can only use those of their own namespace"
+    keys = ("spec", *next(find_naming_paths(user.value["spec"], target.kind, target.name), ()))
+    related = locate(version.providers[meant][0].origin, "metadata", field)
+    return _warn(user, keys, text, fix, target)._replace(related=related)
 
 
 def _find_similar(name: str, known: Iterable[str]) -> str:

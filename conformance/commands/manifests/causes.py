@@ -145,8 +145,10 @@ def _needs_other_fix(symptom: Symptom, first: Symptom) -> bool:
     """Return whether the fix of `first` is none for another event. A second replica survives one drain, but not two."""
     own = symptom.violation.suggestions
     offered = first.violation.suggestions
-    if symptom.event == first.event or not own or not offered:
+    if symptom.event == first.event or not offered:
         return False
+    if not own:  # Without a fix, only a line of its own shows that it has another cause.
+        return symptom.brief.place not in (None, first.brief.place)
     return all(suggestion.what != offered[0].what for suggestion in own)
 
 

@@ -239,7 +239,7 @@ def add_warnings(problems: Sequence[Problem], warnings: Sequence[ManifestWarning
             problem = found[positions[place]]
             found[positions[place]] = structs.replace(problem, why=(*problem.why, warning.what), fixes=(*fixes, *problem.fixes))
         else:
-            places = (place,) if place.file else ()
+            places = tuple(each for each in (place, warning.related) if each and each.file)
             is_similar = len(found) - len(problems) >= WARNINGS_MAX
             found.append(Problem(Heading.WARNING, warning.what, places=places, fixes=fixes, is_similar=is_similar))
     return found

@@ -62,7 +62,10 @@ def summarize_counterexample(example: Counterexample, inputs: Inputs) -> Brief:
         why.insert(0, claim.explain())
     steps = [*_select_steps(example)]
     texts = [*map(narrate_step, steps)]
-    if texts and violation.property in OUTAGES:
+    if len(steps) == 1 and (loss := _describe_loss(example, steps[0])):
+        why.insert(0, loss)
+        texts = []
+    elif texts and violation.property in OUTAGES:
         texts[-1] += _describe_replacements(example)
     traits = {cause.code for cause in example.causes}
     if violation.property in OUTAGES:
@@ -98,6 +101,19 @@ def _select_steps(example: Counterexample) -> Iterator[Step]:
             yield step
         elif writes:
             yield replace(step, writes=tuple(writes))
+
+
+def _describe_loss(example: Counterexample, step: Step) -> str:
+    """Return the failure of a node or zone with the pods that were there, or nothing for any other step."""
+    nodes = {write.target.name for write in step.writes if write.verb == "fail" and write.target.kind == "Node"}
+    if not nodes:
+        return ""
+    text = narrate_step(step)
+    if lost := [pod.name for pod in step.placement.pods if pod.workload in example.workloads and pod.node in nodes]:
+        text += f", with {'pod' if len(lost) == 1 else 'pods'} {abbreviate_names(lost)}"
+    if example.violation.property in OUTAGES:
+        text += _describe_replacements(example)
+    return text
 
 
 def _describe_replacements(example: Counterexample) -> str:

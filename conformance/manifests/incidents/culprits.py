@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from kubeproof.conformance.manifests.causes import Cause, Reason
 from kubeproof.conformance.manifests.citing import Keys, WrittenField
 from kubeproof.conformance.manifests.events import applies_change
-from kubeproof.conformance.manifests.incidents.hints import find_shared_claim
+from kubeproof.conformance.manifests.incidents.hints import find_failed_kinds, find_shared_claim
 from kubeproof.conformance.manifests.incidents.narratives import INSTALL
 from kubeproof.conformance.manifests.incidents.remedies import BUDGET
 from kubeproof.conformance.manifests.incidents.selectors import find_selected
@@ -21,6 +21,7 @@ from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.manifests.resolving import find_naming_paths
 from kubeproof.conformance.manifests.wiring import AUTOSCALERS_ACTIVE, PORTS_SERVED
 from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field, walk
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.impl.apiserver import quantities
 
@@ -104,8 +105,8 @@ class _Suspects:
             case Reason.PROBE, (container, probe):
                 ports = self._find(workloads, f"{probe} httpGet port", f"{probe} tcpSocket port")
                 yield from (each for each in ports if _get_sibling(each[1], 3, "name") == container)
-            case Reason.MISSING_OBJECT, (_, _, name, key):
-                yield from self._find_reference(name, key)
+            case Reason.MISSING_OBJECT, (kind, _, name, key):
+                yield from self._find_reference(kind, name, key)
             case Reason.CONTAINER, ("runAsNonRoot",):
                 yield from self._find(workloads, "runAsUser", value=0)
             case Reason.QUOTA, (resource,):
@@ -144,9 +145,23 @@ class _Suspects:
             yield from (each for each in self._find(workloads, "rollingUpdate maxUnavailable") if each[1].value not in (0, "0%"))
             yield from self._find_changed(workloads, "replicas")
         yield from self._find(workloads, "spec replicas", value=1)
-        if "fail" in verbs:
+        lost = find_failed_kinds(self._example)
+        if "Zone" in lost:
+            yield from self._find_pins(ZONE)
+        if lost & {"Node", "Zone"}:  # A budget prevents no failure.
+            yield from self._find_pins(HOSTNAME)
             yield from self._find(workloads, "nodeName", "podAffinity")
-        yield from self._find(self._subject, *LIMITS)
+        else:
+            yield from self._find(self._subject, *LIMITS)
+
+    def _find_pins(self, label: str) -> Iterator[Culprit]:
+        """Yield the fields that allow only one value of a node's label."""
+        yield from self._find(self._workloads, f"nodeSelector {label}")
+        for ref, field in self._find(self._workloads, "nodeSelectorTerms matchExpressions values"):
+            is_selected = _get_sibling(field, 1, "key") == label and _get_sibling(field, 1, "operator") == "In"
+            has_other_term = WrittenField(field.origin, (*field.keys[:-4], 1)).value is not None
+            if is_selected and len(field.value) == 1 and not has_other_term:
+                yield ref, field
 
     def _find(self, refs: Iterable[Ref], *endings: str, value: object = None) -> Iterator[Culprit]:
         """Yield the fields whose paths end with some keys, apart from positions in lists. They must have the `value`, if any."""
@@ -169,12 +184,12 @@ class _Suspects:
     def _find_constraint(self, topology_key: str) -> Iterator[Culprit]:
         return self._find(self._workloads, "topologySpreadConstraints topologyKey", value=topology_key)
 
-    def _find_reference(self, name: str, key: str) -> Iterator[Culprit]:
+    def _find_reference(self, kind: str, name: str, key: str) -> Iterator[Culprit]:
         if key:
             yield from self._find(self._workloads, "configMapKeyRef key", "secretKeyRef key", "items key", value=key)
         for ref in self._workloads:
             if origin := self._inputs.origins.get(ref):
-                for keys in find_naming_paths(WrittenField(origin, ("spec",)).value, name):
+                for keys in find_naming_paths(WrittenField(origin, ("spec",)).value, kind, name):
                     yield ref, WrittenField(origin, ("spec", *keys))
 
     def _find_changed(self, refs: Iterable[Ref], name: str) -> Iterator[Culprit]:

@@ -70,6 +70,11 @@ def _is_about_volume(cause: Cause) -> bool:
     return cause.reason is Reason.VOLUME_ATTACHED
 
 
+def find_failed_kinds(example: Counterexample) -> set[str]:
+    """Return the kinds of what fails in a counterexample. A `Zone` fails with each `Node` in it."""
+    return {write.target.kind for step in example.steps for write in step.writes if write.verb == "fail"}
+
+
 def choose_hint(example: Counterexample, inputs: Inputs) -> str:
     """Return untested advice on the first cause that has some, or else on the property."""
     if claim := find_shared_claim(example, inputs):
@@ -78,4 +83,6 @@ def choose_hint(example: Counterexample, inputs: Inputs) -> str:
         if cause.reason in BY_REASON:
             return BY_REASON[cause.reason]
     name = example.violation.property
+    if name == "available" and "Node" in find_failed_kinds(example):
+        return "allow several nodes and zones for the pods, and spread them over these"
     return BY_PROPERTY.get(name, f"change the workload so that this cannot happen, or accept `{name}` for it")

@@ -17,6 +17,7 @@ from msgspec import UNSET, structs
 
 from kubeproof.conformance.manifests.accepted import LEFT_OUT, Acceptance, format_entry
 from kubeproof.conformance.manifests.caveats import EVEN_LOAD
+from kubeproof.conformance.manifests.citing import cite
 from kubeproof.conformance.manifests.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
 from kubeproof.conformance.manifests.explorer import Explorer
 from kubeproof.conformance.manifests.fields.rejections import VALIDATED
@@ -161,7 +162,8 @@ def check_manifests(
 
 def _report_warning(risk: Risk, inputs: Inputs) -> ManifestWarning:
     place = risk.cite(f"{risk.ref}: {risk.text}", inputs.application)
-    return ManifestWarning(**structs.asdict(place), advice=risk.fix or UNSET)
+    related = cite(risk.related, inputs.application) if risk.related else None
+    return ManifestWarning(**structs.asdict(place), advice=risk.fix or UNSET, related=related or UNSET)
 
 
 def _list_main_assumptions(inputs: Inputs, problem: Problem, guesses: Sequence[str], demands: Sequence[Demand]) -> list[str]:

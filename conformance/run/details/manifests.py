@@ -85,6 +85,8 @@ class ManifestWarning(Place, frozen=True):
 
     advice: str | UnsetType = UNSET
     """What to do."""
+    related: Place | UnsetType = UNSET
+    """The line of another object that does not fit this one."""
 
 
 class ManifestViolation(PropertyViolation, kw_only=True):

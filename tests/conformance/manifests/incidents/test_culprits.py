@@ -98,9 +98,58 @@ def test_a_likely_typo_is_a_warning(tmp_path, quote):
     assert find_problem(saved(tmp_path, SLIPS[quote]), "install") == ("warning", "shop.yaml", quote)
 
 
+def make_object(kind, name, **metadata):
+    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name, **metadata}}
+
+
+READER = make_container(envFrom=[{"secretRef": {"name": "db"}}])
+READER_IN_SHOP = READER | {"metadata": {"name": "web", "namespace": "shop"}}
+CLAIM = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}
+CANDIDATES = {
+    ("serviceAccountName: web", "name: web-sa"): [
+        workload(volumes=[{"name": "a", "configMap": {"name": "web"}}], serviceAccountName="web"),
+        make_object("ServiceAccount", "web-sa"),
+    ],
+    ("name: db", "name: shop-db"): [READER, make_object("Secret", "shop-db")],
+    ("name: db", "namespace: default"): [READER_IN_SHOP, make_object("Secret", "db", namespace="default")],
+    ("claimName: data", "name: data-pvc"): [
+        workload(replicas=1, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]),
+        make_object("PersistentVolumeClaim", "data-pvc") | {"spec": CLAIM},
+    ],
+}
+
+
+@pytest.mark.parametrize("quotes", CANDIDATES)
+def test_an_absent_object_is_cited_with_the_one_that_may_be_meant(tmp_path, quotes):
+    [result] = results("manifests", saved(tmp_path, CANDIDATES[quotes]), "--event", "install", *QUICK)
+    [problem] = result["diagnosis"]["problems"]
+    assert problem["heading"] == "warning"
+    assert tuple(place["quote"] for place in problem["places"]) == quotes
+
+
+IN_ONE_ZONE = {"nodeSelectorTerms": [{"matchExpressions": [{"key": ZONE, "operator": "In", "values": ["a"]}]}]}
+PINS = {
+    f"{ZONE}: a": {"nodeSelector": {ZONE: "a"}},
+    "- a": {"affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": IN_ONE_ZONE}}},
+}
+
+
+@pytest.mark.parametrize("quote", PINS)
+def test_the_loss_of_a_zone_points_at_the_pin_and_names_the_lost_pods(tmp_path, quote):
+    file = saved(tmp_path, [workload(**PINS[quote]), service(), budget(maxUnavailable=1)])
+    [result] = results("manifests", file, "--event", "zone_loss", *QUICK)
+    [problem] = [each for each in result["diagnosis"]["problems"] if "budget_kept" in each["ids"]]
+    assert problem["places"][0]["quote"] == quote
+    assert problem["why"][0] == "zone a fails: node-1, with pods web-1 and web-2"
+
+
 PROXY = {"name": "proxy", "image": "proxy:1", "restartPolicy": "Always", "ports": [{"containerPort": 80}]}
 MAIN = {"name": "main", "image": "shop:1", "ports": [{"containerPort": 8080}]}
 IDIOMS = {
+    "a namespace that the deployer sets": [READER_IN_SHOP, make_object("Secret", "db")],
+    "a copied Secret": [READER_IN_SHOP, make_object("Secret", "db", namespace="a", annotations={"kubed.appscode.com/sync": ""})],
+    "a Secret with another purpose": [READER, make_object("Secret", "db-tls")],
+    "a Secret with another user": [READER, make_object("Secret", "my-db"), workload("api", imagePullSecrets=[{"name": "my-db"}])],
     "a sidecar's port": [workload(containers=[MAIN], initContainers=[PROXY]), service()],
     "a leader's label": [workload(kind="StatefulSet"), make_service(selector={"app": "web", "role": "leader"})],
     "the cluster's pods": [workload(), service("dns") | {"metadata": {"name": "dns", "namespace": "kube-system"}}],
