@@ -26,16 +26,18 @@ def replay(
     node: str | None = None,
     model: Path | None = None,
     real: bool = False,
+    lasting: str | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Replayed:
     """Reproduce a Run. It holds if all happens again, even if that is a counterexample.
 
     With `real`, a counterexample of a failover runs on the Kubernetes from the PATH, and is violated if that confirms it.
+    `lasting`, such as "14s", is then the duration of its fault.
     """
     from kubeproof.conformance.commands.replay.job import make_jobs
 
-    options = ReplayOptions([os.fspath(run)], node, format_path(model), real)
+    options = ReplayOptions([os.fspath(run)], node, format_path(model), real, lasting)
     with open_execution(time_limit_s, memory_limit_mb) as execution:
         return run_as_one(Replayed, make_jobs(options, execution), execution)
 

@@ -2,6 +2,10 @@
 
 import yaml
 
+from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_input
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.explore import How
+
 HOST = "kubernetes.io/hostname"
 ZONE = "topology.kubernetes.io/zone"
 
@@ -48,3 +52,15 @@ def keep_apart(name, key=HOST):
 def write_objects(path, *objects):
     path.write_text(yaml.safe_dump_all(objects))
     return str(path)
+
+
+def describe_plane(folder, **keys):
+    return write_objects(folder / "cluster.yaml", {"zones": {"a": {"control-plane": 3, "workers": 2}}, **keys})
+
+
+def search_files(files, *settings):
+    return explore_input("failover", settings, UserInputs(files), Limits(), How(explains=True))
+
+
+def find_hazards(files, *settings):
+    return {hazard.id: hazard for hazard in search_files(files, *settings).details.observable if hazard.steps}
