@@ -86,7 +86,7 @@ def reduce_plane(cluster: ClusterFiles, scenario: Scenario, stated: Collection[s
     plane = cluster.plane
     lost_nodes: LostNodes = "return"
     if cluster.objects:
-        lost_nodes = "are fenced" if plane and plane.fencing is not None else "stay"
+        lost_nodes = "are fenced" if cluster.fences_nodes else "stay"
     losses: list[Loss] = []
     if plane and "masters" not in stated and "etcd" not in stated:
         losses = [*_list_losses(plane, scenario, limits)]

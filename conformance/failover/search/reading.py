@@ -67,6 +67,8 @@ class ClusterFiles:
     assumptions: list[str] = field(default_factory=list)
     operators: dict[str, Place] = field(default_factory=dict)
     """Where the timers of each operator are written."""
+    fences_nodes: bool = False
+    """Whether something gives a dead node the taint `out-of-service`."""
     lines: Lines | None = None
     """Where the settings of the control plane are written."""
 
@@ -103,6 +105,7 @@ def read_cluster(
         )
         lines = Lines(files.written, tree, {text.file: text for text in files.texts})
         cluster.lines = lines
+        cluster.fences_nodes = plane.fencing is not None
         for name in plane.operators:
             cluster.operators[name] = structs.replace(lines.locate_key("operators", name, "election"), what=f"operator {name}")
         cluster.assumptions += [f"{name} makes no difference" for name in given.ignore]

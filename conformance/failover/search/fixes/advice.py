@@ -41,7 +41,7 @@ REMAINS = {
     "missing_pod": "any change of the StatefulSet repairs it",
     "broken_anti_affinity": "delete one of the two pods",
     "miscounted_job": "check the results, not `status.succeeded`",
-    "stranded_pod": "keep a spare node, and taint a dead one `node.kubernetes.io/out-of-service`",
+    "stranded_pod": "it needs its node back, or fencing and a spare node",
     "concurrent_jobs": "take a lock in the application",
     "unexpected_job": "monitor the Jobs, not `status.active`",
     "more_pods": "let the application tolerate an extra pod",
@@ -95,11 +95,13 @@ def add_fixes(
         if searched.scenario.system != "coordinated-election":
             by_workload.setdefault(searched.search.workload, []).append(searched)
     for hazard in REMAINS:
+        if not cluster.objects and hazard not in OF_CONTROL_PLANE:
+            continue  # A built-in workload has no file to change, and keeps the general advice.
         affected = {name: own for name, own in by_workload.items() if any(_has_reached(searched, hazard) for searched in own)}
         advice = {name: adviser.advise(hazard, own) for name, own in affected.items()}
         for record in _list_records(details, hazard) if advice else ():
             _fill_record(record, advice)
-            if hazard == "more_pods" and any(own[0].scenario.given.get("quota") for own in affected.values()):
+            if hazard == "more_pods" and any(_has_quota(own[0]) for own in affected.values()):
                 record.prevention = f"{record.prevention}; your ResourceQuota does not prevent it"
     if details.violation and details.violation.prevention:
         details.prevention = details.violation.prevention
@@ -107,6 +109,10 @@ def add_fixes(
 
 def _has_reached(searched: SearchResult, hazard: str) -> bool:
     return searched.result.property == hazard or any(reached.id == hazard for reached in searched.hazards)
+
+
+def _has_quota(searched: SearchResult) -> bool:
+    return searched.search.owner is not None and searched.search.owner.headroom.spare is not None
 
 
 def _list_records(details: ExplorationDetails, hazard: str) -> Iterator[ExploredHazard | ExploredViolation]:

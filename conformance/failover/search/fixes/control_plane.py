@@ -90,11 +90,11 @@ def lengthen_leases(cluster: ClusterFiles, components: Sequence[str]) -> Remedy 
 
 def fence_nodes(cluster: ClusterFiles) -> Remedy | None:
     """Let something outside Kubernetes declare a lost node dead, so that its pods are deleted."""
-    if cluster.plane is None or cluster.plane.fencing is not None:
+    if cluster.fences_nodes:
         return None
     return Remedy(
         "power a lost node off, and taint it `node.kubernetes.io/out-of-service`",
-        replace(cluster, plane=replace(cluster.plane, fencing=FENCING_S)),
+        replace(cluster, fences_nodes=True),
         _locate(cluster, "fencing"),
         {"fencing": f"{FENCING_S:g}s"},
         "on a node that still runs, the taint lets a pod run twice",

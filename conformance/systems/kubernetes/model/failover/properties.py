@@ -108,7 +108,7 @@ HAZARDS = {
     ),
     "concurrent_jobs": Hazard(
         "Two Jobs of a CronJob are active despite `concurrencyPolicy: Forbid`.",
-        "an `activeDeadlineSeconds` that ends each Job long before the next is due; a lock in the application only limits the harm",
+        "an `activeDeadlineSeconds` that ends each Job long before the next; a lock in the application only limits the harm",
     ),
     "exceeded_budget": Hazard(
         "An eviction leaves fewer healthy pods than its PodDisruptionBudget requires.",
