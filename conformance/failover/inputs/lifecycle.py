@@ -8,8 +8,8 @@ GRACE_PERIOD = "terminationGracePeriodSeconds"
 """The field of an API server's pod, which is merged like a flag."""
 WATCH_GRACE = "shutdown-watch-termination-grace-period"
 RETRY_AFTER = "shutdown-send-retry-after"
-WATCHED_EXIT_S = (60.0, 70.0)
-"""An API server waits for open watches until its --request-timeout. Real ones exited after 60 to 67 s."""
+WATCHED_EXIT_S = (60.0, 80.0)
+"""An API server waits for open watches until its --request-timeout. Real ones exited after 60 to 74 s, on a busy machine."""
 PROMPT_EXIT_S = 5.0
 """The allowance for its exit if it does not wait for them. It gives its connections up to 2 s."""
 
