@@ -96,6 +96,8 @@ def _lasts(fault: Fault, time: float) -> bool:
 
 def _find_notice(fault: Fault) -> float:
     """Return by when the peers of a member know that it is disconnected. A stalled one keeps its connections."""
+    if fault.manner.cuts_peers:
+        return fault.start + RESET_NOTICED_S + SILENCE_NOTICED_S
     if fault.manner.keeps_connections:
         return inf
     return fault.start + RESET_NOTICED_S + (SILENCE_NOTICED_S if fault.manner.drops_packets else 0.0)
@@ -106,5 +108,5 @@ def _is_noticed(fault: Fault, time: float) -> bool:
 
 
 def _bound_disconnection(fault: Fault) -> Period:
-    lag_s = SILENCE_NOTICED_S if fault.manner.drops_packets else LATENCY_S
+    lag_s = SILENCE_NOTICED_S if fault.manner.drops_packets or fault.manner.cuts_peers else LATENCY_S
     return Period(fault.start, fault.end + lag_s + HEALTH_INTERVAL_S)

@@ -100,9 +100,16 @@ class ServerBounds:
         faults = tuple(add_aftermath(fault, self.election_s) for fault in self.impairing)
         return [
             impairment._replace(period=period)
-            for impairment in list_impairments(client, faults, self.list_faults)
+            for impairment in list_impairments(client, faults, self._list_effective_faults)
             for period in subtract([impairment.period], self.list_certain_minorities())
         ]
+
+    def _list_effective_faults(self, host: str, component: str) -> list[Fault]:
+        """Return the faults of a process, without a removal of which no peer can tell it."""
+        cuts = [fault for fault in self.schedule if fault.manner.cuts_peers and fault.hits(host, component)]
+        removals = self.membership.list_faults(host, component)
+        unheard = [fault for fault in removals if any(cut.start <= fault.start < cut.end for cut in cuts)]
+        return [fault for fault in self.list_faults(host, component) if fault not in unheard]
 
     def is_hidden(self, server: str, fault: Fault) -> bool:
         """Whether an API server does not run before a fault, nor after it."""
