@@ -6,6 +6,7 @@
     lines                                       where each setting is written
     workloads  spare_nodes                      the pods, and whether their replacements find a node at all
     failures  faults  manners  periods          what is tried: each failure is a schedule of faults
+    serving                                     the servers that a fault leaves reachable
     steps  procedures  revisions                maintenance: its steps, their reader, and other orders of them
     growth  membership                          the machines that steps create, and who votes when
 

@@ -2,6 +2,7 @@
 
     simulation          the entry point: one run, and what it observes
     plane               the processes, and the injection of faults
+    serving             requests that hang or fail, and members without peers
     steps  members      maintenance, on the members of the simulated Raft
     addresses  idling   the processes that impl/control_plane lacks, and cheaper ones
 

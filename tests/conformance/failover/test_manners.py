@@ -29,7 +29,7 @@ FAILING = [manner for manner in Manner if manner is not Manner.PLANNED]
 PROBES = {
     "a member fails briefly": (("cp-1",), ETCD, 4),
     "all members fail briefly": (("cp-1", "cp-2", "cp-3"), ETCD, 2),
-    "all API servers fail briefly": (("cp-1", "cp-2", "cp-3"), API_SERVER, 2),
+    "all API servers fail briefly": (("cp-1", "cp-2", "cp-3"), API_SERVER, 2.2),
     "an API server fails permanently": (("cp-1",), API_SERVER, inf),
 }
 """The machines, the component and the seconds of the faults in which manners differ."""
