@@ -231,6 +231,8 @@ class Bounds(ServerBounds):
                 if outage.start < 0 or outage.length < patience_s or is_election:
                     continue
                 causes = [fault.start for fault in self.schedule if outage.start <= fault.start <= outage.end and not fault.step]
+                # A paused leader notices nothing until it resumes.
+                causes += [fault.end for fault in own if fault.manner.pauses_processes and fault.end < inf]
                 last = max(causes, default=outage.start)
                 if not any(fault.manner.ends_processes and last <= fault.end for fault in own):
                     time = min(outage.end, last + step_down_s)

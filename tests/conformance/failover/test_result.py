@@ -343,7 +343,16 @@ def test_an_invariant_counts_the_pod_on_the_dead_node(tmp_path, most, verdict):
         ({"release": "1.18", "failures": ["silent-machine"], "require": {"api-writes": "5m"}}, "15 minutes"),
         ({"release": "1.25", "fencing": "1m"}, "out-of-service"),
         ({"release": "1.25", "workloads": [make_workload(schedulingGates=[{"name": "a"}])]}, "1.25 lacks"),
-        ({"release": "v1.34.1+k3s1", "failures": ["disk-stall"], "require": {"api-writes": "5m"}}, "k3s exits"),
+        ({"release": "1.18", "failures": ["silent-machine"]}, "15 minutes"),
+        (
+            {
+                "distribution": "k3s",
+                "zones": make_zones(3, workers=0),
+                "workloads": [make_workload()],
+                "story": [{"lose": "etcd on cp-1"}],
+            },
+            "k3s exits",
+        ),
         ({"zones": make_zones(3), "failures": ["partition"]}, "no failure `partition`"),
         ({"workloads": [make_workload(schedulerName="other")], "failures": ["worker"]}, "scheduler of its own"),
     ],

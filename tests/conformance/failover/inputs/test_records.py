@@ -109,8 +109,8 @@ def test_a_virtual_address_without_timers_may_be_as_slow_as_that_of_talos(tmp_pa
     assert check(tmp_path, endpoint=endpoint, failures=["machine"], require={"api-writes": limit})[0].verdict == verdict
 
 
-@pytest.mark.parametrize(("release", "seconds"), [("v1.34.3", 46), ("v1.34.3+k3s1", 3)])
-def test_the_proxy_of_k3s_closes_connections(tmp_path, release, seconds):
+@pytest.mark.parametrize(("release", "seconds"), [("v1.34.3", 46), ("v1.34.3+k3s1", 62)])
+def test_the_proxy_of_k3s_waits_for_its_tunnel(tmp_path, release, seconds):
     [result] = check(tmp_path, release=release, endpoint="local", story=[{"silence": "kube-apiserver on cp-1"}])
     assert result.details.times["api-writes"].worst == seconds
 
