@@ -34,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.expectations import
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import Fault, Faults, Strike
 from kubeproof.conformance.systems.kubernetes.model.failover.forgetting import Forgetting, has_budget, has_dead_delay
 from kubeproof.conformance.systems.kubernetes.model.failover.history import History, is_recorded
-from kubeproof.conformance.systems.kubernetes.model.failover.items import Items, Renaming
+from kubeproof.conformance.systems.kubernetes.model.failover.items import QUOTAS, Items, Renaming
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     Delay,
@@ -359,7 +359,8 @@ def _find_targets(delays: Delays) -> frozenset[str] | None:
 
 
 def _select_by_key(items: Items, keys: frozenset[str]) -> Items:
-    return tuple([item for item in items if item.key in keys])
+    """Return the targets of some requests, and the quota that they may charge."""
+    return tuple([item for item in items if item.key in keys or item.collection == QUOTAS])
 
 
 def _unpack_strike(strike: Strike) -> tuple[Hashable, ...]:
