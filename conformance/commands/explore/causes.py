@@ -24,6 +24,7 @@ STAGES = (*OF_FAULTS, "lost_write")
 """A fault does its further harm through these, so they share the block of such a harm."""
 LONGER_LEASE = "lengthen its Lease; `kubeproof failover --lease` says by how much"
 TRIALS = {"removed": "the hazard is gone", "remains": "the hazard remains", "unknown": "that search did not end"}
+TRANSIENT = ("more_pods", "overcommitted_node", "deleted_replacement")
 OF_RESTORES = (OUTAGE, "lost_write", "duplicate_pod")
 
 
@@ -109,8 +110,16 @@ def _state_conditions(answer: HazardAnswer) -> tuple[str, ...]:
 
 
 def _list_tested_fixes(hazard: ExploredHazard) -> list[Fix]:
-    changes = dict.fromkeys(fix.change for fix in hazard.fixes or () if fix.outcome == "removed")
-    return [Fix(change, is_tested=True) for change in changes]
+    """Return each confirmed change with the lasting harm that it adds. It names its workloads unless it is for all."""
+    workloads: dict[str, list[str]] = {}
+    for fix in hazard.fixes or ():
+        if fix.outcome == "removed":
+            risks = [id_ for id_ in fix.adds if id_ not in TRANSIENT]
+            change = f"{fix.change}, risking {join_with_and(risks)}" if risks else fix.change
+            workloads.setdefault(change, []).append(fix.workload)
+    if len(workloads) == 1 and not hazard.remains:
+        return [Fix(change, is_tested=True) for change in workloads]
+    return [Fix(f"{join_with_and(names)}: {change}", is_tested=True) for change, names in workloads.items()]
 
 
 def state_prevention(prevention: str | None) -> str:

@@ -133,6 +133,8 @@ class TriedFix(Struct):
     """What the change costs or leaves, such as a hazard that only the second search has."""
     place: Place | None = None
     """The line to change, or the closest one that exists."""
+    adds: list[str] = []
+    """The hazards that only the searches with the change have reached."""
 
 
 class ExploredViolation(Struct):

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Literal
+from typing import Literal, NamedTuple
 
 import yaml
 from msgspec import UNSET
@@ -69,6 +69,14 @@ OF_RELEASES = {
     "overcommitted_node": Behaviour.SCHEDULER_STARTS_CONSISTENTLY,
 }
 """What a later release does against a hazard. Except for the first, that helps only if no fault is worse than a crash."""
+
+
+class Conclusion(NamedTuple):
+    """The outcome of the searches with a remedy, what they have found besides, and the hazards that only they have."""
+
+    outcome: Literal["removed", "remains", "unknown"]
+    finding: str = ""
+    adds: Sequence[str] = ()
 
 
 @dataclass
@@ -180,38 +188,36 @@ class _Adviser:
 
     def _try(self, hazard: str, remedy: Remedy, own: Sequence[SearchResult]) -> TriedFix:
         try:
-            outcome, finding = self._repeat_searches(hazard, remedy, own)
+            outcome, finding, adds = self._repeat_searches(hazard, remedy, own)
         except LimitReached as limit:
-            outcome, finding = "unknown", f"not tested: {limit}"
+            outcome, finding, adds = Conclusion("unknown", f"not tested: {limit}")
         patch = yaml.safe_dump(remedy.patch, sort_keys=False).splitlines() if remedy.patch else []
         caveat = "; ".join(filter(None, [finding, remedy.caveat]))
-        return TriedFix(own[0].search.workload, remedy.change, outcome, patch, caveat, remedy.place)
+        return TriedFix(own[0].search.workload, remedy.change, outcome, patch, caveat, remedy.place, [*adds])
 
-    def _repeat_searches(
-        self, hazard: str, remedy: Remedy, own: Sequence[SearchResult]
-    ) -> tuple[Literal["removed", "remains", "unknown"], str]:
-        """Return the outcome of a remedy, and what else its searches have found. Raises LimitReached."""
+    def _repeat_searches(self, hazard: str, remedy: Remedy, own: Sequence[SearchResult]) -> Conclusion:
+        """Repeat the searches of a workload with a remedy, until one refutes it. Raises LimitReached."""
         if not self.trials.searcher.how.suggests:
-            return "unknown", "not tested, as suggestions are turned off"
+            return Conclusion("unknown", "not tested, as suggestions are turned off")
         self.trials.searcher.limits.check()
         repetitions = _choose_repetitions(hazard, own, remedy)
         searches = self.trials.plan(remedy, repetitions)
         if not searches:
-            return "remains", "its pods could not run with that"
+            return Conclusion("remains", "its pods could not run with that")
         added = set[str]()
         for (searched, _), search in zip(repetitions, searches, strict=True):
             trial = self.trials.run(search)
             if hazard in trial.hazards:
-                return "remains", f"the {search.title} still reaches it"
+                return Conclusion("remains", f"the {search.title} still reaches it")
             if trial.violated and trial.violated == searched.result.property:
-                return "unknown", f"not tested, as the {search.title} violates {trial.violated} anyway"
+                return Conclusion("unknown", f"not tested, as the {search.title} violates {trial.violated} anyway")
             if trial.violated:
-                return "remains", f"the {search.title} then violates {trial.violated}"
+                return Conclusion("remains", f"the {search.title} then violates {trial.violated}")
             if trial.verdict is not Verdict.HOLDS:
-                return "unknown", "its search has reached a limit: apply it, and search again"
+                return Conclusion("unknown", "its search has reached a limit: apply it, and search again")
             if searched.result.verdict is Verdict.HOLDS:
                 added |= {other for other in trial.hazards if not any(_has_reached(first, other) for first in own)}
-        return "removed", f"it adds {join_with_and(sorted(added))}" if added else ""
+        return Conclusion("removed", f"it adds {join_with_and(sorted(added))}" if added else "", sorted(added))
 
 
 def _choose_repetitions(hazard: str, own: Sequence[SearchResult], remedy: Remedy) -> list[Repetition]:
