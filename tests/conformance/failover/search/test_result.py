@@ -33,7 +33,7 @@ def explore(*objects, cluster="", **options):
     if cluster:
         Path("cluster.yaml").write_text(cluster)
         files.append("cluster.yaml")
-    return kubeproof.explore("failover", *files, **options)
+    return kubeproof.explore("failover", *files, suggestions=False, **options)
 
 
 def invoke(*arguments):

@@ -1,0 +1,171 @@
+"""Each fix that a search prints works if a user applies it to the files, and what is advised is modelled."""
+
+import json
+from pathlib import Path
+
+import pytest
+import yaml
+from click.testing import CliRunner
+
+from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.failover.search.fixes import advice, workloads
+from kubeproof.conformance.systems.kubernetes.shrinking.deadlines import choose_deadline, measure_slack
+from kubeproof.conformance.systems.kubernetes.shrinking.quotas import Headroom, measure_headroom
+from tests.conformance.failover.search.files import ZONE, keep_apart, make_workload, write_objects
+
+THREE = {"zones": {zone: {"control-plane": 1, "workers": 1} for zone in "abc"}}
+WEB = make_workload("Deployment", "web", 1)
+APART = make_workload("Deployment", "web", 2, keep_apart("web"))
+CRON = make_workload("CronJob", "report", concurrencyPolicy="Forbid")
+CLAIM = {"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}
+DB = make_workload(
+    "StatefulSet", "db", 1, volumeClaimTemplates=[CLAIM], persistentVolumeClaimRetentionPolicy={"whenScaled": "Delete"}
+)
+
+
+@pytest.fixture(autouse=True)
+def _work_in_a_new_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+
+
+def slow(*values):
+    return pytest.param(*values, marks=pytest.mark.slow)
+
+
+def forbid(hazard, objects, settings, *flags, cluster=THREE):
+    """Return the verdict of a search, and the record of its violation."""
+    Path("cluster.yaml").write_text(yaml.safe_dump(cluster))
+    files = ["cluster.yaml", write_objects(Path("app.yaml"), *objects)]
+    arguments = ["failover", *files, "--search", "--json", "--jobs", "1", "--forbid", hazard, *flags, "--set", *settings.split()]
+    done = CliRunner().invoke(cli, arguments, catch_exceptions=False)
+    result = json.loads(done.stdout)
+    return result["verdict"], result["details"].get("violation")
+
+
+def merge(value, patch):
+    """Apply a patch as a reader would. Each list has one element here."""
+    if isinstance(patch, list) and value:
+        return [merge(value[0], patch[0])]
+    if not isinstance(patch, dict):
+        return patch
+    merged = (value or {}) | {key: merge((value or {}).get(key), part) for key, part in patch.items()}
+    return {key: part for key, part in merged.items() if part is not None}
+
+
+def make_quota(hard, **spec):
+    metadata = {"name": "limit", "namespace": "prod"}
+    return {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": metadata, "spec": {"hard": hard, **spec}}
+
+
+@pytest.mark.parametrize(
+    ("hazard", "workload", "settings"),
+    [
+        ("more_pods", WEB, "fault=pause"),
+        ("broken_anti_affinity", APART, "fault=pause workload=creation"),
+        ("concurrent_jobs", CRON, "fault=crash delays=0"),
+        ("two_leaders", WEB, "fault=partition delays=0"),
+        ("stranded_pod", make_workload("StatefulSet", "web", 1), "fault=node delays=0"),
+        slow("more_pods", make_workload("ReplicaSet", "web", 1), "faults=1"),
+        slow("concurrent_jobs", CRON, "fault=crash,pause,apiserver,restore"),
+        slow("unexpected_job", CRON, "fault=crash"),
+        slow("miscounted_job", make_workload("Job", "work"), "fault=pause"),
+        slow("deleted_claim", DB, "fault=pause"),
+        slow("missing_pod", DB, "fault=crash"),
+    ],
+)
+def test_a_forbidden_hazard_is_gone_after_its_fix(hazard, workload, settings):
+    verdict, violation = forbid(hazard, [workload], settings)
+    [fix] = violation["fixes"]
+    assert (verdict, fix["outcome"]) == ("violated", "removed")
+    assert "hunter2" not in json.dumps(fix)
+    files = {"app.yaml": workload, "cluster.yaml": THREE}
+    changed = fix["place"]["file"]
+    files[changed] = merge(files[changed], yaml.safe_load("\n".join(fix["patch"])))
+    assert forbid(hazard, [files["app.yaml"]], settings, "--no-suggestions", cluster=files["cluster.yaml"]) == ("holds", None)
+
+
+def test_an_outage_gets_the_machines_that_it_lacks_and_remains_after_a_restore():
+    two = {"zones": {"a": {"control-plane": 2, "workers": 2}}}
+    _, violation = forbid("outage", [WEB], "fault=machine,restore delays=0", cluster=two)
+    assert violation["remains"] == "run 3 control-plane nodes (tested, except for a restore)"
+    three = merge(two, {"zones": {"a": {"control-plane": 3}}})
+    assert forbid("outage", [WEB], "fault=machine delays=0", "--no-suggestions", cluster=three) == ("holds", None)
+
+
+@pytest.mark.parametrize(
+    ("hazard", "workload", "settings"),
+    [
+        ("more_pods", CRON, "fault=pause"),
+        slow("more_pods", make_workload("DaemonSet", "agent"), "fault=pause"),
+        ("broken_anti_affinity", make_workload("Deployment", "web", 2, keep_apart("web", ZONE)), "fault=pause workload=creation"),
+    ],
+)
+def test_a_workload_that_cannot_have_the_fix_is_told_what_remains(hazard, workload, settings):
+    _, violation = forbid(hazard, [workload], settings)
+    assert (violation["fixes"], violation["remains"]) == ([], f"none; {advice.REMAINS[hazard]}")
+
+
+def test_a_useless_change_is_refuted(monkeypatch):
+    monkeypatch.setitem(advice.OF_MANIFESTS, "more_pods", workloads.add_host_port)
+    _, violation = forbid("more_pods", [APART], "fault=pause workload=creation")
+    assert [fix["outcome"] for fix in violation["fixes"]] == ["remains"]
+    assert "hostPort" not in violation["remains"]
+
+
+@pytest.mark.slow
+def test_a_host_port_that_blocks_the_rollout_is_not_advised():
+    rules = keep_apart("web")
+    [term] = rules["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
+    term["matchLabelKeys"] = ["pod-template-hash"]
+    _, violation = forbid("broken_anti_affinity", [make_workload("Deployment", "web", 3, rules)], "fault=pause replicas=2")
+    [fix] = violation["fixes"]
+    assert fix["outcome"] == "remains"
+    assert "violates no_lost_pod" in fix["caveat"]
+
+
+@pytest.mark.parametrize("flags", [(), ("--no-suggestions",)])
+def test_a_fix_without_enough_states_is_called_untested(monkeypatch, flags):
+    if not flags:
+        monkeypatch.setattr(advice, "STATES_MIN", 0)
+    _, violation = forbid("more_pods", [APART], "fault=pause workload=creation", *flags)
+    assert violation["remains"] == "make it a StatefulSet (not tested)"
+
+
+def test_a_full_quota_admits_a_surplus_pod_only_after_a_stale_recount():
+    objects = [make_workload("ReplicaSet", "web", 1), make_quota({"pods": "1"})]
+    assert forbid("more_pods", objects, "fault=partition delays=1", "--no-suggestions") == ("holds", None)
+    _, violation = forbid("more_pods", objects, "fault=partition", "--no-suggestions")
+    assert any("ResourceQuota controller" in step and "stale cache" in step for step in violation["steps"])
+
+
+@pytest.mark.parametrize(
+    ("quota", "headroom"),
+    [
+        (make_quota({"pods": "9", "requests.cpu": "2200m"}), Headroom(1, "limit")),
+        (make_quota({"pods": "3"}, scopes=["BestEffort"]), Headroom()),
+        (make_quota({"services": "1"}), Headroom()),
+        (make_quota({"pods": "2"}), Headroom(is_complete=False)),
+        (make_quota({"count/pods": "9"}), Headroom(is_complete=False)),
+    ],
+)
+def test_the_tightest_limit_that_counts_a_pod_is_its_headroom(quota, headroom):
+    pod = {"metadata": {}, "spec": {"containers": [{"name": "main", "resources": {"requests": {"cpu": "500m"}}}]}}
+    assert measure_headroom(pod, [quota], [(pod, 3)], has_claims=False) == headroom
+
+
+@pytest.mark.parametrize(
+    ("schedule", "slack", "deadline"),
+    [("0 3 * * *", 85_770, 43_200), ("0 3,4 * * 1", 2970, 1800), ("*/15 * * * *", None, 270), ("*/5 * * * *", None, None)],
+)
+def test_a_deadline_counts_only_if_it_leaves_time_in_the_shortest_interval(schedule, slack, deadline):
+    cron = merge(CRON, {"spec": {"schedule": schedule, "jobTemplate": {"spec": {"activeDeadlineSeconds": 600}}}})
+    assert (measure_slack(cron), choose_deadline(cron)) == (slack, deadline)
+
+
+def test_the_text_says_which_workload_a_fix_is_for():
+    app = write_objects(Path("app.yaml"), WEB, make_workload("DaemonSet", "agent"))
+    arguments = ["failover", app, "--search", "--jobs", "1", "--set", "fault=etcd-leader", "replicas=1"]
+    text = CliRunner().invoke(cli, arguments, catch_exceptions=False).stdout
+    assert "Deployment prod/web: make it a StatefulSet (tested)" in text
+    assert "DaemonSet prod/agent: none; " in text
