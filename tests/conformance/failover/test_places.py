@@ -23,7 +23,7 @@ def read_text(folder, text):
     ("text", "failure", "line", "cause"),
     [
         (MACHINES, "machine", 7, "kube-scheduler runs only on cp-1, so"),
-        (MACHINES, "zone", 9, "1 of 3 members"),
+        (MACHINES.replace("manager]", "manager, kube-scheduler]"), "zone", 9, "1 of 3 members"),
         (ZONES + "etcd:\n  external: {a: 2}\n", "machine", 3, "1 of 2 members"),
         (ZONES + "flags:\n  kube-controller-manager:\n    node-monitor-grace-period: 8s\n", "machine", 4, "every 10 s"),
         (ZONES + "flags:\n  kubelet:\n    nodeLeaseDurationSeconds: 400\n", "machine", 4, "every 100 s"),
