@@ -4,6 +4,7 @@
     dumps  kubeadm  cluster_api  k3s  talos        machines, processes and flags
     members                                        etcdctl's member list
     haproxy  keepalived  kube_vip                  the endpoint
+    clients                                        kubeconfigs, and the addresses of workloads
     installers                                     what is recognised, but not read
 
 These files contain tokens and keys. So a reader copies only the values that it understands, and no message quotes any other.
