@@ -216,9 +216,9 @@ def _select_unfinished_jobs(observed: Observation, owner: Object) -> list[Object
 
 
 def find_exceeded_budget(observed: Observation) -> str | None:
-    """Find a last write that has evicted a healthy pod which its budget required."""
-    last = observed.changes[-1]
-    if last.before is None or last.subresource != "eviction" or not fields.is_healthy(last.before):
+    """Find a last write that has evicted a healthy pod which its budget required. The removal of that pod may follow it."""
+    last = next((change for change in reversed(observed.changes) if not fields.is_deleted(change.before)), None)
+    if last is None or last.before is None or last.subresource != "eviction" or not fields.is_healthy(last.before):
         return None
     healthy = sum(fields.is_healthy(pod) and not fields.has_ended(pod) for pod in observed.select("Pod"))
     for budget in observed.select("PodDisruptionBudget"):
