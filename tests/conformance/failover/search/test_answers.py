@@ -1,0 +1,142 @@
+"""Each hazard says which faults cause it, how long these must last, how large it gets, and whether it heals."""
+
+import random
+from functools import cache
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+import kubeproof
+from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.explore.routes import UNREACHED, Adjacency
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.explore import How, explore
+from kubeproof.conformance.systems.kubernetes.harm.extents import BOUNDS
+from kubeproof.conformance.systems.kubernetes.harm.recovery import RECOVERIES
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import KINDS
+from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
+from tests.conformance.failover.search.files import (
+    describe_plane,
+    find_hazards,
+    keep_apart,
+    make_workload,
+    search_files,
+    write_objects,
+)
+
+SPECIFICATIONS = Path(__file__).parents[4] / "docs" / "specifications"
+LARGER = ("statefulset", "job", "cronjob", "statefulset-claims", "orphan-deletion")
+
+
+@cache
+def find_built_in(workload, fault, *settings):
+    return find_hazards((), f"workload={workload}", f"fault={fault}", "deletions=0", *settings)
+
+
+def list_problems(files, *settings):
+    return present(search_files(files, *settings)).diagnose().problems
+
+
+@pytest.mark.parametrize("workload", ["replicaset", *[pytest.param(name, marks=pytest.mark.slow) for name in LARGER]])
+def test_the_causes_are_the_faults_whose_own_searches_reach_the_hazard(workload):
+    expected = {}
+    with Sharing().activate():
+        for kind in ("none", *KINDS):
+            alone = explore("failover", [f"workload={workload}", f"fault={kind}", "deletions=0"], Limits())
+            for id_ in alone.details.witnessed:
+                if expected.setdefault(id_, []) != [[]]:
+                    expected[id_].append([] if kind == "none" else [kind])
+        hazards = find_built_in(workload, ",".join(KINDS))
+    assert hazards.keys() == expected.keys()
+    for id_, hazard in hazards.items():
+        assert sorted(cause.faults for cause in hazard.answer.causes) == sorted(expected[id_]), id_
+        assert all(cause.key_steps for cause in hazard.answer.causes)
+
+
+def test_routes_are_as_short_as_those_of_a_plain_search():
+    chance = random.Random(0)
+    edges = [(chance.randrange(60), chance.randrange(60)) for _ in range(110)]
+    expected = dict.fromkeys(range(3), 0)
+    for depth in range(60):
+        expected = {target: depth + 1 for source, target in edges if expected.get(source) == depth} | expected
+    routes = Adjacency(*np.array(edges, np.intc).T, 60).find_routes([0, 1, 2])
+    assert routes.distances.tolist() == [expected.get(number, UNREACHED) for number in range(60)]
+    assert all((routes.follow(number)[1], number) in edges for number, depth in expected.items() if depth)
+
+
+def test_each_hazard_has_the_timers_of_its_component_and_a_lasting_one_comes_first(tmp_path):
+    flags = {"kube-scheduler": {"leader-elect-lease-duration": "437s", "leader-elect-retry-period": "5s"}}
+    app = write_objects(tmp_path / "app.yaml", make_workload("Deployment", "web", 2, keep_apart("web")))
+    problems = list_problems([describe_plane(tmp_path, flags=flags), app], "fault=pause", "workload=creation")
+    assert [(*problem.ids, *problem.when, *problem.harm) for problem in problems] == [
+        ("broken_anti_affinity", "pause over 432 s", "2 pods together; permanent: delete one"),
+        ("more_pods", "pause over 13 s", "4 pods, not 2; heals in about 11 s"),
+    ]
+
+
+def test_an_eviction_waits_for_the_grace_period_and_the_pods_own_toleration(tmp_path):
+    plane = describe_plane(tmp_path, flags={"kube-controller-manager": {"node-monitor-grace-period": "30s"}})
+    toleration = {"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 77}
+    app = write_objects(tmp_path / "app.yaml", make_workload("StatefulSet", "db", 1, {"tolerations": [toleration]}))
+    [cause] = find_hazards([plane, app], "fault=node", "workload=rollout")["deleted_replacement"].answer.causes
+    assert cause.seconds == 30 - 10 + 77
+
+
+@pytest.mark.parametrize(
+    ("workload", "fault", "id_", "theorem", "bound"),
+    [
+        ("replicaset", "pause", "more_pods", "replica_set.pods_are_bounded", 2 * 2),
+        ("replicaset", "apiserver", "more_pods", "replica_set.pods_are_bounded", 2 + 1),
+        ("replicaset", "pause", "overcommitted_node", "scheduling.overcommitment_is_bounded", 2 * 1),
+    ],
+)
+def test_the_search_reaches_the_proven_bound(workload, fault, id_, theorem, bound):
+    extent = find_built_in(workload, fault, "replicas=2")[id_].answer.extent
+    assert (extent.theorem, extent.reached) == (theorem, bound)
+
+
+def test_each_cited_theorem_is_proven_without_fencing():
+    for id_ in BOUNDS | RECOVERIES:
+        specification, theorem = id_.split(".")
+        [row] = [
+            line
+            for line in (SPECIFICATIONS / f"{specification}.md").read_text().splitlines()
+            if line.startswith(f"| `{theorem}` |")
+        ]
+        assert "fencing" not in row, id_
+
+
+def test_a_deleted_claim_does_not_heal_although_its_pod_does():
+    hazards = find_built_in("statefulset-claims", "pause")
+    heals = {id_: hazard.answer.recovery.heals for id_, hazard in hazards.items()}
+    assert heals == {"two_leaders": True, "deleted_replacement": True, "deleted_claim": False, "missing_pod": False}
+    assert hazards["missing_pod"].summary.faults == []
+
+
+def test_a_planted_bug_keeps_a_harm_from_healing(tmp_path):
+    scenario = tmp_path / "bug.yaml"
+    scenario.write_text("system: failover\nbugs: [containers_forgotten]\n")
+    settings = ["workload=replicaset", "fault=restore", "deletions=0"]
+    results = [
+        explore(name, settings, Limits(), How(explains=True, forbids=("duplicate_pod",))) for name in ("failover", str(scenario))
+    ]
+    assert [result.details.violation.answer.recovery.heals for result in results] == [True, False]
+    assert not results[0].details.violation.answer.is_complete
+
+
+def test_two_leaders_are_a_finding_only_with_worse_timers_than_the_defaults(tmp_path):
+    settings = "fault=pause,partition", "deletions=0"
+    assert find_hazards([describe_plane(tmp_path)], *settings)["two_leaders"].answer.restates_fault
+    tight = {"leader-elect-lease-duration": "31s", "leader-elect-renew-deadline": "30s", "leader-elect-retry-period": "20s"}
+    problems = list_problems([describe_plane(tmp_path, flags={"kube-controller-manager": tight})], *settings)
+    [overlap] = [problem for problem in problems if problem.ids == ("two_leaders",)]
+    assert overlap.sentence == "a partitioned leader can overlap its successor"
+    assert overlap.when == ("pause or partition over 11 s",)
+
+
+def test_the_page_for_stepping_has_the_times_of_the_run(tmp_path):
+    plane = describe_plane(tmp_path, flags={"kube-controller-manager": {"leader-elect-lease-duration": "60s"}})
+    run = find_hazards([plane], "fault=pause", "deletions=0")["more_pods"].run
+    [goal] = [goal for goal in kubeproof.step(run).make_screen().reached if goal.id == "more_pods"]
+    assert (goal.when, goal.harm) == ("pause over 58 s", "2 pods, not 1; heals in about 11 s")
