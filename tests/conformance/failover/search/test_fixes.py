@@ -40,7 +40,7 @@ def forbid(hazard, objects, settings, *flags, cluster=THREE):
     arguments = ["failover", *files, "--search", "--json", "--jobs", "1", "--forbid", hazard, *flags, "--set", *settings.split()]
     done = CliRunner().invoke(cli, arguments, catch_exceptions=False)
     result = json.loads(done.stdout)
-    return result["verdict"], result["details"].get("violation")
+    return result["verdict"], result.get("violation")
 
 
 def merge(value, patch):
