@@ -228,6 +228,8 @@ class Narrated(NamedTuple):
     headline: str = ""
     gist: str = ""
     fault: str = ""
+    cause: str = ""
+    """The fault as the subject of a sentence, where its kind says too little."""
     adds_only_state: bool = False
 
 

@@ -130,11 +130,13 @@ def state_prevention(prevention: str | None) -> str:
 def _word_harms(group: Sequence[Reached]) -> tuple[str, str]:
     """Return the sentence and the fix."""
     faults = group[-1].faults
+    summary = group[-1].hazard.summary
+    cause = summary.cause if summary and summary.cause else _name_cause(faults)
     hazards = {each.hazard.id: each.hazard for each in group}
     if OUTAGE in hazards and "restore" not in (faults or ()):  # The size of the cluster is the cause of all that follows.
-        return f"{_name_cause(faults)} can {HARMS[OUTAGE].effect}", f"run {hazards[OUTAGE].prevention}"
-    if [*hazards] == ["two_leaders"] and faults == ["partition"]:
-        return f"{_name_cause(faults)} can {HARMS['two_leaders'].effect}", LONGER_LEASE
+        return f"{cause} can {HARMS[OUTAGE].effect}", f"run {hazards[OUTAGE].prevention}"
+    if [*hazards] == ["two_leaders"] and faults and "pause" not in faults:
+        return f"{cause} can {HARMS['two_leaders'].effect}", LONGER_LEASE
     told = [id_ for id_ in hazards if id_ not in OF_FAULTS] or [*hazards]
     effects = join_with_and(HARMS[id_].effect for id_ in told)
     fixes = [hazards[id_].remains or HARMS[id_].fix or state_prevention(hazards[id_].prevention) for id_ in told]

@@ -114,7 +114,7 @@ def list_machine_losses(plane: Plane, most: int, limits: Limits) -> Iterator[Los
     Raises LimitReached.
     """
     if stop := Remains(plane, ()).find_stop():
-        yield Loss("the control plane is degraded already", *stop)
+        yield Loss("what is down already", "the control plane is degraded already", *stop)
     is_found = stop is not None
     machines = [host.name for host in plane.machines if host.name not in plane.workers]
     members = [member.host for member in plane.list_running(ETCD) if member.host in machines]
@@ -137,7 +137,7 @@ def _lose_machines(plane: Plane, lost: Collection[str]) -> Iterator[Loss]:
     if stop := remains.find_stop():
         names = ["the balancer" if name == ENDPOINT else name for name in lost]
         cause = f"{join_with_and(names)} {'is' if len(lost) == 1 else 'are'} lost"
-        yield Loss(cause, *stop, faults=len(lost), needs_restore=not remains.has_quorum)
+        yield Loss(f"losing {join_with_and(names)}", cause, *stop, faults=len(lost), needs_restore=not remains.has_quorum)
 
 
 def find_zone_loss(plane: Plane) -> Loss | None:
@@ -146,5 +146,5 @@ def find_zone_loss(plane: Plane) -> Loss | None:
         return None
     for zone, hosts in plane.zones.items():
         if zone and (stop := Remains(plane, [host.name for host in hosts]).find_stop()):
-            return Loss(f"zone {zone} is lost", stop.effect, f"{stop.prevention}, outside zone {zone}")
+            return Loss(f"losing zone {zone}", f"zone {zone} is lost", stop.effect, f"{stop.prevention}, outside zone {zone}")
     return None

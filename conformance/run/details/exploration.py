@@ -56,6 +56,8 @@ class PathSummary(Struct):
     """The steps that matter, in short; empty if the model does not tell them."""
     conflict: str
     """The objects that contradict each other at its end, if the model names them."""
+    cause: str = ""
+    """Its last fault in words, such as "losing zone a", where the kind says too little."""
 
 
 class HazardCause(Struct):

@@ -132,8 +132,10 @@ class Faults:
         # A paused leader needs a standby to take over.
         possible = [kind for kind in kinds if kind != NODE and (kind != PAUSE or masters > 1)]
         faults = [share(Fault, steps, kind, masters, etcd) for kind in possible]
-        if PARTITION in kinds and masters > 1 and (overlapping := plane.list_overlapping()):
-            faults.insert(possible.index(PARTITION) + 1, share(Overlap, steps, masters, etcd, overlapping))
+        # Each of these can cut a leader off, and has no more ways to do so than the one before.
+        cut = next((kind for kind in (PARTITION, API_SERVER, MACHINE) if kind in kinds), None)
+        if cut and masters > 1 and (overlapping := plane.list_overlapping(only_remote=cut == MACHINE)):
+            faults.insert(possible.index(cut) + 1, share(Overlap, steps, cut, masters, etcd, overlapping))
         if MACHINE in kinds:
             faults += [share(FatalLoss, steps, masters, etcd, loss) for loss in plane.losses]
         self._possible = tuple(faults)
@@ -329,15 +331,16 @@ class Fault:
 
 
 class Overlap(Fault):
-    """A partition in which a leader of these processes outlasts its Lease. If it ends, that leader acts like a paused one."""
+    """A `cause` cuts off a leader of these processes, which outlasts its Lease. If it reconnects, it acts like a paused one."""
 
-    def __init__(self, steps: Steps, masters: int, etcd: str, processes: frozenset[str]) -> None:
+    def __init__(self, steps: Steps, cause: str, masters: int, etcd: str, processes: frozenset[str]) -> None:
         super().__init__(steps, PAUSE, masters, etcd)
+        self._cause = cause
         self._processes = processes
 
     def list_moves(self, state: State) -> list[Move]:
-        """Return the moves of a pause, with the partition as their fault."""
-        return [replace(move, fault=PARTITION) for move in super().list_moves(state)]
+        """Return the moves of a pause, with the cause as their fault."""
+        return [replace(move, fault=self._cause) for move in super().list_moves(state)]
 
     def _plan_takeovers(self, after: State) -> Iterator[Strike]:
         return (strike for strike in super()._plan_takeovers(after) if strike.plan.task.process in self._processes)

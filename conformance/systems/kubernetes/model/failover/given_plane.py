@@ -19,6 +19,8 @@ LostNodes = Literal["return", "stay", "are fenced"]
 class Loss(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True):
     """Machines or a zone without which the cluster stops, although a count of control-plane nodes says otherwise."""
 
+    name: str
+    """The subject of a heading, as in "losing etcd-1"."""
     cause: str
     """What is lost, as in "etcd-1 is lost"."""
     effect: str
@@ -36,6 +38,8 @@ class Lease(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True)
     retry_period: Annotated[float, Meta(gt=0)]
     overlap: float | None = None
     """For how long a leader that is cut off can stay active after a takeover, if at all."""
+    is_remote: bool = False
+    """Whether a candidate uses the API server or the member of etcd of another machine, whose loss can cut it off."""
 
     def __post_init__(self) -> None:
         self._make_timing()  # The timers in a Run may have been edited.
@@ -77,6 +81,7 @@ class GivenPlane(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=
         usual = Lease("scheduler" if process == "scheduler" else "controller-manager", 15, 10, 2)
         return min((lease for lease in self.leases if lease.process == process), key=lambda lease: lease.takeover, default=usual)
 
-    def list_overlapping(self) -> frozenset[str]:
+    def list_overlapping(self, *, only_remote: bool) -> frozenset[str]:
         """Return the kinds of process whose leader can outlast its Lease in a partition."""
-        return frozenset(lease.process for lease in self.leases if lease.overlap is not None)
+        leases = [lease for lease in self.leases if lease.is_remote or not only_remote]
+        return frozenset(lease.process for lease in leases if lease.overlap is not None)

@@ -126,7 +126,7 @@ def _word_takeover(names: Names, move: Move) -> Label:
     new = names.name_successor(move)
     cause = {
         faults.CRASH: f"{old} crashes",
-        faults.PAUSE: f"{old} is cut off but stays active" if move.fault == faults.PARTITION else f"{old} is paused",
+        faults.PAUSE: f"{old} is cut off but stays active" if move.fault != faults.PAUSE else f"{old} is paused",
         faults.PARTITION: f"{old} is cut off",
         faults.MACHINE: f"the node of {old} is lost",
         faults.REPLACE: f"the last node is lost with {old}",

@@ -83,6 +83,10 @@ def narrate(
         if _is_key_move(state, move) or len(narrated) == len(path) - 1:
             conflict = step.conflict if move.task.kind == KUBELET else ""
             step = step._replace(gist=conflict or _shorten_move(names, state, move) or step.sentence)
+        if move.name == faults.PAUSE != move.fault:
+            step = step._replace(cause="a leader that is cut off")
+        elif move.loss:
+            step = step._replace(cause=move.loss.name)
         narrated.append(step._replace(fault=faults.NODE if move.name == steps.DISCONNECT else move.fault or ""))
         names = names.follow(state, move)
     return narrated
@@ -109,7 +113,7 @@ def _shorten_move(names: Names, state: State, move: Move) -> str:
         if move.fault == faults.MACHINE:
             text = f"{describe_quorum_loss(names, state, move)}; {text}"
     elif move.name == faults.PAUSE and not writes:
-        fault = "is cut off, and stays active" if move.fault == faults.PARTITION else "is paused"
+        fault = "is cut off, and stays active" if move.fault != faults.PAUSE else "is paused"
         text = f"{names.name_process(move.task)} {fault} until {names.name_successor(move)} takes over; nothing fences it"
     elif move.name in (faults.API_SERVER, faults.ETCD_LEADER) and writes:
         text = compose_sentence(name_role(move.task), writes)
@@ -226,7 +230,7 @@ def _describe_takeover(names: Names, move: Move) -> str:
     new = names.name_successor(move)
     if move.name == faults.REPLACE:
         return f"the last control-plane node is lost with {old}; no API server responds until an administrator replaces it"
-    if (move.name, move.fault) == (faults.PAUSE, faults.PARTITION):
+    if move.name == faults.PAUSE != move.fault:
         return f"{old} is cut off from the API servers; its Lease expires, and {new} becomes leader before {old} steps down"
     cause = {
         faults.CRASH: f"{old} crashes",
