@@ -40,7 +40,9 @@ KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob
 JOBS = ("Job", "CronJob")
 NAME_MAX = 52
 """The controllers of StatefulSets and CronJobs append 11 characters to a name, and put it into a label."""
-LOST_NODE = [{"key": f"node.kubernetes.io/{name}", "effect": "NoExecute"} for name in ("unreachable", "not-ready")]
+LOST_NODE = [
+    {"key": f"node.kubernetes.io/{name}", "effect": "NoExecute"} for name in ("unreachable", "not-ready", "out-of-service")
+]
 UNMODELLED_IN_JOBS = (DEADLINE, "ttlSecondsAfterFinished", "podFailurePolicy", "successPolicy", "backoffLimitPerIndex")
 MODEL_DEADLINE_S = 3600
 """The model has no durations, so all deadlines get this value."""

@@ -9,8 +9,11 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGE
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Syncs, is_healthy
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Job, Workload, select_collection
 from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.impl.controllers import node_taints
 from kubeproof.impl.controllers.job import is_finished
 from kubeproof.impl.controllers.pods import has_ended, is_active, is_ready
+
+OUT_OF_SERVICE = {"key": node_taints.OUT_OF_SERVICE, "effect": "NoExecute"}
 
 
 def is_stranded(workload: Workload, syncs: Syncs, items: Items, *, is_fenced: bool) -> bool:
@@ -24,7 +27,8 @@ def is_stranded(workload: Workload, syncs: Syncs, items: Items, *, is_fenced: bo
     if not all(map(_is_settled, running)):  # Most states end here, before their syncs are needed.
         return False
     wanted = _count_wanted(workload, items)
-    if is_fenced and (len(nodes) - 1) * _count_slots(workload) >= wanted:
+    is_evicted = is_fenced and not fields.find_tolerations({"spec": workload.given.pod}, OUT_OF_SERVICE)
+    if is_evicted and (len(nodes) - 1) * _count_slots(workload) >= wanted:
         return False  # The taint out-of-service deletes the pods of the lost node, and their replacements fit.
     return len(running) < wanted and not syncs.list_fresh(items)
 
