@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import format_co
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
-WITHOUT_EFFECT = (
+OF_ADDRESS = (
     ENDPOINT,
     ENDPOINT_TIMERS,
     TRACK_SCRIPT,
@@ -55,13 +55,17 @@ class PlaneModel:
     summary: str = "not in your files, so 3 nodes with stacked etcd are assumed"
     reductions: list[str] = field(default_factory=list)
     gaps: list[str] = field(default_factory=list)
+    address_gaps: list[str] = field(default_factory=list)
+    """These can hide an outage, and nothing else."""
 
 
 def translate_plane(cluster: ClusterFiles) -> PlaneModel:
     """Return what the files of a control plane mean for the model."""
     plane = cluster.plane
     modelled = _size_plane(plane) if plane else PlaneModel()
-    modelled.gaps += [text for name, text in cluster.gaps if name not in (*WITHOUT_EFFECT, GATES_FLAG, "workloads")]
+    modelled.gaps += [text for name, text in cluster.gaps if name not in (*OF_ADDRESS, GATES_FLAG, "workloads")]
+    modelled.address_gaps += [text for name, text in cluster.gaps if name in OF_ADDRESS]
+    modelled.reductions += [f"no outage is looked for in {text}" for text in modelled.address_gaps]
     if plane is None:
         return modelled
     modelled.gaps += _list_unelected(plane)

@@ -21,6 +21,7 @@ from kubeproof.conformance.manifests.accepted import Acceptance
 from kubeproof.conformance.run.collector import collect_if_many, exempt_from_collector
 from kubeproof.conformance.run.decision import decide, report_gap
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -31,6 +32,7 @@ from kubeproof.conformance.systems.coordinated.properties import PERMANENT
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import select_for
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import GUARANTEES, HAZARDS
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from kubeproof.conformance.workers.executor import WorkerLost
@@ -120,6 +122,8 @@ def explore_files(
     for invariant in expected.configured:
         if invariant.written_kinds:
             account.outside[invariant.name] = f"it reads {invariant.written_kinds[0].plural}, which only `manifests` has"
+    if OUTAGE in forbidden:
+        account.gaps += [Gap(GapKind.UNREAD, f"not modelled: {text}", (OUTAGE,)) for text in plan.control_plane.address_gaps]
     looked_for = {hazard.id for searched in done for hazard in searched.details.observable or ()}
     for hazard in forbidden:
         if hazard not in looked_for and not any(hazard in searched.scenario.forbid for searched in done):
