@@ -44,7 +44,7 @@ def _set_version(process: Process, step: Step) -> Process:
 def _mark_absent(bounds: Bounds, process: Process, time: float) -> Process:
     """Take out a process that only a step can bring back. One that returns by itself has no stage of its own, so it stays."""
     ends = {inf, *[later for later, _ in bounds.membership.steps]}
-    for fault in bounds.list_faults(process.host, process.component):
+    for fault in bounds.find_given_faults(process.host, process.component):
         if fault.manner.ends_processes and fault.start <= time < fault.end and fault.end in ends:
             return replace(process, health=Health.UNREACHABLE)
     return process

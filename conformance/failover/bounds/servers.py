@@ -78,19 +78,21 @@ class ServerBounds:
         self.plane.work_limits.check_time()  # Each loop over a schedule comes by here.
         key = host, component
         if key not in self._faults:
-            self._faults[key] = self._find_faults(host, component)
+            faults = self.find_given_faults(host, component)
+            if component == API_SERVER and (server := self.plane.get(host, component)):
+                least_s, _ = server.timers.shutdown.bound_exit(server.timers.shutdown_delay)
+                faults = [fault._replace(end=max(fault.end, _find_exit(fault, least_s, faults))) for fault in faults]
+            self._faults[key] = faults
         return self._faults[key]
 
-    def _find_faults(self, host: str, component: str) -> list[Fault]:
+    def find_given_faults(self, host: str, component: str) -> list[Fault]:
+        """Return the same with the ends that the schedule gives them, although an API server may exit later."""
         process = self.plane.get(host, component)
         if process is None or process.health is Health.DOWN:
             return [Fault(Manner.RESET, (host,), component, PAST_S)]
         if process.health is Health.UNREACHABLE:
             return [Fault(Manner.SILENT, (host,), None, PAST_S)]
         own = [fault for fault in self.schedule if fault.hits(host, component)]
-        if component == API_SERVER:
-            least_s, _ = process.timers.shutdown.bound_exit(process.timers.shutdown_delay)
-            own = [fault._replace(end=max(fault.end, _find_exit(fault, least_s, own))) for fault in own]
         return [*self.membership.list_faults(host, component), *own]
 
     def list_impairments(self, client: Process | None) -> list[Impairment]:
