@@ -171,7 +171,7 @@ def test_nodes_whose_proxy_recovers_get_no_warning():
     ("setting", "fix"),
     [
         ("flags: {etcd: {election-timeout: 200, heartbeat-interval: 40}}", "--election-timeout=1000"),
-        ("flags: {kube-scheduler: {leader-elect-renew-deadline: 2s, leader-elect-retry-period: 1s}}", "the default lease"),
+        ("flags: {kube-scheduler: {leader-elect-renew-deadline: 2s, leader-elect-retry-period: 1s}}", "the default renew"),
         ("endpoint: {check: {path: /readyz, timeout: 1s}}", "a timeout of 2 s"),
     ],
 )
@@ -191,7 +191,7 @@ def test_no_timeout_is_advised_with_which_a_failure_misses_a_further_limit():
     )
     text = format_results(results)
     assert "bring the latency down" in text
-    assert "the default lease" not in text
+    assert "the default renew" not in text
 
 
 @pytest.mark.parametrize("kinds", ["machine, member-replacement", "member-replacement, machine"])

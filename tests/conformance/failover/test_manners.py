@@ -31,6 +31,7 @@ PROBES = {
     "all members fail briefly": (("cp-1", "cp-2", "cp-3"), ETCD, 2),
     "all API servers fail briefly": (("cp-1", "cp-2", "cp-3"), API_SERVER, 2.2),
     "an API server fails permanently": (("cp-1",), API_SERVER, inf),
+    "all machines fail briefly": (("cp-1", "cp-2", "cp-3"), None, 2),
 }
 """The machines, the component and the seconds of the faults in which manners differ."""
 
@@ -85,8 +86,8 @@ def experiment(tmp_path_factory):
 @pytest.fixture
 def pause():
     manner = object.__new__(Manner)
-    manner._name_ = "PAUSED"
-    manner.traits = Traits(processes="paused", link="healthy", disk="healthy")
+    manner._name_ = "FROZEN"
+    manner.traits = Traits(processes="frozen", link="healthy", disk="healthy")
     return manner
 
 

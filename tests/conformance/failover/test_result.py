@@ -105,14 +105,11 @@ def set_timers(lease, renew, retry):
     return {MANAGER: timers, SCHEDULER: timers}
 
 
-@pytest.mark.parametrize(("lease", "present"), [("15s", "for up to 12 s"), ("28s", "never")])
-def test_a_fix_names_the_two_leaders_that_its_timers_allow(tmp_path, lease, present):
+@pytest.mark.parametrize("lease", ["15s", "28s"])
+def test_a_fix_has_timers_that_allow_no_two_leaders(tmp_path, lease):
     [result] = check(tmp_path, failures=["machine"], flags=set_timers(lease, "10s", "2s"), require={"leader": "20s"})
-    fix = result.details.excesses[0].fix
-    assert "lease-duration=8s" in fix
-    # The scheduler works for 1 + 2 + 4 + 4 s after its last renewal, and its Lease expires after 8 s.
-    assert fix.endswith(f"kube-scheduler can then have two leaders for up to 3 s, and with its present timers {present})")
-    assert f"{MANAGER} can" not in fix
+    # The scheduler works for 1 + 1.5 + 3 + 3 s after its last renewal.
+    assert "lease-duration=9s --leader-elect-renew-deadline=3s --leader-elect-retry-period=1s" in result.details.excesses[0].fix
 
 
 @pytest.mark.parametrize(
