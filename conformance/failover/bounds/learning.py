@@ -24,6 +24,8 @@ def bound_forgetting(bounds: ServerBounds, endpoint: Endpoint, outages: Sequence
     faults = {host: _list_departures(bounds, host) for host in endpoint.backends}
     periods: list[Period] = []
     for time, failed in sorted({(fault.start, host) for host, own in faults.items() for fault in own if fault.start >= 0}):
+        if any(fault.start < time < fault.end for fault in faults[failed]):
+            continue  # It has told its clients nothing since that earlier fault.
         unwatched = [add_back_off(period) for period in (*outages, *periods) if period.start < time]
         forgotten = [
             host
@@ -54,5 +56,7 @@ def _list_departures(bounds: ServerBounds, host: str) -> list[Fault]:
 def _may_be_forgotten(bounds: ServerBounds, host: str, fault: Fault, time: float, unwatched: Sequence[Period]) -> bool:
     # A server that shuts down removes its entry. Any other entry has to expire.
     listed_s = 0.0 if fault.manner.is_graceful else VALID_S - REGISTRATION_S
+    if listed_s and any(own.start <= fault.start + listed_s and time <= own.end for own in bounds.list_certain_minorities()):
+        return False
     back = max((period.end for period in bounds.bound_server(host) if period.start <= fault.start), default=fault.end)
     return fault.start + listed_s < time < finish_work(back + REGISTRATION_S, PROXY_SYNC_S, unwatched).end

@@ -86,6 +86,8 @@ def test_the_service_has_no_bound_if_kube_proxy_knows_only_the_lost_server(tmp_p
         (["cp-1"], TURNS, "holds"),
         ([], [TURNS[0], {"at": 70, "lose": "cp-2"}], "holds"),
         ([], [TURNS[0], {"lose": "cp-2"}], "holds"),
+        ([], [{"lose": "cp-2", "for": 35}, *TURNS], "holds"),
+        ([], [{"lose": "datastore", "for": 32}, *TURNS], "holds"),
     ],
 )
 def test_a_client_that_learns_its_servers_misses_the_return_of_one(tmp_path, fallback, story, verdict):
