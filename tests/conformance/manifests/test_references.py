@@ -40,7 +40,7 @@ def test_the_evidence_decides_what_a_name_outside_the_input_means(kind):
         assert f"{kind} data2" in " ".join(inputs.assumptions)
     misspelt = read_versions([provided, bad])
     assert misspelt.change.missing == ()
-    assert [risk.effect.name for risk in misspelt.risks] == ([] if kind.endswith(("Class", "Claim")) else ["WARNING"])
+    assert [risk.effect.name for risk in misspelt.risks] == ["WARNING"]
 
 
 @pytest.mark.parametrize(("key", "verdict"), [("mode", "holds"), ("other", "violated")])
