@@ -96,9 +96,7 @@ def test_counterexamples_happen_again(counterexample: Callable[[str], Path], nam
     evidence = result.details["evidence"]
     assert isinstance(evidence, list)
     assert result.details["steps"] == len(way)
-    assert [each["what"].partition(". ")[0] for each in evidence if "again and again" not in each["what"]] == [
-        str(number) for number in range(1, len(way) + 1)
-    ]
+    assert [each["what"].partition(". ")[0] for each in evidence] == [str(number) for number in range(1, len(way) + 1)]
 
 
 @pytest.mark.long
