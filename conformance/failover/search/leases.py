@@ -8,38 +8,53 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.failover.inputs.plane import Plane
-from kubeproof.conformance.failover.inputs.records import Process
+from kubeproof.conformance.failover.inputs.records import ETCD, Process
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 from kubeproof.conformance.systems.election import takeover
-from kubeproof.conformance.systems.election.failover_time import Timing
+from kubeproof.conformance.systems.election.failover_time import Timing, compute_shortest_pause
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, syncs
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import Lease
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
 PROCESSES = {CONTROLLER_MANAGER: syncs.MANAGER, SCHEDULER: syncs.SCHEDULER}
-CAUSES = {
-    takeover.CRASH: (faults.CRASH,),
-    takeover.PAUSE: (faults.PAUSE,),
-    takeover.PARTITION: (faults.PARTITION, faults.API_SERVER, faults.MACHINE, faults.NODE),
-}
-"""The faults that can have each effect on an operator's leader. It is also cut off while it waits on a dead connection."""
+USUAL_CUTS = [faults.PARTITION, faults.API_SERVER]
+ELECTION_TIMEOUTS = 5
+"""etcd serves again within so many of its election timeouts, after one split vote."""
 REDUCTION = "an operator has one takeover, and at least one standby, as in its rollout; `kubeproof operator` tests its writes"
 
 
 def list_leases(plane: Plane | None) -> Iterator[Lease]:
     """Yield the distinct timers of each component. Without a control plane, they are the defaults."""
     for component, process in PROCESSES.items():
-        timings = [Timing(release_on_cancel=component == SCHEDULER)]
-        is_remote = False
-        if plane:
-            candidates = plane.list_running(component)
-            timings = [candidate.timers.election for candidate in candidates]
-            is_remote = not all(_is_local(plane, candidate) for candidate in candidates)
-        for timing in dict.fromkeys(timings):
-            overlap = takeover.find_overlap(timing) if plane is None or len(timings) > 1 else None
-            seconds = float(timing.lease_duration), float(timing.renew_deadline), float(timing.retry_period)
-            yield Lease(process, *seconds, None if overlap is None else float(overlap), is_remote)
+        if plane is None:
+            yield _make_lease(process, Timing(release_on_cancel=component == SCHEDULER), USUAL_CUTS)
+            continue
+        candidates = plane.list_running(component)
+        cuts = _list_cuts(plane, candidates) if len(candidates) > 1 else []
+        for timing in dict.fromkeys(candidate.timers.election for candidate in candidates):
+            yield _make_lease(process, timing, cuts)
+
+
+def _make_lease(process: str, timing: Timing, cuts: list[str]) -> Lease:
+    overlap = takeover.find_overlap(timing) if cuts else None
+    seconds = float(timing.lease_duration), float(timing.renew_deadline), float(timing.retry_period)
+    return Lease(process, *seconds, None if overlap is None else float(overlap), cuts)
+
+
+def _list_cuts(plane: Plane, candidates: Sequence[Process]) -> list[str]:
+    """Return the kinds of fault that can cut a leader off. Any dead connection counts, however soon a balancer closes it."""
+    election_s = ELECTION_TIMEOUTS * max(member.timers.etcd_election for member in plane.list_processes(ETCD))
+    if any(_may_expire(candidate.timers.election, election_s) for candidate in candidates):
+        return [*USUAL_CUTS, faults.ETCD_LEADER, faults.MACHINE]
+    if all(_is_local(plane, candidate) for candidate in candidates):
+        return USUAL_CUTS
+    return [*USUAL_CUTS, faults.MACHINE]
+
+
+def _may_expire(timing: Timing, outage_s: float) -> bool:
+    """Whether an outage can last until a takeover, with the attempt to renew that it wastes."""
+    return outage_s + timing.request_timeout + timing.retry_period > compute_shortest_pause(timing)
 
 
 def _is_local(plane: Plane, candidate: Process) -> bool:
@@ -49,10 +64,12 @@ def _is_local(plane: Plane, candidate: Process) -> bool:
 
 def build_takeover(plane: Plane, operator: str, kinds: Sequence[str]) -> Scenario | None:
     """Return the search of an operator's Lease, unless none of these kinds of fault deposes its leader."""
-    effects = [effect for effect, causes in CAUSES.items() if any(kind in causes for kind in kinds)]
+    replicas = plane.list_processes(operator)
+    effects = [kind for kind in (takeover.CRASH, takeover.PAUSE) if kind in kinds]
+    if any(kind in kinds for kind in (*_list_cuts(plane, replicas), faults.NODE)):
+        effects.append(takeover.PARTITION)
     if not effects:
         return None
-    replicas = plane.list_processes(operator)
     timing = replicas[0].timers.election
     options: dict[str, bool | str] = {
         "component": operator,

@@ -132,10 +132,9 @@ class Faults:
         # A paused leader needs a standby to take over.
         possible = [kind for kind in kinds if kind != NODE and (kind != PAUSE or masters > 1)]
         faults = [share(Fault, steps, kind, masters, etcd) for kind in possible]
-        # Each of these can cut a leader off, and has no more ways to do so than the one before.
-        cut = next((kind for kind in (PARTITION, API_SERVER, MACHINE) if kind in kinds), None)
-        if cut and masters > 1 and (overlapping := plane.list_overlapping(only_remote=cut == MACHINE)):
-            faults.insert(possible.index(cut) + 1, share(Overlap, steps, cut, masters, etcd, overlapping))
+        if masters > 1:
+            for cause, processes in plane.group_overlaps(possible).items():
+                faults.insert(possible.index(cause) + 1, share(Overlap, steps, cause, masters, etcd, processes))
         if MACHINE in kinds:
             faults += [share(FatalLoss, steps, masters, etcd, loss) for loss in plane.losses]
         self._possible = tuple(faults)

@@ -6,6 +6,7 @@ counterexample can be replayed without them.
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from fractions import Fraction
 from typing import Annotated, Literal
 
@@ -38,8 +39,8 @@ class Lease(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True)
     retry_period: Annotated[float, Meta(gt=0)]
     overlap: float | None = None
     """For how long a leader that is cut off can stay active after a takeover, if at all."""
-    is_remote: bool = False
-    """Whether a candidate uses the API server or the member of etcd of another machine, whose loss can cut it off."""
+    cut_by: list[str] = []
+    """The kinds of fault that can keep a leader from renewing until its Lease expires. They lead to the same states."""
 
     def __post_init__(self) -> None:
         self._make_timing()  # The timers in a Run may have been edited.
@@ -81,7 +82,11 @@ class GivenPlane(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=
         usual = Lease("scheduler" if process == "scheduler" else "controller-manager", 15, 10, 2)
         return min((lease for lease in self.leases if lease.process == process), key=lambda lease: lease.takeover, default=usual)
 
-    def list_overlapping(self, *, only_remote: bool) -> frozenset[str]:
-        """Return the kinds of process whose leader can outlast its Lease in a partition."""
-        leases = [lease for lease in self.leases if lease.is_remote or not only_remote]
-        return frozenset(lease.process for lease in leases if lease.overlap is not None)
+    def group_overlaps(self, kinds: Collection[str]) -> dict[str, frozenset[str]]:
+        """Return the processes whose leader can outlast its Lease, each under the first of these faults that cuts it off."""
+        groups: dict[str, frozenset[str]] = {}
+        for lease in self.leases:
+            cause = next((kind for kind in lease.cut_by if kind in kinds), None)
+            if cause and lease.overlap is not None:
+                groups[cause] = groups.get(cause, frozenset()) | {lease.process}
+        return groups
