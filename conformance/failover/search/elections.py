@@ -15,6 +15,7 @@ from kubeproof.conformance.failover.inputs.records import ELECTED
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 from kubeproof.conformance.systems.coordinated.model import FIXES, SYSTEM
 from kubeproof.conformance.systems.election.coordinated_time import GATE
+from kubeproof.conformance.systems.election.failover_time import Timing
 
 ACTIVITY = "election"
 CANDIDATES_MAX = 2
@@ -48,6 +49,14 @@ def list_elections(plane: Plane | None, scenario: Scenario, stated: Collection[s
             chosen = [*minors[:-1][: size["candidates"] - 1], minors[-1]]
             options["versions"] = ",".join(f"1.{minor}" for minor in chosen)
         yield validate_scenario("--set", Scenario(SYSTEM, size=size, options=options))
+
+
+def list_unsearched_timers(plane: Plane) -> Iterator[str]:
+    """Yield the timers for which the search of an election has the defaults."""
+    for component in plane.coordinated:
+        timings = [process.timers.election for process in plane.list_running(component)]
+        if any(timing != Timing(release_on_cancel=timing.release_on_cancel) for timing in timings):
+            yield f"your timers in the coordinated election of {component}"
 
 
 def omit_election(scenario: Scenario) -> Scenario:

@@ -103,6 +103,7 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
     plan.account.gaps += [Gap(GapKind.UNREAD, text) for name, text in cluster.gaps if name == "workloads"]
     if cluster.plane:
         plan.account.extend(account_for_skew(cluster.plane))
+        plan.not_modelled += elections.list_unsearched_timers(cluster.plane)
     if cluster.left_out:
         plan.account.gaps.append(report_left_out(cluster.left_out))
     coordinated = [
