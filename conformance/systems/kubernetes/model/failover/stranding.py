@@ -27,6 +27,8 @@ def is_stranded(workload: Workload, syncs: Syncs, items: Items, *, is_fenced: bo
     if not all(map(_is_settled, running)):  # Most states end here, before their syncs are needed.
         return False
     wanted = _count_wanted(workload, items)
+    if len(nodes) == 1:  # The model never comes to rest then, as it taints the only node and undoes that in turn.
+        return wanted > 0
     is_evicted = is_fenced and not fields.find_tolerations({"spec": workload.given.pod}, OUT_OF_SERVICE)
     if is_evicted and (len(nodes) - 1) * _count_slots(workload) >= wanted:
         return False  # The taint out-of-service deletes the pods of the lost node, and their replacements fit.
