@@ -1,0 +1,82 @@
+"""What a search says about the user's own addresses, members, timers and operators."""
+
+import json
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+import kubeproof
+from kubeproof.conformance.cli.main import cli
+from tests.conformance.failover.clusters import MANAGER, SCHEDULER, check, make_workload, make_zones, write
+
+TIGHT = {"lease-duration": "31s", "renew-deadline": "30s", "retry-period": "20s"}
+LONG = {"leader-elect-lease-duration": "60s"}
+SAFE = {MANAGER: LONG, SCHEDULER: LONG}
+
+
+@pytest.fixture(autouse=True)
+def _work_in_a_new_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+
+
+def explore(keys, *workloads, **options):
+    return kubeproof.explore("failover", write(Path(), workloads, **keys), delays=0, deletions=0, suggestions=False, **options)
+
+
+def invoke(*arguments):
+    return CliRunner().invoke(cli, arguments, catch_exceptions=False).stdout
+
+
+@pytest.mark.parametrize(
+    ("keys", "options", "sentence"),
+    [
+        ({"endpoint": "single"}, {"forbid": "outage"}, "losing cp-1 can stop the cluster"),
+        ({"etcd": {"external": {"a": 3}}}, {"forbid": "outage", "faults": 2}, "etcd-1 and etcd-2 are lost; with 1 of 3 members"),
+        ({"zones": make_zones(2, 1)}, {"forbid": "outage", "fault": "machine,node", "nodes": 1}, "losing zone a can stop"),
+        ({}, {"forbid": "two_leaders", "fault": "partition"}, "scheduler-0 is cut off"),
+        (
+            {"flags": SAFE, "operators": {"billing": {"election": TIGHT}}},
+            {"forbid": "two_leaders", "fault": "partition"},
+            "after 31 s, the Lease has expired, and billing-1 becomes leader",
+        ),
+    ],
+)
+def test_a_hazard_names_its_cause_and_its_run_needs_no_file(keys, options, sentence):
+    found = explore(keys, **options)
+    assert sentence in found.text
+    Path("cluster.json").unlink()
+    assert json.loads(invoke("replay", found.counterexample, "--json"))["reproduced"]["property"] == options["forbid"]
+
+
+def test_an_address_that_was_not_read_leaves_an_outage_open():
+    unread = {"unread": {"haproxy": ["a Lua script"]}}
+    assert [explore(keys, fault="machine", forbid="outage").verdict for keys in (unread, {})] == ["unknown", "holds"]
+
+
+def test_a_kept_result_is_not_taken_for_other_timers():
+    def search(flags):
+        settings = "--set", "fault=partition", "delays=0", "--forbid", "two_leaders", "--no-suggestions", "--jobs", "1"
+        return json.loads(invoke("failover", write(Path(), flags=flags), "--search", *settings, "--json"))["verdict"]
+
+    assert [search(SAFE), search({})] == ["holds", "violated"]
+
+
+def test_a_stateful_set_recovers_only_if_its_node_returns():
+    found = explore({}, make_workload("db", "StatefulSet", 1), fault="node")
+    assert "stranded_pod" in found.hazards
+    assert "the workload can recover if its nodes return" in found.text
+
+
+def test_an_operator_is_on_the_page_or_is_named_as_not_searched():
+    keys = {"operators": {"billing": {"replicas": 2, "election": TIGHT}}}
+    invoke("failover", write(Path(), **keys), "--search", "--set", "workload=billing", "--jobs", "1", "--report", "page.html")
+    assert "billing-1 becomes leader" in Path("page.html").read_text()
+    assert "not modelled: the Lease of billing" in explore(keys, fault="etcd-leader").text
+
+
+def test_the_table_warns_only_of_an_operator_with_worse_timers_than_the_defaults():
+    [row] = check(Path(), failures=["machine"], operators={"billing": {"election": TIGHT}, "mail": {}})
+    [warning] = row.details.unsafe_timers
+    assert "the timers of billing allow two leaders for up to 34 s" in warning
