@@ -7,6 +7,7 @@ Each story appends a line, and may be named several times. All of them once take
 
 stories.yaml has the stories. plane.py runs three control-plane nodes on loopback, behind the balancer of balancer.py or
 haproxy.py. workers.py stands in for kubelets, and stopwatch.py defines and takes the times.
+shutdown.py times the exit of one API server, and shutdown.ndjson has its runs.
 
 times.ndjson has the runs on Kubernetes 1.34.3 and etcd 3.6.14 (lines 51 to 66, and those with HAProxy 2.6.12: 3.4.23), with
 kubectl 1.32 and the data in memory.
