@@ -196,7 +196,8 @@ def _bound_failed_server(bounds: ServerBounds, endpoint: Endpoint, server: Proce
         yield Period(fault.start, fault.start + timed_out_s + HANDSHAKE_S, removal)
     if bounds.is_hidden(host, fault):
         return
-    if fault.end < inf and (not balancing.checks_readiness or fault.end < fault.start + timed_out_s):
+    removal_s = refused_s if fault.manner.resets_connections else timed_out_s
+    if fault.end < inf and (not balancing.checks_readiness or fault.end < fault.start + removal_s):
         # It gets connections while it starts, or it returns before the endpoint has taken it out.
         start = Period(fault.end, bounds.find_recovery(host, fault.end), f"the API server on {host} starts")
         if not balancing.checks_port:
