@@ -70,7 +70,7 @@ def merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Search
         searches=[_describe(searched, cluster) for searched in done],
         reductions=[*plan.reductions, *_list_reductions(done)],
         assumed=[*OUTSIDE_FAILOVER, *cluster.assumptions, *(ASSUMED if cluster.objects else ())],
-        not_modelled=plan.not_modelled,
+        not_modelled=[*_list_omitted_delays(done), *plan.not_modelled],
         invariants={each.name: Place("", each.file, each.line) for each in cluster.invariants if each.line} or UNSET,
         release=cluster.release.label,
     )
@@ -126,11 +126,17 @@ def _locate(search: Search, cluster: ClusterFiles) -> Place | None:
     return Place(search.workload, origin.file, origin.find_line("metadata", "name"), origin.foreign_source)
 
 
+def _list_omitted_delays(done: Sequence[SearchResult]) -> Iterable[str]:
+    for search, scenario, *_ in done:
+        if scenario.size.get("delays") != search.scenarios[0].size.get("delays"):
+            yield f"delays in the {search.title} under fault={search.faults}: they need a --time-limit"
+
+
 def _list_reductions(done: Sequence[SearchResult]) -> Iterable[str]:
     for searched in done:
         if searched.stopped_at and not searched.same_as:
             larger = f"the {searched.search.title} with {searched.stopped_at} replicas"
-            yield f"{larger} was too large to finish under fault={searched.search.faults}; the hazards that it has reached are included"
+            yield f"{larger} was too large under fault={searched.search.faults}; the hazards that it has reached are included"
     idle = [search for search, scenario, *_ in done if search.owner and scenario.given["kind"] != search.owner.ref.kind]
     if idle:
         yield "a Deployment changes nothing during evictions, so their steps have only its ReplicaSet"

@@ -111,7 +111,7 @@ def explore_files(
     with nullcontext() if limits.has_memory_limit else _share_memos():
         searcher = Searcher(name, forbidden, limits, how)
         try:
-            done = Schedule(searcher).run_all(plan.searches, most)
+            done = Schedule(searcher, may_omit_delays="delays" not in stated).run_all(plan.searches, most)
         except WorkerLost as loss:
             return report_gap(subject, "exploration", make_gap(loss))
         details = merge_details(cluster, plan, done)

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from msgspec import UNSET
+from msgspec import UNSET, structs
 
 from kubeproof.conformance.failover.search.merging import merge_hazards
 from kubeproof.conformance.failover.search.planning import Search
@@ -23,6 +23,7 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.kept import PackedResult, pack_result, unpack_result
 from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS
 from kubeproof.conformance.workers.processes import make_local_executor
 
 SHARED_STATES = 240_000
@@ -37,9 +38,10 @@ GROWTH = 3
 
 @dataclass(frozen=True)
 class Schedule:
-    """Runs the searches of a plan at their sizes."""
+    """Runs the searches of a plan at their sizes. If it `may_omit_delays`, one that is too large at any size runs without."""
 
     searcher: Searcher
+    may_omit_delays: bool = False
 
     def run_all(self, searches: Sequence[Search], most: int | None) -> list[SearchResult]:
         """Run each distinct search once. A size without which there is no verdict gets `most` states. Raises WorkerLost."""
@@ -52,8 +54,9 @@ class Schedule:
             if equal.search is search:
                 done.append(equal)
             elif equal.result.property:  # It is searched again, so that its steps have the right names.
-                (scenario,) = [scenario for scenario in search.scenarios if scenario.size == equal.scenario.size]
-                done.append(self.searcher.run_size(search, scenario, None))
+                size = equal.scenario.size
+                (scenario,) = [scenario for scenario in search.scenarios if scenario.size.get("replicas") == size.get("replicas")]
+                done.append(self.searcher.run_size(search, structs.replace(scenario, size=size), None))
             else:
                 done.append(equal._replace(search=search, same_as=equal.search.workload))
         return done
@@ -70,7 +73,8 @@ class Schedule:
         results = self._run_smallest(searches, most) if limits.has_time_limit else {}
 
         def grow(search: Search) -> SearchResult:
-            return self._grow(results.get(search.key) or self.searcher.run_size(search, search.scenarios[0], most), share)
+            first = results.get(search.key) or self.searcher.run_size(search, search.scenarios[0], most)
+            return self._omit_delays(first, most) if _is_too_large(first, most) else self._grow(first, share)
 
         def settle(search: Search) -> SearchResult:
             return self._enlarge(results[search.key], search.scenarios[-1], most)
@@ -119,6 +123,14 @@ class Schedule:
             waiting = [search for search in waiting if _has_run_out_of_time(results[search.key]) and not _is_expired(whole)]
         return results
 
+    def _omit_delays(self, stopped: SearchResult, most: int | None) -> SearchResult:
+        """Repeat a search without delays, which make most of its states. What the user has demanded must not pass that way."""
+        scenario = stopped.scenario
+        if not self.may_omit_delays or stopped.search.owner is None or scenario.forbid or scenario.invariants:
+            return stopped
+        smaller = self.searcher.run_size(stopped.search, structs.replace(scenario, size=scenario.size | {DELAYS: 0}), most)
+        return _keep_hazards(smaller, stopped)
+
     def _grow(self, last: SearchResult, share: int) -> SearchResult:
         """Repeat a search at larger sizes. Return the first that does not hold, or else the largest within its share."""
         previous = 0
@@ -151,7 +163,7 @@ class Schedule:
             _delete_runs(last.hazards)
             return last._replace(result=unpack_result(kept), stopped_at=replicas)
         larger = self.searcher.run_size(last.search, scenario, share)
-        if share is None or larger.result.verdict is not Verdict.UNKNOWN or (larger.details.distinct or 0) <= share:
+        if not _is_too_large(larger, share):
             return _keep_hazards(larger, last)
         last = _keep_hazards(last, larger)._replace(stopped_at=replicas)
         if (
@@ -161,6 +173,10 @@ class Schedule:
         ):
             entry.keep(pack_result(last.result))
         return last
+
+
+def _is_too_large(searched: SearchResult, most: int | None) -> bool:
+    return most is not None and searched.result.verdict is Verdict.UNKNOWN and (searched.details.distinct or 0) > most
 
 
 def _can_settle(searched: SearchResult) -> bool:

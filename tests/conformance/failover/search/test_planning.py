@@ -57,6 +57,20 @@ def test_the_control_plane_decides_the_size_and_the_faults(plan, cluster, master
     assert ("machine" in scenario.options["fault"]) == loses_machines
 
 
+@pytest.mark.parametrize(
+    ("settings", "groups"),
+    [
+        ([], ["pause,machine", "restore", "node"]),
+        (["masters=2"], ["pause", "machine,restore", "node"]),
+        (["faults=2"], ["pause,machine,restore,node"]),
+        (["outages=1"], ["pause,machine,restore,node"]),
+    ],
+)
+def test_kinds_of_fault_are_searched_apart_only_if_no_path_has_two(plan, settings, groups):
+    searches = plan(WEB, settings=["fault=node,restore,machine,pause", *settings]).searches
+    assert [search.faults for search in searches] == groups
+
+
 def test_settings_override_the_files(plan):
     settings = ["masters=5", "replicas=2", "nodes=3", "fault=process", "release=1.35"]
     [scenario] = plan(WEB, cluster=THREE + "release: 1.34", settings=settings).searches[0].scenarios

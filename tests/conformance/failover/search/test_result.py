@@ -33,7 +33,7 @@ def explore(*objects, cluster="", **options):
     if cluster:
         Path("cluster.yaml").write_text(cluster)
         files.append("cluster.yaml")
-    return kubeproof.explore("failover", *files, suggestions=False, **options)
+    return kubeproof.explore("failover", *files, suggestions=False, **{"jobs": 1} | options)
 
 
 def invoke(*arguments):
@@ -146,10 +146,49 @@ def test_a_search_that_uses_up_its_time_starves_no_other_and_gets_what_they_leav
 
 def test_a_larger_size_that_exceeds_its_share_gives_way_to_the_smaller(monkeypatch):
     monkeypatch.setattr(scheduling, "GROWTH", 0)
-    monkeypatch.setattr(scheduling, "SHARED_STATES", 10)
+    monkeypatch.setattr(scheduling, "SHARED_STATES", 200)
     found = explore(make_workload("StatefulSet", "db", 3), fault="crash")
     assert (found.verdict, found.searches[0].replicas) == ("holds", 1)
     assert "with 2 replicas was too large" in found.text
+
+
+def test_a_search_that_is_too_large_at_any_size_ends_without_delays_unless_the_user_has_demands(monkeypatch):
+    monkeypatch.setattr(of_result, "STATES_MAX", 40)
+    db = make_workload("StatefulSet", "db", 1, HOST_PORT)
+    found = explore(db, fault="crash")
+    assert found.holds
+    assert "not modelled: delays in the rollout of StatefulSet prod/db under fault=crash" in found.text
+    assert [explore(db, fault="crash", **demand).verdict for demand in ({"delays": 1}, {"forbid": "more_pods"})] == [
+        "unknown"
+    ] * 2
+
+
+@pytest.mark.parametrize(
+    ("replicas", "options", "expected"),
+    [
+        (2, {"forbid": "more_pods"}, ("holds", 2)),
+        (9, {"forbid": "more_pods"}, ("unknown", 1)),
+        (9, {"forbid": "more_pods", "replicas": 1}, ("holds", 1)),
+        (9, {"forbid": "two_leaders"}, ("holds", 1)),
+    ],
+)
+def test_a_forbidden_hazard_of_a_workload_passes_only_at_the_size_of_the_user(monkeypatch, replicas, options, expected):
+    monkeypatch.setattr(scheduling, "SHARED_STATES", 0)
+    found = explore(make_workload("StatefulSet", "db", replicas), fault="none", delays=0, **options)
+    assert (found.verdict, found.searches[0].replicas) == expected
+    assert found.properties[options["forbid"]] == found.verdict
+
+
+def test_the_result_does_not_depend_on_the_processes(monkeypatch, tmp_path):
+    def summarize(jobs):
+        monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / str(jobs)))
+        found = explore(make_workload("StatefulSet", "db", 1), fault="pause,restore", jobs=jobs)
+        runs = [Path(run).read_text().splitlines()[1:] for search in found.searches for run in search.hazards.values()]
+        return [(search.settings, search.distinct) for search in found.searches], found.hazards, runs
+
+    alone = summarize(1)
+    assert {"deleted_replacement", "lost_write"} <= {*alone[1]}
+    assert summarize(2) == alone
 
 
 def test_a_time_limit_in_a_larger_size_is_no_pass(monkeypatch):
