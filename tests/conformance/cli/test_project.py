@@ -79,16 +79,15 @@ def test_results_of_several_kinds_share_one_screen(tmp_path: Path) -> None:
     done = kubeproof(tmp_path, "verify", "--sarif", "out.sarif")
     failure, hazard, ending = done.stdout.split("\n\n")
     assert re.match(r"VIOLATED  .*\n  --> bad-vote-not-stored.ndjson:77", failure)
-    assert re.match(r"HAZARD  .*\[more_pods, two_leaders\]\n  --> pause.yaml", hazard)
+    assert re.match(r"HAZARD  .*\[more_pods\]\n  --> pause.yaml", hazard)
     assert ending.startswith("ok:     good-plain.ndjson: ")
     assert "good-plain.ndjson: not checked: " in ending
-    assert ending.splitlines()[-1].startswith("FAILED: 1 problem, 2 hazards (2 of 3 checks passed, Kubernetes ")
+    assert ending.splitlines()[-1].startswith("FAILED: 1 problem, 1 hazard (2 of 3 checks passed, Kubernetes ")
     assert done.returncode == 1
     alerts = json.loads((tmp_path / "out.sarif").read_text())["runs"][0]["results"]
     assert {alert["ruleId"]: alert["level"] for alert in alerts} == {
         "check/durable_state": "error",
         "hazard/more_pods": "warning",
-        "hazard/two_leaders": "warning",
     }
     assert "\nunchecked properties:\n" in kubeproof(tmp_path, "verify", "--verbose").stdout
 

@@ -50,9 +50,10 @@ def test_the_write_of_a_former_leader_lies_in_its_band(explored):
     assert former.begin < len(diagram.rows)
 
 
-def test_the_page_draws_each_hazard(explored):
+def test_the_page_draws_each_hazard_that_is_more_than_its_fault(explored):
     runs, page = explored
-    assert page.count('<figure class="sequence">') == len([each for each in runs.values() if each])
+    assert [id_ for id_, run in runs.items() if run] == ["more_pods", "two_leaders"]
+    assert page.count('<figure class="sequence">') == 1
     assert 'class="run"' not in page
 
 

@@ -124,6 +124,14 @@ def test_a_failed_pod_is_not_healthy_whatever_its_conditions_say():
     assert CHECKS["exceeded_budget"](observed)
 
 
+def test_the_removal_of_an_evicted_pod_does_not_hide_its_eviction():
+    observed = evict_one_of("a")
+    terminating = make("Pod", "a")
+    terminating["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z"
+    observed.changes.append(observed.changes[-1]._replace(before=terminating, subresource=""))
+    assert CHECKS["exceeded_budget"](observed)
+
+
 def test_each_hazard_of_the_model_has_a_check():
     assert HAZARDS.keys() <= CHECKS.keys()
 
