@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, pluralize
 
 SIZES = {
@@ -84,7 +85,8 @@ def format_untried(details: ExplorationDetails) -> Iterator[str]:
 def advise_on_limit(details: ExplorationDetails) -> str:
     """Return how to finish searches that a limit has stopped, if they have several kinds of fault."""
     texts = list_settings(details)
-    first = next(filter(None, texts), "")
+    stopped = [search.settings for search in details.searches or () if search.verdict is Verdict.UNKNOWN]
+    first = next(filter(None, stopped or texts), "")
     faults = read_settings(first).get("fault", "").split(",")
     if details.complete or len(faults) == 1:
         return ""
