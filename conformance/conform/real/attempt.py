@@ -30,7 +30,7 @@ from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, syncs
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS
-from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, QUOTAS
+from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE, DISCONNECT, RECONNECT, TICK
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers, Request, Step, Takeover
@@ -51,7 +51,6 @@ CONTROLLERS = {
     syncs.NODE_MONITOR: "node-lifecycle-controller",
     syncs.EVICTION: "taint-eviction-controller",
     BUDGETS: "disruption-controller",
-    QUOTAS: "resourcequota-controller",
     CLAIM_PROTECTION: "persistentvolumeclaim-protection-controller",
 } | dict.fromkeys(COLLECTORS, "garbage-collector-controller")
 """The name in `--controllers` of each controller of a Run."""
@@ -126,7 +125,8 @@ class Attempt:
     def run(self, *, is_lasting: bool = False) -> Observation:
         """Take all steps, and return what has happened. If the hazard `is_lasting`, the leaders get time to repair it."""
         self._client.clear()
-        objects = self._steps[0].data.objects
+        # The status of a quota counts the first pods already.
+        objects = sorted(self._steps[0].data.objects, key=lambda value: value["kind"] == "ResourceQuota")
         self._writes.create_objects([self._schedule.apply(value) if value["kind"] == "CronJob" else value for value in objects])
         self._heartbeats.connected = {fields.name(value) for value in objects if value["kind"] == "Node"}
         for lease in dict.fromkeys(self._list_leases()):
