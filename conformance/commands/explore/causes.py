@@ -23,7 +23,7 @@ OF_FAULTS = ("two_leaders", OUTAGE)
 STAGES = (*OF_FAULTS, "lost_write")
 """A fault does its further harm through these, so they share the block of such a harm."""
 LONGER_LEASE = "lengthen its Lease; `kubeproof failover --lease` says by how much"
-TRIALS = {"removed": "the hazard is gone", "remains": "the hazard remains", "unknown": "that search did not end"}
+TRIALS = {"removed": "the hazard is gone", "remains": "the hazard remains", "unknown": "no search has decided that"}
 TRANSIENT = ("more_pods", "overcommitted_node", "deleted_replacement")
 OF_RESTORES = (OUTAGE, "lost_write", "duplicate_pod")
 
@@ -134,13 +134,13 @@ def _word_harms(group: Sequence[Reached]) -> tuple[str, str]:
     cause = summary.cause if summary and summary.cause else _name_cause(faults)
     hazards = {each.hazard.id: each.hazard for each in group}
     if OUTAGE in hazards and "restore" not in (faults or ()):  # The size of the cluster is the cause of all that follows.
-        return f"{cause} can {HARMS[OUTAGE].effect}", f"run {hazards[OUTAGE].prevention}"
+        return f"{cause} can {HARMS[OUTAGE].effect}", hazards[OUTAGE].remains or f"run {hazards[OUTAGE].prevention}"
     if [*hazards] == ["two_leaders"] and faults and "pause" not in faults:
-        return f"{cause} can {HARMS['two_leaders'].effect}", LONGER_LEASE
+        return f"{cause} can {HARMS['two_leaders'].effect}", hazards["two_leaders"].remains or LONGER_LEASE
     told = [id_ for id_ in hazards if id_ not in OF_FAULTS] or [*hazards]
     effects = join_with_and(HARMS[id_].effect for id_ in told)
     fixes = [hazards[id_].remains or HARMS[id_].fix or state_prevention(hazards[id_].prevention) for id_ in told]
-    return f"{_name_cause(faults)} can {effects}", "; ".join(fixes)
+    return f"{_name_cause(faults)} can {effects}", "; ".join(dict.fromkeys(fixes))
 
 
 def _name_cause(faults: Sequence[str] | None) -> str:
@@ -162,6 +162,8 @@ def note_hazard(hazard: ExploredHazard, *, has_steps: bool) -> Note:
     for fix in hazard.fixes or ():
         lines.append("; ".join(filter(None, (f"tried for {fix.workload}: {fix.change}", TRIALS[fix.outcome], fix.caveat))))
         if fix.outcome == "removed":
+            if fix.place and fix.place.line:
+                code.append(f"# {fix.place.file}:{fix.place.line}")
             code += fix.patch
     if hazard.replay:
         code.append(hazard.replay)

@@ -32,10 +32,11 @@ from kubeproof.impl.release import Behaviour
 
 STATES_MIN = 20_000
 """The trials get as many states as the searches had, but at least these, since a forbidden hazard ends a search early."""
+AFTER_RESTORE = "restore the latest data, with all containers stopped"
 REMAINS = {
     "outage": "keep backups, and rehearse the repair",
-    "lost_write": "prefer an up-to-date member to a backup",
-    "duplicate_pod": "stop all containers before restoring",
+    "lost_write": AFTER_RESTORE,
+    "duplicate_pod": AFTER_RESTORE,
     "two_leaders": "a lower renew deadline shortens it",
     "deleted_claim": "keep the volume with the reclaim policy `Retain`",
     "missing_pod": "any change of the StatefulSet repairs it",
@@ -107,8 +108,10 @@ def add_fixes(
             continue  # A built-in workload has no file to change, and keeps the general advice.
         affected = {name: own for name, own in by_workload.items() if any(_has_reached(searched, hazard) for searched in own)}
         advice = {name: adviser.advise(hazard, own) for name, own in affected.items()}
+        if hazard == "outage" and not any(own.fixes for own in advice.values()):
+            continue  # Its prevention says what this cluster lacks, as with a size that is only a setting.
         for record in _list_records(details, hazard) if advice else ():
-            _fill_record(record, advice)
+            _fill_record(record, hazard, advice)
             if hazard == "more_pods" and any(_has_quota(own[0]) for own in affected.values()):
                 record.prevention = f"{record.prevention}; your ResourceQuota does not prevent it"
     if details.violation and details.violation.prevention:
@@ -130,7 +133,7 @@ def _list_records(details: ExplorationDetails, hazard: str) -> Iterator[Explored
             yield violation
 
 
-def _fill_record(record: ExploredHazard | ExploredViolation, advice: dict[str, Advice]) -> None:
+def _fill_record(record: ExploredHazard | ExploredViolation, hazard: str, advice: dict[str, Advice]) -> None:
     record.fixes = [fix for own in advice.values() for fix in own.fixes]
     names: dict[str, list[str]] = {}
     for name, own in advice.items():
@@ -138,7 +141,8 @@ def _fill_record(record: ExploredHazard | ExploredViolation, advice: dict[str, A
     remains = [text if len(names) == 1 else f"{name_some(own)}: {text}" for text, own in names.items() if text]
     record.remains = "; ".join(remains) or UNSET
     confirmed = [f"a change for {fix.workload}: {fix.change}" for fix in record.fixes if fix.outcome == "removed"]
-    record.prevention = "; ".join(confirmed) or "no change that a search has confirmed"
+    if hazard != "outage":  # The prevention of an outage is about this cluster already.
+        record.prevention = "; ".join(confirmed) or "no change that a search has confirmed"
 
 
 @dataclass

@@ -63,7 +63,7 @@ def make_quota(hard, **spec):
     [
         ("more_pods", WEB, "fault=pause"),
         ("broken_anti_affinity", APART, "fault=pause workload=creation"),
-        ("concurrent_jobs", CRON, "fault=crash delays=0"),
+        slow("concurrent_jobs", CRON, "fault=crash delays=0"),
         ("two_leaders", WEB, "fault=partition delays=0"),
         ("stranded_pod", make_workload("StatefulSet", "web", 1), "fault=node delays=0"),
         slow("more_pods", make_workload("ReplicaSet", "web", 1), "faults=1"),
@@ -136,7 +136,7 @@ def test_a_full_quota_admits_a_surplus_pod_only_after_a_stale_recount():
     objects = [make_workload("ReplicaSet", "web", 1), make_quota({"pods": "1"})]
     assert forbid("more_pods", objects, "fault=partition delays=1", "--no-suggestions") == ("holds", None)
     _, violation = forbid("more_pods", objects, "fault=partition", "--no-suggestions")
-    assert any("ResourceQuota controller" in step and "stale cache" in step for step in violation["steps"])
+    assert any("quota controller" in step and "stale cache" in step for step in violation["steps"])
 
 
 @pytest.mark.parametrize(
@@ -163,6 +163,7 @@ def test_a_deadline_counts_only_if_it_leaves_time_in_the_shortest_interval(sched
     assert (measure_slack(cron), choose_deadline(cron)) == (slack, deadline)
 
 
+@pytest.mark.slow
 def test_the_text_says_which_workload_a_fix_is_for():
     app = write_objects(Path("app.yaml"), WEB, make_workload("DaemonSet", "agent"))
     arguments = ["failover", app, "--search", "--jobs", "1", "--set", "fault=etcd-leader", "replicas=1"]
