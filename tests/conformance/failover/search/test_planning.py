@@ -52,7 +52,7 @@ def list_gaps(plan):
     ],
 )
 def test_the_control_plane_decides_the_size_and_the_faults(plan, cluster, masters, etcd, loses_machines):
-    scenario = plan(WEB, cluster=cluster).searches[0].scenarios[0]
+    scenario = plan(WEB, cluster=cluster).searches[-1].scenarios[0]
     assert (scenario.size["masters"], scenario.options["etcd"]) == (masters, etcd)
     assert ("machine" in scenario.options["fault"]) == loses_machines
 
@@ -120,7 +120,7 @@ def test_percentages_are_resolved_at_the_real_size(plan, replicas, limits):
 @pytest.mark.parametrize(("zones", "spare"), [(2, 0), (3, 1)])
 def test_a_smaller_cluster_has_a_spare_domain_only_if_the_real_one_has(plan, zones, spare):
     cluster = "zones: {" + ", ".join(f"z{number}: {{control-plane: 1, workers: 2}}" for number in range(zones)) + "}"
-    search, _ = plan(make_workload("Deployment", "web", 2, keep_apart("web", ZONE)), cluster=cluster).searches
+    search, *_ = plan(make_workload("Deployment", "web", 2, keep_apart("web", ZONE)), cluster=cluster).searches
     assert [scenario.size["nodes"] - scenario.size["replicas"] for scenario in search.scenarios] == [spare, spare]
 
 

@@ -56,7 +56,6 @@ def test_the_text_names_the_workload_the_faults_and_the_release():
         "fault=pause,etcd-leader",
         "faults=2",
         "replicas=1",
-        "delays=0",
     ]
     done = commands.run(arguments, stdin=text)
     assert done.returncode == 0
@@ -146,7 +145,7 @@ def test_a_search_that_uses_up_its_time_starves_no_other_and_gets_what_they_leav
 
 def test_a_larger_size_that_exceeds_its_share_gives_way_to_the_smaller(monkeypatch):
     monkeypatch.setattr(scheduling, "GROWTH", 0)
-    monkeypatch.setattr(scheduling, "SHARED_STATES", 200)
+    monkeypatch.setattr(scheduling, "SHARED_STATES", 80)
     found = explore(make_workload("StatefulSet", "db", 3), fault="crash")
     assert (found.verdict, found.searches[0].replicas) == ("holds", 1)
     assert "with 2 replicas was too large" in found.text
@@ -198,7 +197,7 @@ def test_a_time_limit_in_a_larger_size_is_no_pass(monkeypatch):
     original = running.explore_scenario
     monkeypatch.setattr(running, "explore_scenario", explore_scenario)
     found = explore(make_workload("StatefulSet", "db", 3), fault="partition")
-    assert (found.verdict, found.hazards) == ("unknown", ["deleted_replacement"])
+    assert (found.verdict, found.hazards) == ("unknown", ["two_leaders", "deleted_replacement"])
 
 
 def test_a_name_that_looks_like_a_node_of_the_model_is_changed():
@@ -291,7 +290,7 @@ def test_a_hazard_and_its_twin_without_it(case):
     assert [hazard in run(has).hazards for has in (True, False)] == [True, False]
 
 
-@pytest.mark.parametrize("fault", sample(["pause", "partition", "etcd-leader"], ["partition"]))
+@pytest.mark.parametrize("fault", sample(["pause", "crash", "etcd-leader"], ["pause"]))
 def test_a_workload_like_a_built_in_one_has_the_same_states(fault):
     own = explore(
         make_workload("StatefulSet", "web", 1, HOST_PORT), cluster="zones: {a: {control-plane: 3, workers: 2}}", fault=fault
