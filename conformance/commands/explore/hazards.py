@@ -41,6 +41,7 @@ def locate_hazards(result: Result) -> list[Reached]:
     reached = []
     for hazard in list_findings(result):
         searches = [search for search in details.searches or () if hazard.id in search.hazards]
+        searches.sort(key=lambda search: search.hazards[hazard.id] != hazard.run)  # The steps are those of the first place.
         workloads = details.workload or " and ".join(dict.fromkeys(search.workload for search in searches))
         what = ", ".join(filter(None, (workloads, "for `kubeproof replay`")))
         run = Place(what, hazard.run, hazard.line or None) if hazard.run else None

@@ -18,6 +18,7 @@ from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import OUTSIDE_FAILOVER
 from kubeproof.conformance.systems.kubernetes.harm.merging import merge_answers
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import RESTORE
 from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME
 
 ASSUMED = (
@@ -154,7 +155,7 @@ def _list_reductions(done: Sequence[SearchResult]) -> Iterable[str]:
 
 
 def merge_hazards(hazards: Iterable[ExploredHazard]) -> list[ExploredHazard]:
-    """Return each hazard once, with the answers of all searches, and the steps of the first that needs the fewest faults."""
+    """Return each hazard once, with the answers of all searches, and the path with the fewest faults and key steps."""
     by_id: dict[str, list[ExploredHazard]] = {}
     for hazard in hazards:
         by_id.setdefault(hazard.id, []).append(hazard)
@@ -166,9 +167,17 @@ def _merge_records(records: Sequence[ExploredHazard]) -> ExploredHazard:
     findings = [record for record in reached if not (record.answer and record.answer.restates_fault)] or reached
     if not findings:
         return records[-1]
-    shown = min(findings, key=lambda record: len(record.answer.causes[0].faults) if record.answer else 0)
+    shown = min(findings, key=_rank_steps)
     answers = [record.answer for record in findings if record.answer]
     return msgspec.structs.replace(shown, answer=merge_answers(answers) if answers else UNSET)
+
+
+def _rank_steps(record: ExploredHazard) -> tuple[int, bool, int]:
+    """The steps of a restore are shown only if no other fault will do."""
+    if not (record.answer and record.summary):
+        return 0, False, 0
+    faults = record.summary.faults or ()
+    return len(faults), RESTORE in faults, len(record.summary.key_steps)
 
 
 def _merge_bounds(all_details: Sequence[ExplorationDetails]) -> dict[str, SearchBound]:

@@ -103,7 +103,10 @@ def _is_key_move(state: State, move: Move) -> bool:
 
 def _shorten_move(names: Names, state: State, move: Move) -> str:
     """Return the sentence of a move without what the kind of its fault implies, or nothing if all of it is needed."""
-    if move.change or move.effect is None or move.observed or move.after.past.idle or (move.begun and move.begun.is_in_flight):
+    if move.change or move.effect is None or move.observed or move.after.past.idle:
+        return ""
+    loses_response = move.name in (faults.API_SERVER, faults.ETCD_LEADER)
+    if move.begun and move.begun.is_in_flight and not loses_response:
         return ""
     names = names.include(state, move)
     writes = list_clauses(move.task.kind, move.effect)
@@ -115,7 +118,7 @@ def _shorten_move(names: Names, state: State, move: Move) -> str:
     elif move.name == faults.PAUSE and not writes:
         fault = "is cut off, and stays active" if move.fault != faults.PAUSE else "is paused"
         text = f"{names.name_process(move.task)} {fault} until {names.name_successor(move)} takes over; nothing fences it"
-    elif move.name in (faults.API_SERVER, faults.ETCD_LEADER) and writes:
+    elif loses_response and writes:
         text = compose_sentence(name_role(move.task), writes)
     elif move.name == steps.STALE and writes and not state.past.former:
         text = compose_sentence(f"{name_role(move.task)}, with a stale cache,", writes)
