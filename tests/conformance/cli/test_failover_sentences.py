@@ -11,6 +11,7 @@ from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
 from kubeproof.conformance.run.story import Remark, join_remarks, number_steps
 from kubeproof.conformance.systems.coordinated.properties import LEADER_RETURNS, ONE_LEADER
+from kubeproof.conformance.systems.election.takeover import TAKEN_OVER
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, properties
 
 
@@ -18,7 +19,7 @@ def test_each_fault_hazard_and_guarantee_has_its_words():
     assert (*FAULT_NOUNS,) == (*CAUSES,) == faults.KINDS
     assert all(kind in noun.split() for kind, noun in FAULT_NOUNS.items())
     assert (*HARMS,) == ALL_HAZARDS
-    assert {*GUARANTEES} == {*properties.GUARANTEES, ONE_LEADER.id, LEADER_RETURNS}
+    assert {*GUARANTEES} == {*properties.GUARANTEES, ONE_LEADER.id, LEADER_RETURNS, TAKEN_OVER}
 
 
 @pytest.mark.parametrize(

@@ -107,6 +107,10 @@ CASES = {
         remove(create(make_stateful_set(2), make_stateful_set(1), CLAIM), CLAIM),
     ),
     "missing_pod": (create(make_stateful_set(2), PODS[0]), create(make_stateful_set(2), *PODS)),
+    "stranded_pod": (
+        create(make("Node", "n", spec={"taints": [{"effect": "NoExecute"}]}), make_stateful_set(1), make_pod("a", "n")),
+        create(make("Node", "n", spec={}), make_stateful_set(1), make_pod("a", "n")),
+    ),
     "unexpected_job": (create(make_cron_job(), make_owned_job("a")), create(make_cron_job("a"), make_owned_job("a"))),
     "concurrent_jobs": (
         create(make_cron_job(), make_owned_job("a"), make_owned_job("b")),

@@ -73,7 +73,7 @@ def test_an_operator_is_on_the_page_or_is_named_as_not_searched():
     keys = {"operators": {"billing": {"replicas": 2, "election": TIGHT}}}
     invoke("failover", write(Path(), **keys), "--search", "--set", "workload=billing", "--jobs", "1", "--report", "page.html")
     assert "billing-1 becomes leader" in Path("page.html").read_text()
-    assert "not modelled: the Lease of billing" in explore(keys, fault="etcd-leader").text
+    assert "not modelled: the Lease of billing" in explore({"operators": {"billing": {}}}, fault="etcd-leader").text
 
 
 def test_the_table_warns_only_of_an_operator_with_worse_timers_than_the_defaults():
