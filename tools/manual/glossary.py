@@ -16,7 +16,7 @@ from tools.manual.markdown import code, table
 
 EXPLORED = ("raft", "election", "coordinated-election", "store", "watch", "lease", "etcd", "backup", "monitored")
 PROPERTIES: dict[str, Callable[[], str]] = {system: partial(scenarios.properties, system) for system in EXPLORED} | {
-    "Smaller systems": partial(scenarios.properties, "follower", "raft-clocks", "register", "two-phase-commit"),
+    "Smaller systems": partial(scenarios.properties, "follower", "operator-lease", "raft-clocks", "register", "two-phase-commit"),
     "Kubernetes": guarantees.guarantees,
     "Witnesses": ids.tabulate_witnesses,
     "Liveness": ids.tabulate_theorems,

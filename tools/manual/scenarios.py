@@ -11,6 +11,7 @@ from kubeproof.conformance.commands.bugs.references import spell_out
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.scenarios.scenario import Scenario, list_shipped, load, read_comment
 from kubeproof.conformance.scenarios.track_record import get_bug_reference
+from kubeproof.conformance.systems.election import takeover
 from tools.manual.markdown import code, table
 from tools.manual.raft import as_typed
 
@@ -63,7 +64,8 @@ def _list_settings(scenario: Scenario) -> Iterator[tuple[str, str, str]]:
 @cache
 def list_models() -> list[tuple[str, Model]]:
     """Return the system and the model of each scenario that needs no third-party node."""
-    return [(scenario.system, scenario.model()) for _, scenario in all_scenarios() if scenario.node is None]
+    shipped = [(scenario.system, scenario.model()) for _, scenario in all_scenarios() if scenario.node is None]
+    return [*shipped, (takeover.SYSTEM, takeover.model())]  # Only a user's files lead to that system.
 
 
 def properties(*systems: str) -> str:
