@@ -9,6 +9,7 @@ planning        the searches: one for each workload, each thing that happens to 
 running         runs one of them at one size
 scheduling      runs all of them at growing sizes, on all processors
 merging         merges their results
+fixes           tries changes of the files against the hazards
 result          the entry point
 
 systems/kubernetes/shrinking makes each workload small.

@@ -49,7 +49,7 @@ def save_path(folder, *arguments):
         (
             ["failover", "--forbid", "more_pods", "--set", "workload=replicaset", "fault=pause"],
             "HAZARD",
-            "StatefulSet, whose pods have fixed names",
+            "as its pods have fixed names",
         ),
     ],
     ids=["bug", "raft", "hazard"],

@@ -303,7 +303,9 @@ def test_only_the_runs_of_the_reported_size_remain_and_nothing_else_is_deleted()
     path = write_objects(Path("app.yaml"), make_workload("StatefulSet", "db", 2))
     Path("kubeproof-mine").mkdir()
     Path("kubeproof-mine/failover.ndjson").write_text("mine")
-    result = json.loads(invoke("explore", "failover", path, "--set", "fault=partition", "--out", ".", "--json"))
+    result = json.loads(
+        invoke("explore", "failover", path, "--no-suggestions", "--set", "fault=partition", "--out", ".", "--json")
+    )
     [search] = result["searches"]
     assert search["replicas"] == 2
     assert search["hazards"]
