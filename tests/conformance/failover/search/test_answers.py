@@ -131,7 +131,7 @@ def test_two_leaders_are_a_finding_only_with_worse_timers_than_the_defaults(tmp_
     tight = {"leader-elect-lease-duration": "31s", "leader-elect-renew-deadline": "30s", "leader-elect-retry-period": "20s"}
     problems = list_problems([describe_plane(tmp_path, flags={"kube-controller-manager": tight})], *settings)
     [overlap] = [problem for problem in problems if problem.ids == ("two_leaders",)]
-    assert overlap.sentence == "a partitioned leader can overlap its successor"
+    assert overlap.sentence == "a leader that is cut off can overlap its successor"
     assert overlap.when == ("pause or partition over 11 s",)
 
 
