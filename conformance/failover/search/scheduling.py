@@ -34,6 +34,8 @@ TIME_SHARE = 0.5
 """Under a time limit, a search leaves the rest of the remaining time to those after it. It then gets what they have left."""
 GROWTH = 3
 """The states grow with about this power of the replicas. Once two sizes have run, their ratio is the better estimate."""
+MARGIN = 5
+"""A search skips the middle of three sizes if the last is estimated to fit so many times."""
 
 
 @dataclass(frozen=True)
@@ -134,10 +136,13 @@ class Schedule:
     def _grow(self, last: SearchResult, share: int) -> SearchResult:
         """Repeat a search at larger sizes. Return the first that does not hold, or else the largest within its share."""
         previous = 0
-        for scenario in last.search.scenarios[1:]:
+        larger = last.search.scenarios[1:]
+        if len(larger) == 2 and _estimate_states(last, larger[-1]) * MARGIN <= share:
+            larger = larger[-1:]
+        for scenario in larger:
             states = last.details.distinct or 0
-            growth = states / previous if previous else (scenario.size["replicas"] / last.scenario.size["replicas"]) ** GROWTH
-            if last.result.verdict is not Verdict.HOLDS or last.stopped_at or states * growth > share:
+            estimate = states * states / previous if previous else _estimate_states(last, scenario)
+            if last.result.verdict is not Verdict.HOLDS or last.stopped_at or estimate > share:
                 break
             previous = states
             last = self._enlarge(last, scenario, share)
@@ -173,6 +178,10 @@ class Schedule:
         ):
             entry.keep(pack_result(last.result))
         return last
+
+
+def _estimate_states(last: SearchResult, larger: Scenario) -> float:
+    return (last.details.distinct or 0) * (larger.size["replicas"] / last.scenario.size["replicas"]) ** GROWTH
 
 
 def _is_too_large(searched: SearchResult, most: int | None) -> bool:
