@@ -26,7 +26,14 @@ from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.recorded import read_header
 from kubeproof.conformance.scenarios.scenario import Scenario
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import CRASH, MACHINE, NODE, PAUSE
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import (
+    API_SERVER,
+    CRASH,
+    ETCD_LEADER,
+    MACHINE,
+    NODE,
+    PARTITION,
+)
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.release import Behaviour
 
@@ -184,7 +191,7 @@ class _Adviser:
         if hazard in OF_OUTAGES and MACHINE in causes:
             faults = own[0].scenario.size["faults"]
             yield control_plane.add_redundancy(cluster, faults, self.trials.searcher.limits, loses_zones=NODE in kinds)
-        if hazard == "two_leaders" and any(kind != PAUSE for kind in causes):
+        if hazard == "two_leaders" and causes & {PARTITION, API_SERVER, ETCD_LEADER, MACHINE}:
             is_operator = search.owner is None and search.activity
             yield control_plane.lengthen_leases(cluster, [search.workload] if is_operator else ELECTED)
         if hazard == "stranded_pod":
