@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import SCHEDU
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
 from kubeproof.conformance.systems.kubernetes.model.objects import LABELS
 from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.impl.release import Release
 from tests.conformance.systems.kubernetes.model import test_failover_columns as columns
 from tests.sampling import sample
 
@@ -53,6 +54,7 @@ def summarize(*searches):
 CLEAN = {
     "deletion": CREATION | {"fault": LEADERS, "deletions": 1, "nodes": 1},
     "two kinds": CREATION | {"fault": "crash,restore"},
+    "expectations": CREATION | {"fault": "pause", "deletions": 1, "nodes": 1, "release": Release.V1_34},
     "rollout": ROLLOUT | {"fault": LEADERS},
     "rollout, restore": ROLLOUT | {"fault": "restore"},
     "rollout, node": ROLLOUT | {"fault": "node", "delays": 0},
