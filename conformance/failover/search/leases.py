@@ -7,13 +7,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+import msgspec
+
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ETCD, Process
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 from kubeproof.conformance.systems.election import takeover
 from kubeproof.conformance.systems.election.failover_time import Timing, compute_shortest_pause
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, syncs
-from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import Lease
+from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane, Lease
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
@@ -22,6 +24,7 @@ USUAL_CUTS = [faults.PARTITION, faults.API_SERVER]
 ELECTION_TIMEOUTS = 5
 """etcd serves again within so many of its election timeouts, after one split vote."""
 REDUCTION = "an operator has one takeover, and at least one standby, as in its rollout; `kubeproof operator` tests its writes"
+OMITTED_OVERLAP = "a leader that is cut off and outlasts its Lease, which the model with informers lacks"
 
 
 def list_leases(plane: Plane | None) -> Iterator[Lease]:
@@ -60,6 +63,19 @@ def _may_expire(timing: Timing, outage_s: float) -> bool:
 def _is_local(plane: Plane, candidate: Process) -> bool:
     server = plane.get(candidate.host, API_SERVER)
     return candidate.is_local and server is not None and server.is_local
+
+
+def allows_overlap(scenario: Scenario) -> bool:
+    """Whether a fault of a search can cut off a leader whose timers may let it outlast its Lease."""
+    kinds = faults.read_faults(str(scenario.options.get("fault", faults.CRASH)))
+    if scenario.system == takeover.SYSTEM:
+        return takeover.PARTITION in kinds
+    return bool(msgspec.convert(scenario.plane, GivenPlane).group_overlaps(kinds))
+
+
+def omits_overlap(scenario: Scenario) -> bool:
+    """Whether such a search gets the model with informers, which has a component for each process, and no timers."""
+    return allows_overlap(scenario) and not scenario.model().is_whole
 
 
 def build_takeover(plane: Plane, operator: str, kinds: Sequence[str]) -> Scenario | None:

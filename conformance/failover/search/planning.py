@@ -90,6 +90,8 @@ class SearchPlan:
     """What is not modelled, and what the invariants say that need no search."""
     reductions: list[str] = field(default_factory=list)
     not_modelled: list[str] = field(default_factory=list)
+    hiding: dict[str, list[str]] = field(default_factory=dict)
+    """What is not modelled and can hide only one hazard, by the id of that. It is a gap if the hazard is forbidden."""
 
 
 def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[str], limits: Limits) -> SearchPlan:
@@ -98,7 +100,7 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
     Raises InvalidInput and LimitReached.
     """
     modelled = translate_plane(cluster)
-    plan = SearchPlan(modelled, reductions=[*modelled.reductions])
+    plan = SearchPlan(modelled, reductions=[*modelled.reductions], hiding={faults.OUTAGE: modelled.address_gaps})
     plan.account.gaps += [Gap(GapKind.UNREAD, f"not modelled: {text}") for text in modelled.gaps]
     plan.account.gaps += [Gap(GapKind.UNREAD, text) for name, text in cluster.gaps if name == "workloads"]
     if cluster.plane:
@@ -130,6 +132,9 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
     elif not any(name == "workloads" for name, _ in cluster.gaps):
         built_in = replace(base, invariants=of_invariants.write_table(cluster.invariants))
         plan.searches.append(Search([validate_scenario("--set", built_in)]))
+        if leases.omits_overlap(built_in):
+            plan.not_modelled.append(leases.OMITTED_OVERLAP)
+            plan.hiding["two_leaders"] = [leases.OMITTED_OVERLAP]
     plan.searches += takeovers
     return plan
 

@@ -32,7 +32,6 @@ from kubeproof.conformance.systems.coordinated.properties import PERMANENT
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import select_for
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import GUARANTEES, HAZARDS
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from kubeproof.conformance.workers.executor import WorkerLost
@@ -122,10 +121,9 @@ def explore_files(
     for invariant in expected.configured:
         if invariant.written_kinds:
             account.outside[invariant.name] = f"it reads {invariant.written_kinds[0].plural}, which only `manifests` has"
-    if OUTAGE in forbidden:
-        account.gaps += [Gap(GapKind.UNREAD, f"not modelled: {text}", (OUTAGE,)) for text in plan.control_plane.address_gaps]
     looked_for = {hazard.id for searched in done for hazard in searched.details.observable or ()}
     for hazard in forbidden:
+        account.gaps += [Gap(GapKind.UNREAD, f"not modelled: {text}", (hazard,)) for text in plan.hiding.get(hazard, ())]
         if hazard not in looked_for and not any(hazard in searched.scenario.forbid for searched in done):
             account.outside[hazard] = "none of these workloads and faults has this hazard"
     result = decide(account).make_result(subject, "exploration", details)

@@ -8,6 +8,9 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.failover.search.result import Expectations, read_plan
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.scenario import list_stated, load
 from tests.conformance.failover.clusters import MANAGER, SCHEDULER, check, make_workload, make_zones, write
 
 TIGHT = {"lease-duration": "31s", "renew-deadline": "30s", "retry-period": "20s"}
@@ -80,3 +83,12 @@ def test_the_table_warns_only_of_an_operator_with_worse_timers_than_the_defaults
     [row] = check(Path(), failures=["machine"], operators={"billing": {"election": TIGHT}, "mail": {}})
     [warning] = row.details.unsafe_timers
     assert "the timers of billing allow two leaders for up to 34 s" in warning
+
+
+@pytest.mark.parametrize(("flags", "is_hidden"), [({}, True), (SAFE, False)])
+def test_the_model_with_informers_takes_a_control_plane_but_not_its_timers(flags, is_hidden):
+    settings = ["every_order=true", "fault=partition"]
+    scenario = load("failover", settings, files=[str(write(Path(), flags=flags))])
+    _, plan = read_plan("failover", scenario, list_stated("failover", settings), Expectations(), Limits())
+    assert not plan.searches[0].scenarios[0].model().is_whole
+    assert ("two_leaders" in plan.hiding) == is_hidden

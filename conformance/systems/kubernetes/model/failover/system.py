@@ -201,7 +201,7 @@ def model(
     # Scenario files of the mix pin their numbers of states in the model with informers, and Runs their steps.
     has_informers = allows_informers and (prefers_informers or release is MIXED)
     workload = workload or "replicaset"
-    if given or plane or invariants or feature_gates:
+    if given or invariants or feature_gates:
         has_informers = False
         if every_order or CACHE_BUGS.intersection(bugs):
             problem = "expected neither it nor bugs of the scheduler's cache with files, invariants or feature gates"
