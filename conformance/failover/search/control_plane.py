@@ -6,7 +6,7 @@ whether its timers let a leader outlast its Lease, the release, and its feature 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from msgspec import structs
@@ -82,8 +82,8 @@ def translate_plane(cluster: ClusterFiles) -> PlaneModel:
     return modelled
 
 
-def reduce_plane(cluster: ClusterFiles, scenario: Scenario, stated: Collection[str], limits: Limits) -> GivenPlane:
-    """Return what the settings of a scenario do not say of a cluster. A `stated` size replaces the machines of the files.
+def reduce_plane(cluster: ClusterFiles, scenario: Scenario, limits: Limits) -> GivenPlane:
+    """Return what the settings of a scenario do not say of a cluster. Another size replaces the machines of the files.
 
     Raises LimitReached.
     """
@@ -92,7 +92,7 @@ def reduce_plane(cluster: ClusterFiles, scenario: Scenario, stated: Collection[s
     if cluster.objects:
         lost_nodes = "are fenced" if cluster.fences_nodes else "stay"
     losses: list[Loss] = []
-    if plane and "masters" not in stated and "etcd" not in stated:
+    if plane and _size_plane(plane).settings.items() <= {**scenario.size, **scenario.options}.items():
         losses = [*_list_losses(plane, scenario, limits)]
     given = GivenPlane([*list_leases(plane)], losses, lost_nodes)
     return _add_node_timers(given, plane) if plane else given

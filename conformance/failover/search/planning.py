@@ -117,7 +117,7 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
         plan.reductions.append(elections.REDUCTION)
     base = _apply_settings(elections.omit_election(scenario), modelled.settings, stated)
     if scenario.files:
-        reduced = reduce_plane(cluster, base, stated, limits)
+        reduced = reduce_plane(cluster, base, limits)
         base = _apply_settings(base, {"fault": ",".join(_choose_faults(base, reduced))}, stated)
         base = replace(base, plane=msgspec.to_builtins(reduced))
     takeovers = _plan_takeovers(plan, cluster.plane, base, wanted) if cluster.plane else []
