@@ -118,8 +118,9 @@ def _list_losses(plane: Plane, scenario: Scenario, limits: Limits) -> Iterator[L
         if not is_counted(scenario.size["masters"], loss.faults, etcd):
             yield loss
     kinds = faults.read_faults(str(scenario.options.get("fault", faults.CRASH)))
-    if not of_machines and faults.MACHINE in kinds and faults.NODE in kinds and (of_zone := find_zone_loss(plane)):
-        yield of_zone
+    loses_zones = faults.MACHINE in kinds and faults.NODE in kinds
+    if loses_zones and not of_machines and (of_zones := find_zone_loss(plane, scenario.size["faults"], limits)):
+        yield of_zones
 
 
 def _size_plane(plane: Plane) -> PlaneModel:

@@ -1,4 +1,4 @@
-"""Finds the fewest machines, or a zone, without which a user's cluster stops until an administrator repairs it.
+"""Finds the fewest machines, or zones, without which a user's cluster stops until an administrator repairs it.
 
 It follows each client to its address, to the API servers behind that, and to their members of etcd. It has no time, and shares
 no code with the bounds, which tests compare it with.
@@ -136,15 +136,23 @@ def _lose_machines(plane: Plane, lost: Collection[str]) -> Iterator[Loss]:
     remains = Remains(plane, lost)
     if stop := remains.find_stop():
         names = ["the balancer" if name == ENDPOINT else name for name in lost]
-        cause = f"{join_with_and(names)} {'is' if len(lost) == 1 else 'are'} lost"
-        yield Loss(f"losing {join_with_and(names)}", cause, *stop, faults=len(lost), needs_restore=not remains.has_quorum)
+        yield _make_loss(names, stop, needs_restore=not remains.has_quorum)
 
 
-def find_zone_loss(plane: Plane) -> Loss | None:
-    """Return a zone without which the cluster stops. That it needs its only zone is no news."""
-    if len(plane.zones) == 1:
-        return None
-    for zone, hosts in plane.zones.items():
-        if zone and (stop := Remains(plane, [host.name for host in hosts]).find_stop()):
-            return Loss(f"losing zone {zone}", f"zone {zone} is lost", stop.effect, f"{stop.prevention}, outside zone {zone}")
+def find_zone_loss(plane: Plane, most: int, limits: Limits) -> Loss | None:
+    """Return the fewest zones, up to so many, without which the cluster stops. That it needs any zone at all is no news.
+
+    Raises LimitReached.
+    """
+    for count in range(1, min(most + 1, len(plane.zones))):
+        for zones in combinations(filter(None, plane.zones), count):
+            limits.check()
+            if stop := Remains(plane, [host.name for zone in zones for host in plane.zones[zone]]).find_stop():
+                names = [f"zone {zone}" for zone in zones]
+                return _make_loss(names, Stop(stop.effect, f"{stop.prevention}, outside {join_with_and(names)}"))
     return None
+
+
+def _make_loss(names: Collection[str], stop: Stop, *, needs_restore: bool = False) -> Loss:
+    cause = f"{join_with_and(names)} {'is' if len(names) == 1 else 'are'} lost"
+    return Loss(f"losing {join_with_and(names)}", cause, *stop, faults=len(names), needs_restore=needs_restore)

@@ -24,7 +24,7 @@ from kubeproof.impl.release import Behaviour
 
 
 def add_redundancy(cluster: ClusterFiles, faults: int, limits: Limits, *, loses_zones: bool) -> Remedy | None:
-    """Return few changes with which a cluster survives so many lost machines, and perhaps a zone. Raises LimitReached."""
+    """Return few changes with which a cluster survives so many lost machines, and perhaps zones. Raises LimitReached."""
     plane = cluster.plane
     if plane is None or cluster.lines is None:
         return None
@@ -32,7 +32,9 @@ def add_redundancy(cluster: ClusterFiles, faults: int, limits: Limits, *, loses_
 
     def survives(changes: Sequence[Change]) -> bool:
         _, changed = _apply_changes(spec, changes)
-        return not any(list_machine_losses(changed, faults, limits)) and not (loses_zones and find_zone_loss(changed))
+        if loses_zones and find_zone_loss(changed, faults, limits):
+            return False
+        return not any(list_machine_losses(changed, faults, limits))
 
     known = [*list_changes(API_WRITES, faults)]
     needed = next((known[:count] for count in range(len(known) + 1) if survives(known[:count])), [])

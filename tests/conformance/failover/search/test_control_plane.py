@@ -39,6 +39,11 @@ def invoke(*arguments):
         ({"endpoint": "single"}, {"forbid": "outage", "masters": 3, "etcd": "stacked"}, "losing cp-1 can stop the cluster"),
         ({"etcd": {"external": {"a": 3}}}, {"forbid": "outage", "faults": 2}, "etcd-1 and etcd-2 are lost; with 1 of 3 members"),
         ({"zones": make_zones(2, 1)}, {"forbid": "outage", "fault": "machine,node", "nodes": 1}, "losing zone a can stop"),
+        (
+            {"zones": make_zones(2, 2, 1)},
+            {"forbid": "outage", "fault": "machine,node", "faults": 2},
+            "zone a and zone b are lost",
+        ),
         ({}, {"forbid": "two_leaders", "fault": "partition"}, "scheduler-0 is cut off"),
         (
             {"flags": SAFE, "operators": {"billing": {"election": TIGHT}}},
