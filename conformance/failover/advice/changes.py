@@ -77,6 +77,12 @@ def list_changes(limit: str, faults: int) -> Iterator[Change]:
         yield from (_tolerate_less, _keep_evicting, _taint_faster, _notice_sooner, _fence, _relax_spread, _add_workers)
 
 
+def list_redirections(plane: Plane) -> Iterator[Change]:
+    """Yield a change of the address for each client that may have its own."""
+    for name in (*plane.clients, *plane.operators):
+        yield partial(_redirect_client, name)
+
+
 def list_longer_timeouts() -> Iterator[tuple[Change, ...]]:
     """Yield the sets of changes with which a cluster may bear slow disks or links, the mildest first."""
     others: list[tuple[Change, ...]] = [(_check_longer,), (_restore_leases,), (_check_longer, _restore_leases)]

@@ -7,7 +7,7 @@ from dataclasses import replace
 from fractions import Fraction
 from math import floor
 
-from kubeproof.conformance.failover.advice.changes import FENCING_S, Change, list_changes
+from kubeproof.conformance.failover.advice.changes import FENCING_S, Change, list_changes, list_redirections
 from kubeproof.conformance.failover.advice.locating import ELECTION_FLAGS
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.records import Process
@@ -36,7 +36,7 @@ def add_redundancy(cluster: ClusterFiles, faults: int, limits: Limits, *, loses_
             return False
         return not any(list_machine_losses(changed, faults, limits))
 
-    known = [*list_changes(API_WRITES, faults)]
+    known = [*list_redirections(plane), *list_changes(API_WRITES, faults)]
     needed = next((known[:count] for count in range(len(known) + 1) if survives(known[:count])), [])
     if not needed:
         return None
@@ -45,8 +45,15 @@ def add_redundancy(cluster: ClusterFiles, faults: int, limits: Limits, *, loses_
         if survives(fewer):
             needed = fewer
     sentences, changed = _apply_changes(spec, needed)
-    place = _locate(cluster, "endpoint" if changed.hosts == plane.hosts else "zones")
+    place = _locate(cluster, _choose_key(plane, changed))
     return Remedy(", and ".join(sentences), replace(cluster, plane=changed), place, unaffected=RESTORE)
+
+
+def _choose_key(plane: Plane, changed: Plane) -> str:
+    """Return the key of a description that has the largest of some changes."""
+    if changed.hosts != plane.hosts:
+        return "zones"
+    return "endpoint" if changed.endpoint != plane.endpoint else "clients"
 
 
 def _apply_changes(spec: ClusterSpec, changes: Sequence[Change]) -> tuple[list[str], Plane]:

@@ -170,3 +170,11 @@ def test_the_text_says_which_workload_a_fix_is_for():
     text = CliRunner().invoke(cli, arguments, catch_exceptions=False).stdout
     assert "Deployment prod/web: make it a StatefulSet (tested)" in text
     assert "DaemonSet prod/agent: none; " in text
+
+
+@pytest.mark.parametrize("operators", [{}, {"agent": {"replicas": 2}}])
+def test_a_pinned_client_is_moved_to_the_shared_address(operators):
+    pinned = THREE | {"clients": {"agent": "cp-2"}, "operators": operators}
+    _, violation = forbid("outage", [WEB], "fault=machine delays=0", cluster=pinned)
+    [fix] = violation["fixes"]
+    assert (fix["change"], fix["outcome"]) == ("point agent to the address that the kubelets use", "removed")
