@@ -18,6 +18,7 @@ from kubeproof.conformance.failover.inputs.records import ELECTED
 from kubeproof.conformance.failover.search.fixes import control_plane, workloads
 from kubeproof.conformance.failover.search.fixes.remedy import Remedy
 from kubeproof.conformance.failover.search.fixes.trials import Repetition, Trials, list_faults
+from kubeproof.conformance.failover.search.leases import allows_overlap
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.search.running import Searcher, SearchResult
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation, TriedFix
@@ -26,14 +27,7 @@ from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.recorded import read_header
 from kubeproof.conformance.scenarios.scenario import Scenario
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import (
-    API_SERVER,
-    CRASH,
-    ETCD_LEADER,
-    MACHINE,
-    NODE,
-    PARTITION,
-)
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import CRASH, MACHINE, NODE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.release import Behaviour
 
@@ -191,7 +185,7 @@ class _Adviser:
         if hazard in OF_OUTAGES and MACHINE in causes:
             faults = own[0].scenario.size["faults"]
             yield control_plane.add_redundancy(cluster, faults, self.trials.searcher.limits, loses_zones=NODE in kinds)
-        if hazard == "two_leaders" and causes & {PARTITION, API_SERVER, ETCD_LEADER, MACHINE}:
+        if hazard == "two_leaders" and any(allows_overlap(searched.scenario) for searched in own):
             is_operator = search.owner is None and search.activity
             yield control_plane.lengthen_leases(cluster, [search.workload] if is_operator else ELECTED)
         if hazard == "stranded_pod":

@@ -9,18 +9,24 @@ from math import floor
 
 from kubeproof.conformance.failover.advice.changes import FENCING_S, Change, list_changes, list_redirections
 from kubeproof.conformance.failover.advice.locating import ELECTION_FLAGS
+from kubeproof.conformance.failover.inputs.description import Description
+from kubeproof.conformance.failover.inputs.layout import build_plane
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.records import Process
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.failover.search.fixes.remedy import Remedy
 from kubeproof.conformance.failover.search.losses import find_zone_loss, list_machine_losses
 from kubeproof.conformance.failover.search.reading import ClusterFiles
+from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.election.takeover import find_overlap
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import PAUSE, RESTORE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.release import Behaviour
+
+ASSUMED_PLANE = {"zones": {"a": {"control-plane": 3}}}
+"""The description of the control plane that a search has if the files have none."""
 
 
 def add_redundancy(cluster: ClusterFiles, faults: int, limits: Limits, *, loses_zones: bool) -> Remedy | None:
@@ -67,9 +73,7 @@ def _apply_changes(spec: ClusterSpec, changes: Sequence[Change]) -> tuple[list[s
 
 def lengthen_leases(cluster: ClusterFiles, components: Sequence[str]) -> Remedy | None:
     """Let the Leases of some components outlast a leader that is cut off."""
-    plane = cluster.plane
-    if plane is None:
-        return None
+    plane = cluster.plane or build_plane(convert(ASSUMED_PLANE, Description), {})
     unsafe: dict[str, Process] = {}
     seconds = 0
     for process in plane.processes:

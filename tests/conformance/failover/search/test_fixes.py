@@ -178,3 +178,9 @@ def test_a_pinned_client_is_moved_to_the_shared_address(operators):
     _, violation = forbid("outage", [WEB], "fault=machine delays=0", cluster=pinned)
     [fix] = violation["fixes"]
     assert (fix["change"], fix["outcome"]) == ("point agent to the address that the kubelets use", "removed")
+
+
+@pytest.mark.parametrize(("fault", "outcomes"), [("partition", ["removed"]), ("pause,etcd-leader", [])])
+def test_the_assumed_control_plane_gets_a_longer_lease_if_that_helps(fault, outcomes):
+    _, violation = forbid("two_leaders", [WEB], f"fault={fault} delays=0", cluster=make_quota({"services": "1"}))
+    assert [fix["outcome"] for fix in violation["fixes"]] == outcomes
