@@ -19,6 +19,7 @@ from kubeproof.conformance.failover.search.fixes import control_plane, workloads
 from kubeproof.conformance.failover.search.fixes.remedy import Remedy
 from kubeproof.conformance.failover.search.fixes.trials import Repetition, Trials, list_faults
 from kubeproof.conformance.failover.search.leases import allows_overlap
+from kubeproof.conformance.failover.search.planning import Search
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.search.running import Searcher, SearchResult
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation, TriedFix
@@ -222,7 +223,19 @@ class _Adviser:
                 return Conclusion("unknown", "its search has reached a limit: apply it, and search again")
             if searched.result.verdict is Verdict.HOLDS:
                 added |= {other for other in trial.hazards if not any(_has_reached(first, other) for first in own)}
-        return Conclusion("removed", f"it adds {join_with_and(sorted(added))}" if added else "", sorted(added))
+        findings = [_state_size(searches), f"it adds {join_with_and(sorted(added))}" if added else ""]
+        return Conclusion("removed", "; ".join(filter(None, findings)), sorted(added))
+
+
+def _state_size(searches: Sequence[Search]) -> str:
+    """Return the replicas of the trials of a workload, unless each had all of them."""
+    owner = searches[0].owner
+    if owner is None:
+        return ""
+    sizes = sorted({search.scenarios[0].size["replicas"] for search in searches})
+    if sizes[0] >= owner.replicas:
+        return ""
+    return f"searched with {' or '.join(map(str, sizes))} of {owner.replicas} replicas"
 
 
 def _choose_repetitions(hazard: str, own: Sequence[SearchResult], remedy: Remedy) -> list[Repetition]:

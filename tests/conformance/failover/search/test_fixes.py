@@ -184,3 +184,8 @@ def test_a_pinned_client_is_moved_to_the_shared_address(operators):
 def test_the_assumed_control_plane_gets_a_longer_lease_if_that_helps(fault, outcomes):
     _, violation = forbid("two_leaders", [WEB], f"fault={fault} delays=0", cluster=make_quota({"services": "1"}))
     assert [fix["outcome"] for fix in violation["fixes"]] == outcomes
+
+
+def test_a_fix_names_a_smaller_size():
+    _, violation = forbid("two_leaders", [make_workload("Deployment", "web", 3)], "fault=partition delays=0")
+    assert "searched with 1 of 3 replicas" in violation["fixes"][0]["caveat"]
