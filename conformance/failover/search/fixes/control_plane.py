@@ -117,7 +117,7 @@ def fence_nodes(cluster: ClusterFiles) -> Remedy | None:
 def upgrade(cluster: ClusterFiles, behaviour: Behaviour) -> Remedy | None:
     """Take the first release that has a behaviour."""
     release = behaviour.value.since
-    if cluster.release.has(behaviour):
+    if release is None or cluster.release.has(behaviour):
         return None
     changed = replace(cluster, release=release)
     return Remedy(f"upgrade to Kubernetes {release}", changed, _locate(cluster, "release"), {"release": release.value})

@@ -99,8 +99,9 @@ class Trials:
         searcher = replace(self.searcher, forbidden=(), how=How(progress=self.searcher.how.progress, skips_covered=True))
         searched = searcher.run_size(search, search.scenarios[0], self.states_left)
         for run in filter(None, [searched.details.counterexample, *[hazard.run for hazard in searched.hazards]]):
-            Path(run).unlink()
-            Path(run).parent.rmdir()
+            path = Path(str(run))
+            path.unlink()
+            path.parent.rmdir()
         hazards = [hazard.id for hazard in searched.hazards]
         return Trial(searched.result.verdict, searched.details.distinct or 0, hazards, searched.result.property)
 
