@@ -21,6 +21,7 @@ from kubeproof.conformance.failover.inputs.records import (
 )
 from kubeproof.conformance.failover.inputs.versions import Version
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from kubeproof.impl.release import Release
@@ -192,6 +193,10 @@ class Plane:
     def list_running(self, component: str) -> list[Process]:
         """Return the processes of a component that are up before any failure."""
         return [process for process in self.list_processes(component) if process.health is Health.UP]
+
+    def list_timings(self, component: str) -> list[Timing]:
+        """Return the distinct timers with which the running replicas of a component are elected."""
+        return [*dict.fromkeys(process.timers.election for process in self.list_running(component))]
 
     def list_hosts(self, component: str) -> list[str]:
         """Return the names of the machines that have a component."""

@@ -54,7 +54,7 @@ def list_elections(plane: Plane | None, scenario: Scenario, stated: Collection[s
 def list_unsearched_timers(plane: Plane) -> Iterator[str]:
     """Yield the timers for which the search of an election has the defaults."""
     for component in plane.coordinated:
-        timings = [process.timers.election for process in plane.list_running(component)]
+        timings = plane.list_timings(component)
         if any(timing != Timing(release_on_cancel=timing.release_on_cancel) for timing in timings):
             yield f"your timers in the coordinated election of {component}"
 

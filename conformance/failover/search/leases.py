@@ -35,7 +35,7 @@ def list_leases(plane: Plane | None) -> Iterator[Lease]:
             continue
         candidates = plane.list_running(component)
         cuts = _list_cuts(plane, candidates) if len(candidates) > 1 else []
-        for timing in dict.fromkeys(candidate.timers.election for candidate in candidates):
+        for timing in plane.list_timings(component):
             yield _make_lease(process, timing, cuts)
 
 

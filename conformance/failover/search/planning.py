@@ -35,6 +35,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Ref, mak
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import UserWorkload, get_job_spec, omit_names
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 
 REPLICAS_MAX = 5
 """A search grows up to this size, unless the user sets one."""
@@ -200,7 +201,8 @@ class _Planner:
         self._wanted = str(base.options.get("workload", "")).lower().replace("/", " ").split() if "workload" in stated else []
         self._base = replace(base, options={key: value for key, value in base.options.items() if key != "workload"})
         self._loses_nodes = faults.NODE in faults.read_faults(str(base.options.get("fault", faults.CRASH)))
-        self._found = discover_owners(cluster.objects, Api(cluster.objects, limits, cluster.release).admit)
+        timings = cluster.plane.list_timings(CONTROLLER_MANAGER) if cluster.plane else []
+        self._found = discover_owners(cluster.objects, Api(cluster.objects, limits, cluster.release).admit, timings)
         self._owners = self._found.owners
         self._invariants = self._assess_invariants()
 

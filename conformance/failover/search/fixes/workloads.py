@@ -86,7 +86,7 @@ def retain_claims(cluster: ClusterFiles, owner: UserWorkload) -> Remedy | None:
 
 def add_deadline(cluster: ClusterFiles, owner: UserWorkload) -> Remedy | None:
     """End each Job of a CronJob well before the next is due."""
-    deadline = choose_deadline(owner.value)
+    deadline = choose_deadline(owner.value, owner.timings)
     if owner.slack_s or deadline is None:
         return None
     caveat = "a Job that needs longer then fails, and one that a long outage has delayed can still overlap the next"

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
+from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
@@ -27,7 +28,7 @@ class Discovery:
     unmodelled: dict[Ref, str] = field(default_factory=dict)
 
 
-def discover_owners(objects: Sequence[Json], admit: Admit) -> Discovery:
+def discover_owners(objects: Sequence[Json], admit: Admit, timings: Sequence[Timing] = ()) -> Discovery:
     """Sort the workloads among some objects, which include their nodes. What a workload has created belongs to that."""
     found = Discovery()
     cluster = Surroundings(objects)
@@ -51,6 +52,7 @@ def discover_owners(objects: Sequence[Json], admit: Admit) -> Discovery:
             else:
                 found.idle[ref] = "it runs on no node"
     for owner in found.owners:
+        owner.timings = timings
         if quotas := cluster.select("ResourceQuota", owner.ref.namespace):
             has_claims = bool(owner.value["spec"].get("volumeClaimTemplates"))
             owner.headroom = measure_headroom(owner.pod, quotas, _list_present(owner, found), has_claims=has_claims)

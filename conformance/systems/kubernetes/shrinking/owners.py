@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 
+from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.model.failover.given import (
     CREATION,
@@ -74,6 +75,8 @@ class UserWorkload:
     pod: Json
     """One of its pods after admission."""
     headroom: Headroom = field(default_factory=Headroom)
+    timings: Sequence[Timing] = ()
+    """The timers with which its controller managers are elected, if the files have them."""
 
     @property
     def ref(self) -> Ref:
@@ -131,7 +134,7 @@ class UserWorkload:
     @cached_property
     def slack_s(self) -> int | None:
         """For a CronJob whose deadline ends each Job well before the next is due, the time between the two."""
-        return measure_slack(self.value) if self.ref.kind == "CronJob" else None
+        return measure_slack(self.value, self.timings) if self.ref.kind == "CronJob" else None
 
     @property
     def _deletes_claims(self) -> bool:

@@ -156,11 +156,17 @@ def test_the_tightest_limit_that_counts_a_pod_is_its_headroom(quota, headroom):
 
 @pytest.mark.parametrize(
     ("schedule", "slack", "deadline"),
-    [("0 3 * * *", 85_770, 43_200), ("0 3,4 * * 1", 2970, 1800), ("*/15 * * * *", None, 270), ("*/5 * * * *", None, None)],
+    [
+        ("0 3 * * *", 85_770, 43_200),
+        ("0 3,4 * * 1", 2970, 1800),
+        ("*/15 * * * *", 270, 450),
+        ("*/12 * * * *", None, 360),
+        ("*/5 * * * *", None, None),
+    ],
 )
 def test_a_deadline_counts_only_if_it_leaves_time_in_the_shortest_interval(schedule, slack, deadline):
     cron = merge(CRON, {"spec": {"schedule": schedule, "jobTemplate": {"spec": {"activeDeadlineSeconds": 600}}}})
-    assert (measure_slack(cron), choose_deadline(cron)) == (slack, deadline)
+    assert (measure_slack(cron, ()), choose_deadline(cron, ())) == (slack, deadline)
 
 
 @pytest.mark.slow
@@ -189,3 +195,10 @@ def test_the_assumed_control_plane_gets_a_longer_lease_if_that_helps(fault, outc
 def test_a_fix_names_a_smaller_size():
     _, violation = forbid("two_leaders", [make_workload("Deployment", "web", 3)], "fault=partition delays=0")
     assert "searched with 1 of 3 replicas" in violation["fixes"][0]["caveat"]
+
+
+def test_no_deadline_helps_if_a_takeover_outlasts_the_interval():
+    cron = merge(CRON, {"spec": {"schedule": "*/30 * * * *", "jobTemplate": {"spec": {"activeDeadlineSeconds": 60}}}})
+    cluster = THREE | {"flags": {"kube-controller-manager": {"leader-elect-lease-duration": "1h"}}}
+    verdict, violation = forbid("concurrent_jobs", [cron], "fault=crash,pause delays=0", cluster=cluster)
+    assert (verdict, violation["fixes"]) == ("violated", [])
