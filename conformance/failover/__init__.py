@@ -6,6 +6,7 @@
     advice/          what to change, and what else can happen
     observing        what a simulation has to wait for, and the outages that follow from it
     skew  upgrades   the version skew policy, before and during an upgrade
+    leadership       two leaders at once, and rollouts that are stuck
     describing       `--describe`
     objections       why a limit may not hold
     result           the entry point

@@ -14,6 +14,7 @@ from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.faults import Schedule
 from kubeproof.conformance.failover.inputs.periods import find_longest, format_seconds
 from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.rollouts import is_blocked
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.failover.objections import Objection
 from kubeproof.conformance.failover.simulation.plane import Goal
@@ -97,10 +98,10 @@ def list_rollouts(failure: Failure) -> list[str]:
 def check_rollouts(spec: ClusterSpec, failure: Failure, outages: Mapping[str, OutageBound]) -> Iterator[Objection]:
     """Yield an objection to each rollout that is stuck. Another fault may free it, by ending the old leader."""
     for name in list_rollouts(failure):
-        if _is_blocked(spec.plane, name):
+        if is_blocked(spec.plane, name):
             gap = GapKind.UNSETTLED if outages[name].periods else None
             changed = make_standbys_ready(name, spec)
-            is_tested = changed is not None and not _is_blocked(changed[1].plane, name)
+            is_tested = changed is not None and not is_blocked(changed[1].plane, name)
             advice = advise(_propose_strategy(name), spec.lines.locate_key("operators", name, "ready"), is_tested=is_tested)
             effect = f"the rolling update of {name} {'can be' if gap else 'is'} stuck"
             yield Objection(ROLLOUT_COMPLETES, gap, [], effect, DEADLOCK, advice)
@@ -110,13 +111,9 @@ def list_blocked_rollouts(spec: ClusterSpec) -> Iterator[Concern]:
     """Yield a concern for each operator whose next rollout would be stuck, unless a story shows that."""
     shown = {name for story in spec.scripted for name in list_rollouts(story)}
     for name in spec.plane.operators:
-        if name not in shown and _is_blocked(spec.plane, name):
+        if name not in shown and is_blocked(spec.plane, name):
             place = spec.lines.locate_key("operators", name, "ready")
             yield Concern(f"a rolling update of {name} would be stuck", [DEADLOCK], [place], _propose_strategy(name))
-
-
-def _is_blocked(plane: Plane, operator: str) -> bool:
-    return plane.get_pod(operator).blocks_rollout(len(plane.list_hosts(operator)))
 
 
 def _propose_strategy(operator: str) -> str:

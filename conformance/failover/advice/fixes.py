@@ -185,8 +185,8 @@ def find_latency_fix(spec: ClusterSpec, failure: Failure, limit: str, limits: Li
     if not any(fault.manner.is_slow for fault in failure.schedule):
         return None
     if any(fault.statistic for fault in failure.schedule):
-        sentence = "write the longest latency, from the highest bucket of etcd's histogram that is not empty"
-        return advise(sentence, locate_failure(spec, failure), is_tested=False)
+        request = "write the longest latency, from the highest bucket of etcd's histogram that is not empty"
+        return advise(request, locate_failure(spec, failure), is_tested=False)
     for changes in list_longer_timeouts():
         changed = _apply_all(spec, changes)
         if changed and _keeps_limits(changed, failure, spec.limits) and not _breaks_limits(spec, changed, limits):

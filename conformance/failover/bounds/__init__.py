@@ -1,6 +1,8 @@
 """Computes the longest time of each outage, over all phases of timers and all placements of leaders and connections.
 
     servers  routing  bounds    etcd, API servers, their clients, and leaders
+    succession  overlap         the time until a takeover, and the time with two leaders
+    readiness                   the Service of an operator
     coordinated                 leaders under coordinated leader election
     slowness                    the timeouts that a slow disk or link may trip
     serving                     the share of requests that fail at a server that can be reached

@@ -33,6 +33,7 @@ from kubeproof.conformance.failover.bounds.servers import (
 )
 from kubeproof.conformance.failover.bounds.succession import Succession
 from kubeproof.conformance.failover.inputs.faults import PAST_S, Fault, Schedule
+from kubeproof.conformance.failover.inputs.lifecycle import bound_exit
 from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.periods import (
     Period,
@@ -133,7 +134,7 @@ class Bounds(ServerBounds):
         others = {other.host for other in self.plane.list_running(ENDPOINT)} - {holder.host}
         if not (holder.members and server and others):
             return
-        _, exit_s = server.timers.shutdown.bound_exit(server.timers.shutdown_delay)
+        _, exit_s = bound_exit(server.timers)
         for fault in self.list_faults(holder.host, API_SERVER):
             left = fault.start + exit_s + LATENCY_S
             rivals = [other for other in self.schedule if others.intersection(other.hosts) and other.end >= fault.start]

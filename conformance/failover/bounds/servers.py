@@ -19,6 +19,7 @@ from kubeproof.conformance.failover.bounds.serving import (
 from kubeproof.conformance.failover.bounds.slowness import translate_slowness
 from kubeproof.conformance.failover.inputs.faults import PAST_S, Fault, Schedule, list_steps
 from kubeproof.conformance.failover.inputs.growth import add_machines
+from kubeproof.conformance.failover.inputs.lifecycle import bound_exit
 from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.membership import Members, Membership
 from kubeproof.conformance.failover.inputs.periods import (
@@ -80,7 +81,7 @@ class ServerBounds:
         if key not in self._faults:
             faults = self.find_given_faults(host, component)
             if component == API_SERVER and (server := self.plane.get(host, component)):
-                least_s, _ = server.timers.shutdown.bound_exit(server.timers.shutdown_delay)
+                least_s, _ = bound_exit(server.timers)
                 faults = [fault._replace(end=max(fault.end, _find_exit(fault, least_s, faults))) for fault in faults]
             self._faults[key] = faults
         return self._faults[key]
@@ -255,7 +256,7 @@ class ServerBounds:
         faults = self.list_faults(server, API_SERVER)
         yield from self.without_etcd_leader  # It comes first, as the deepest of equally long causes.
         yield from (impairment.period for impairment in self.list_impairments(process))
-        _, most_s = process.timers.shutdown.bound_exit(process.timers.shutdown_delay)
+        _, most_s = bound_exit(process.timers)
         starting = Work(durations.apiserver_start, storage)
         for fault in faults:
             end = fault.end + bound_retransmission(fault)

@@ -8,6 +8,7 @@
     workloads  spare_nodes                      the pods, and whether their replacements find a node at all
     failures  faults  manners  periods          what is tried: each failure is a schedule of faults
     serving                                     the servers that a fault leaves reachable
+    lifecycle  rollouts                         the exit of an API server, and the update of an operator
     steps  procedures  revisions                maintenance: its steps, their reader, and other orders of them
     growth  membership                          the machines that steps create, and who votes when
 

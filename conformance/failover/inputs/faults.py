@@ -12,12 +12,10 @@ from kubeproof.conformance.failover.inputs.description import Duration, GivenSte
 from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD
-from kubeproof.conformance.failover.inputs.serving import list_impaired, read_share
 from kubeproof.conformance.failover.inputs.steps import Action, Step
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.outages import has_majority
-from kubeproof.impl.control_plane.cluster import API_SERVER
 
 VARIANTS_MAX = 1000
 PAST_S = -1e8
@@ -128,7 +126,7 @@ def _list_choices(plane: Plane, fault: Fault) -> list[Fault]:
 
 
 def read_faults(plane: Plane, step: GivenStep, verb: str, voters: Collection[str], keys: Keys) -> Iterator[Fault]:
-    """Yield the faults of a step with one of VERBS, as if it were at the time 0. Raises InvalidKey."""
+    """Yield the faults of a step with one of VERBS that fails no requests, as if it were at the time 0. Raises InvalidKey."""
     length = plane.durations.restart if verb in RESTARTING else inf
     if step.length is not None:
         length = read_seconds(step.length, (*keys, "for"))
@@ -145,29 +143,12 @@ def read_faults(plane: Plane, step: GivenStep, verb: str, voters: Collection[str
         yield Fault(VERBS[verb], unreachable, None, end=length)
         return
     for target in getattr(step, verb.replace("-", "_")):
-        if VERBS[verb].fails_requests:
-            yield from (fault._replace(end=length) for fault in _read_impairment(plane, step, verb, target, keys))
-            continue
         hosts, component = read_target(plane, target, (*keys, verb))
         if VERBS[verb].targets_etcd:
             if component not in (None, ETCD) or (hosts and set(hosts).isdisjoint(plane.list_hosts(ETCD))):
                 raise reject_key((*keys, verb), f"expected a member of etcd, got {target!r}")
             component = ETCD
         yield Fault(VERBS[verb], hosts, component, end=length, latency=latency, statistic=statistic)
-
-
-def _read_impairment(plane: Plane, step: GivenStep, verb: str, target: str, keys: Keys) -> list[Fault]:
-    manner = VERBS[verb]
-    hosts, component = read_target(plane, target, (*keys, verb))
-    servers = [*list_impaired(plane, manner, hosts, component)]
-    if not servers:
-        peers = " with peers" if manner.cuts_peers else ""
-        raise reject_key((*keys, verb), f"expected an API server or a member of etcd{peers}, got {target!r}")
-    share = read_share(step.share, (*keys, "share"))
-    passes_checks = step.checks == "pass"
-    if step.checks is None:  # The checks read from etcd, but bypass most of the API server.
-        passes_checks = component == API_SERVER and not manner.cuts_peers
-    return [Fault(*server, share=share, passes_checks=passes_checks) for server in servers]
 
 
 def repeat_faults(faults: Sequence[Fault], step: GivenStep, keys: Keys) -> list[Fault]:

@@ -12,8 +12,8 @@ from fractions import Fraction
 from functools import cache
 from math import isfinite
 
-from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, RETRY_AFTER, WATCH_GRACE, Shutdown
-from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, KUBELET, SERVING, Setting, Source, Timers
+from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, RETRY_AFTER, WATCH_GRACE
+from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, KUBELET, SERVING, Setting, Shutdown, Source, Timers
 from kubeproof.conformance.failover.inputs.versions import Version
 from kubeproof.conformance.run.durations import parse_duration
 from kubeproof.conformance.run.verdict import InvalidInput

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.inputs.lifecycle import Pod
 from kubeproof.conformance.failover.inputs.records import (
     COMPONENTS,
     ELECTED,
@@ -16,6 +15,7 @@ from kubeproof.conformance.failover.inputs.records import (
     Endpoint,
     Health,
     Host,
+    Pod,
     Process,
     Timers,
 )

@@ -25,11 +25,13 @@ from kubeproof.conformance.failover.inputs.faults import (
     require_few_variants,
 )
 from kubeproof.conformance.failover.inputs.growth import add_machines, list_free_names
+from kubeproof.conformance.failover.inputs.lifecycle import bound_exit
 from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.membership import Membership
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import DATASTORE, ETCD, SERVING, Health
 from kubeproof.conformance.failover.inputs.rollouts import ROLL_OUT, roll_out
+from kubeproof.conformance.failover.inputs.serving import read_impairment
 from kubeproof.conformance.failover.inputs.steps import Action, Step
 from kubeproof.conformance.failover.inputs.versions import VERSIONED, parse_minor
 from kubeproof.conformance.run.configuration import Keys, convert, reject_key
@@ -199,8 +201,11 @@ class _Reader:
             self._add_steps(Action(verb), targets, given, (*keys, verb), is_ordered=is_ordered)
         else:
             time = self._advance(PAUSE_S)
-            voters = Membership(self.plane, tuple(self.entries)).find_members(time).voters if given.partition else ()
-            faults = read_faults(self.plane, given, verb, voters, keys)
+            if VERBS[verb].fails_requests:
+                faults = [fault for target in targets for fault in read_impairment(self.plane, given, verb, target, keys)]
+            else:
+                voters = Membership(self.plane, tuple(self.entries)).find_members(time).voters if given.partition else ()
+                faults = [*read_faults(self.plane, given, verb, voters, keys)]
             self.entries += [fault.delay(time)._replace(is_ordered=is_ordered) for fault in faults]
 
     def _advance(self, usual_s: float) -> float:
@@ -248,7 +253,7 @@ class _Reader:
         for entry in self.entries:
             step = entry.step
             if server and step and step.action is Action.STOP and step.host == host and step.component in (None, API_SERVER):
-                _, most_s = server.timers.shutdown.bound_exit(server.timers.shutdown_delay)
+                _, most_s = bound_exit(server.timers)
                 self._exited = max(self._exited, entry.start + most_s)
 
     def _has_stopped_component(self, start: Step) -> bool:

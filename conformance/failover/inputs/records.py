@@ -12,7 +12,6 @@ from enum import StrEnum
 from math import inf
 from typing import Literal, NamedTuple
 
-from kubeproof.conformance.failover.inputs.lifecycle import Pod, Shutdown
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
@@ -75,6 +74,27 @@ class Host(NamedTuple):
     zone: str
     is_reliable: bool = False
     """Whether it stands for a redundant service, which fails only if the user's own steps name it."""
+
+
+class Shutdown(NamedTuple):
+    """What decides when an API server exits after SIGTERM (apiserver, pkg/server/genericapiserver.go)."""
+
+    kill_s: float = 30.0
+    """The time from SIGTERM to SIGKILL."""
+    watch_grace_s: float = 0.0
+    """It ends its watches within this time. With 0 it waits for them."""
+    sends_retry_after: bool = False
+
+
+class Pod(NamedTuple):
+    """How the replicas of an operator become ready, and how its Deployment replaces them."""
+
+    ready: Literal["always", "leader"] | None = None
+    """Which replicas pass their readiness probes. Without that, they all do, and their Service has no column."""
+    probe_period_s: float = 10.0
+    max_surge: int = 1
+    max_unavailable: int = 0
+    """With the strategy Recreate, all replicas."""
 
 
 class Timers(NamedTuple):

@@ -8,9 +8,9 @@ from math import ceil, floor
 
 from kubeproof.conformance.failover.inputs.description import GivenOperator, GivenRollingUpdate, read_seconds
 from kubeproof.conformance.failover.inputs.faults import Fault
-from kubeproof.conformance.failover.inputs.lifecycle import Pod
 from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.records import Pod
 from kubeproof.conformance.run.configuration import Keys, reject_key
 
 ROLL_OUT = "roll-out"
@@ -42,13 +42,19 @@ def _count_pods(given: int | str, replicas: int, keys: Keys) -> float:
     return int(given[:-1]) * replicas / 100
 
 
+def is_blocked(plane: Plane, operator: str) -> bool:
+    """Whether a Deployment has to keep the old leader, as its only ready pod, so that no new one gets ready."""
+    pod = plane.get_pod(operator)
+    return pod.ready == "leader" and pod.max_unavailable < len(plane.list_hosts(operator))
+
+
 def roll_out(plane: Plane, operator: str, keys: Keys) -> Iterator[Fault]:
     """Yield the faults of a rollout whose first old pod stops at the time 0. Each new one is on the node of an old one."""
     if operator not in plane.operators:
         raise reject_key(keys, f"expected a name from `operators`, got {operator!r}")
     hosts = plane.list_hosts(operator)
     pod = plane.get_pod(operator)
-    if pod.blocks_rollout(len(hosts)):
+    if is_blocked(plane, operator):
         yield Fault(Manner.PLANNED, (), end=0.0)  # The old leader works on.
         return
     start_s = plane.durations.pod_start

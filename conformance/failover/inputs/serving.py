@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from math import inf
 
+from kubeproof.conformance.failover.inputs.description import GivenStep, read_seconds
+from kubeproof.conformance.failover.inputs.faults import VERBS, Fault, read_target
 from kubeproof.conformance.failover.inputs.manners import Manner
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ETCD
@@ -12,7 +15,23 @@ from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 
-def read_share(given: str | float | None, keys: Keys) -> float:
+def read_impairment(plane: Plane, step: GivenStep, verb: str, target: str, keys: Keys) -> list[Fault]:
+    """Return the faults of one target of a step, as if that were at the time 0. Raises InvalidKey."""
+    manner = VERBS[verb]
+    hosts, component = read_target(plane, target, (*keys, verb))
+    servers = [*_list_impaired(plane, manner, hosts, component)]
+    if not servers:
+        peers = " with peers" if manner.cuts_peers else ""
+        raise reject_key((*keys, verb), f"expected an API server or a member of etcd{peers}, got {target!r}")
+    share = _read_share(step.share, (*keys, "share"))
+    passes_checks = step.checks == "pass"
+    if step.checks is None:  # The checks read from etcd, but bypass most of the API server.
+        passes_checks = component == API_SERVER and not manner.cuts_peers
+    end = inf if step.length is None else read_seconds(step.length, (*keys, "for"))
+    return [Fault(*server, end=end, share=share, passes_checks=passes_checks) for server in servers]
+
+
+def _read_share(given: str | float | None, keys: Keys) -> float:
     """Return the share of requests that fail, which is all of them by default. Raises InvalidKey."""
     if given is None:
         return 1.0
@@ -22,7 +41,7 @@ def read_share(given: str | float | None, keys: Keys) -> float:
     return float(found[1]) / 100
 
 
-def list_impaired(
+def _list_impaired(
     plane: Plane, manner: Manner, hosts: tuple[str, ...], component: str | None
 ) -> Iterator[tuple[Manner, tuple[str, ...], str]]:
     """Yield the servers of a target, each with the manner in which it fails. A leader has no machines."""

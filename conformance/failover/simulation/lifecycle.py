@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from math import inf
 
-from kubeproof.conformance.failover.inputs.lifecycle import Pod
 from kubeproof.conformance.failover.inputs.periods import Period
-from kubeproof.conformance.failover.inputs.records import Timers
+from kubeproof.conformance.failover.inputs.records import Pod, Timers
 from kubeproof.impl.control_plane.api_server import REQUEST_TIMEOUT_S
 from kubeproof.impl.control_plane.program import Elected
 

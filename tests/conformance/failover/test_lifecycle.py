@@ -14,7 +14,7 @@ from kubeproof.conformance.failover.bounds.bounds import Bounds
 from kubeproof.conformance.failover.bounds.outages import bound_failure
 from kubeproof.conformance.failover.bounds.overlap import compute_overlaps
 from kubeproof.conformance.failover.inputs import lifecycle
-from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, RETRY_AFTER, WATCH_GRACE
+from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, RETRY_AFTER, WATCH_GRACE, bound_exit
 from kubeproof.conformance.failover.inputs.periods import Period, Work, find_overlaps, finish_work
 from kubeproof.conformance.failover.leadership import simulate_overlaps
 from kubeproof.conformance.failover.result import check_failover
@@ -52,7 +52,7 @@ def list_wrong_bounds(spec, seed=1):
 def test_a_real_server_exits_within_its_bounds_and_near_the_simulated_time(tmp_path, run):
     spec = read(tmp_path, flags={API_SERVER: run["flags"] | {GRACE_PERIOD: 300}})
     timers = spec.plane.get("cp-1", API_SERVER).timers
-    least, most = timers.shutdown.bound_exit(timers.shutdown_delay)
+    least, most = bound_exit(timers)
     assert not spec.unmodelled
     assert least <= run["exit"] - timers.shutdown_delay <= most
     assert timers.shutdown_delay + time_shutdown(timers) == pytest.approx(run["exit"], rel=0.2, abs=2.5)

@@ -103,7 +103,7 @@ class _Merger:
         if name in self._tree.get("require", ()):
             return True
         if name in (KUBELET, KUBE_PROXY) and target == ENDPOINT:
-            return self._of_nodes != strip_sources(self._tree[ENDPOINT])
+            return bool(self._of_nodes != strip_sources(self._tree[ENDPOINT]))
         is_shared = self._of_nodes.get("kind") == "single" and target == self._of_nodes.get("backends", self._servers)[0]
         return target in self._servers and not is_shared
 

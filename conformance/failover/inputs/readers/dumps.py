@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 
 from kubeproof.conformance.failover.inputs.flags import LIVENESS
-from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, Shutdown
+from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD
 from kubeproof.conformance.failover.inputs.readers import k3s, kube_vip
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, parse_host, parse_hosts
 from kubeproof.conformance.failover.inputs.readers.facts import (
@@ -19,7 +19,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     read_command,
 )
 from kubeproof.conformance.failover.inputs.readers.texts import Field
-from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, KUBELET, SERVING, Setting
+from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, KUBELET, SERVING, Setting, Shutdown
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import OLD_ZONE
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.outages import ETCD_PODS, find_control_plane
