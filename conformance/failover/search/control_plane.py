@@ -92,7 +92,8 @@ def reduce_plane(cluster: ClusterFiles, scenario: Scenario, limits: Limits) -> G
     if cluster.objects:
         lost_nodes = "are fenced" if cluster.fences_nodes else "stay"
     losses: list[Loss] = []
-    if plane and _size_plane(plane).settings.items() <= {**scenario.size, **scenario.options}.items():
+    size = {"masters": scenario.size["masters"], "etcd": scenario.options.get("etcd", STACKED)}
+    if plane and _size_plane(plane).settings.items() <= size.items():
         losses = [*_list_losses(plane, scenario, limits)]
     given = GivenPlane([*list_leases(plane)], losses, lost_nodes)
     return _add_node_timers(given, plane) if plane else given
