@@ -34,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import 
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import UserWorkload, get_job_spec, omit_names
+from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, UserWorkload, get_job_spec, omit_names
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 
 REPLICAS_MAX = 5
@@ -285,6 +285,9 @@ class _Planner:
         if (given.kind, activity) == ("Deployment", EVICTION) and not size["scalings"] and not invariants:
             # The Deployment then never changes its ReplicaSet, and nothing else reads the status of that.
             given = replace(given, kind="ReplicaSet")
+        if owner.ref.kind not in JOBS and owner.placement.needs_certain_node(owner.replicas):
+            # Fencing is then of no use, which the model cannot tell from its one node for each zone.
+            scenario = replace(scenario, plane=scenario.plane | {"lost_nodes": "stay"})
         toleration = find_toleration(get_job_spec(owner.value)["template"])
         if toleration is not None and isfinite(toleration):
             scenario = replace(scenario, plane=scenario.plane | {"toleration": toleration})

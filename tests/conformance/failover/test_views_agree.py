@@ -26,6 +26,7 @@ from kubeproof.conformance.systems.election.failover_time import analyze_compone
 from kubeproof.conformance.systems.kubernetes.model.failover import properties
 from tests.conformance.failover.clusters import make_workload, make_zones, read
 from tests.conformance.failover.descriptions import draw_description, draw_story, draw_workload
+from tests.conformance.failover.search.files import ZONE, keep_apart
 from tests.sampling import sample
 
 NEVER_S = 200
@@ -161,6 +162,12 @@ def test_no_view_excludes_a_simulation(tmp_path, seed):
 @pytest.mark.parametrize("seed", sample(range(24), range(1, 2)))
 def test_the_views_agree_on_a_node_that_never_returns(tmp_path, seed):
     assert [*compare_workloads(tmp_path, *draw_workload(seed))] == []
+
+
+@pytest.mark.parametrize("workers", sample(range(1, 3), range(1, 2)))
+def test_the_views_agree_on_fencing_in_a_zone_that_a_pod_needs(tmp_path, workers):
+    workload = make_workload("web", "StatefulSet", 2, **keep_apart("web", ZONE))
+    assert [*compare_workloads(tmp_path, workload, {"zones": make_zones(2, 1, workers=workers), "fencing": 60})] == []
 
 
 SINGLE = {"endpoint": {"kind": "balancer", "zone": "a"}}

@@ -73,6 +73,14 @@ class Placement(NamedTuple):
         """The most pods of one version that can run, if a node or a rule limits that."""
         return min([len(self.nodes) * self.pods_per_node, *map(self.count_domains, self.apart)])
 
+    def needs_certain_node(self, replicas: int) -> bool:
+        """Whether an anti-affinity needs all its domains for so many pods, and one of these has a single node."""
+        for term in self.apart:
+            sizes = Counter(fields.labels(node).get(term["topologyKey"]) for node in self.nodes)
+            if self.count_domains(term) <= replicas and 1 in sizes.values():
+                return True
+        return False
+
 
 def find_placement(pod: Json, template: Json, cluster: Surroundings, *, is_daemon: bool) -> Placement:
     """Return the placement of a pod as it is admitted. Its rules are read from the `template`, before admission extends them."""
