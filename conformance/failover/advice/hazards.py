@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.properties import H
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
 from kubeproof.conformance.systems.kubernetes.shrinking.survey import Survey, survey_hazards
 from kubeproof.impl.control_plane.cluster import API_SERVER
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 
 FAULTS = (faults.CRASH, faults.PARTITION, faults.API_SERVER, faults.ETCD_LEADER, faults.NODE)
 """The faults of the search that failures can include."""
@@ -28,7 +29,7 @@ def survey_workloads(spec: ClusterSpec, failures: Sequence[Failure], limits: Lim
     release = spec.plane.release
     objects = spec.workloads.problem.objects
     try:
-        owners = discover_owners(objects, Api(objects, limits, release).admit).owners
+        owners = discover_owners(objects, Api(objects, limits, release).admit, spec.plane.list_timings(CONTROLLER_MANAGER)).owners
     except LimitReached as limit:
         return Survey(stop=str(limit))
     owners = [owner for owner in owners if owner.ref not in spec.stand_ins]
