@@ -82,7 +82,7 @@ def describe_cause(group: Sequence[Reached], heading: Heading) -> Problem:
     key_steps = hazard.summary.key_steps if hazard.summary and main.has_words else ()
     sentence = hazard.sentence.removesuffix(".")
     why = []
-    fix = state_prevention(hazard.prevention)
+    fix = hazard.remains or state_prevention(hazard.prevention)
     if main.has_words:
         sentence, fix = _word_harms(group)
     tested = _list_tested_fixes(hazard)
