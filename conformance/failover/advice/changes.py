@@ -59,7 +59,7 @@ TOLERATION_S = 30.0
 def list_changes(limit: str, faults: int) -> Iterator[Change]:
     """Yield the changes that may help a limit to hold under so many faults at once, the mildest first."""
     yield from (_repair, _add_candidates, _connect_members, _add_backends, _track_balancer, _enable_pre_vote)
-    yield from (_add_fallback, partial(_redirect_client, limit), partial(_redirect_client, KUBE_PROXY))
+    yield from (_add_fallback, partial(_redirect_client, limit), partial(_redirect_client, KUBE_PROXY), _bypass_service)
     yield from (_coordinate_servers, _stop_coordinating, _end_watches)
     yield from (_add_balancer, _close_connections, _check_readiness, _delay_shutdown, _check_sooner, _use_local_server)
     yield from (_elect_sooner, partial(_add_members, 2 * faults + 1), _add_tiebreaker, _spread_members)
@@ -79,6 +79,7 @@ def list_changes(limit: str, faults: int) -> Iterator[Change]:
 
 def list_redirections(plane: Plane) -> Iterator[Change]:
     """Yield a change of the address for each client that may have its own."""
+    yield _redirect_kubelets
     for name in (*plane.clients, *plane.operators):
         yield partial(_redirect_client, name)
 
@@ -205,6 +206,16 @@ def _add_fallback(spec: ClusterSpec) -> Changed:
     return _swap_endpoint(spec, sentence, replace(endpoint, fallback=endpoint.backends))
 
 
+def _redirect_kubelets(spec: ClusterSpec) -> Changed:
+    plane = spec.plane
+    if plane.node_endpoint == plane.endpoint:
+        return None
+    clients = {name: plane.endpoint if name == KUBELET else own for name, own in plane.clients.items()}
+    spec = replace(spec, plane=replace(plane, clients=clients))
+    sentence = "point the kubelets to the address of users"
+    return _change_processes(spec, sentence, (KUBELET,), lambda kubelet: replace(kubelet, endpoint=plane.endpoint))
+
+
 def _redirect_client(name: str, spec: ClusterSpec) -> Changed:
     """Move an operator or another client from an address of its own to that of the nodes."""
     plane = spec.plane
@@ -217,6 +228,19 @@ def _redirect_client(name: str, spec: ClusterSpec) -> Changed:
     if replicas:
         return _change_processes(spec, sentence, (name,), lambda replica: replace(replica, endpoint=shared))
     return _change_plane(spec, sentence, clients={**plane.clients, name: shared})
+
+
+def redirect_kubelets(endpoint: Endpoint, spec: ClusterSpec) -> Changed:
+    """Give the kubelets the endpoint of users, in a cluster whose `endpoint` stands for theirs."""
+    return _swap_endpoint(spec, "point the kubelets to the `endpoint` of your users", endpoint)
+
+
+def _bypass_service(spec: ClusterSpec) -> Changed:
+    def localize(holder: Process) -> Process:
+        return replace(holder, endpoint=point_to(holder.host)) if holder.endpoint else holder
+
+    sentence = "point kube-vip to the API server of the same node (KUBERNETES_SERVICE_HOST, or `through: local`)"
+    return _change_processes(spec, sentence, (ENDPOINT,), localize) if spec.plane.endpoint.kind == "lease" else None
 
 
 def _track_balancer(spec: ClusterSpec) -> Changed:

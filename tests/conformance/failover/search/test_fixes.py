@@ -202,3 +202,9 @@ def test_no_deadline_helps_if_a_takeover_outlasts_the_interval():
     cluster = THREE | {"flags": {"kube-controller-manager": {"leader-elect-lease-duration": "1h"}}}
     verdict, violation = forbid("concurrent_jobs", [cron], "fault=crash,pause delays=0", cluster=cluster)
     assert (verdict, violation["fixes"]) == ("violated", [])
+
+
+def test_pinned_kubelets_are_moved_to_the_address_of_users():
+    _, violation = forbid("outage", [WEB], "fault=machine delays=0", cluster=THREE | {"clients": {"kubelet": "cp-2"}})
+    [fix] = violation["fixes"]
+    assert (fix["change"], fix["outcome"]) == ("point the kubelets to the address of users", "removed")
