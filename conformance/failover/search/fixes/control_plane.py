@@ -12,7 +12,7 @@ from kubeproof.conformance.failover.advice.locating import ELECTION_FLAGS
 from kubeproof.conformance.failover.inputs.description import Description
 from kubeproof.conformance.failover.inputs.layout import build_plane
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
-from kubeproof.conformance.failover.inputs.records import Process
+from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, Process
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.failover.search.fixes.remedy import Remedy
 from kubeproof.conformance.failover.search.losses import find_zone_loss, list_machine_losses
@@ -23,9 +23,10 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.election.takeover import find_overlap
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import PAUSE, RESTORE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.release import Behaviour
 
-ASSUMED_PLANE = {"zones": {"a": {"control-plane": 3}}}
+ASSUMED_PLANE = {"machines": {f"cp-{number}": {"runs": [ETCD, API_SERVER, *ELECTED]} for number in (1, 2, 3)}}
 """The description of the control plane that a search has if the files have none."""
 
 
