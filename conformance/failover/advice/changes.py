@@ -79,7 +79,7 @@ def list_changes(limit: str, faults: int) -> Iterator[Change]:
 
 def list_redirections(plane: Plane) -> Iterator[Change]:
     """Yield a change of the address for each client that may have its own."""
-    yield _redirect_kubelets
+    yield _share_endpoint
     for name in (*plane.clients, *plane.operators):
         yield partial(_redirect_client, name)
 
@@ -206,13 +206,13 @@ def _add_fallback(spec: ClusterSpec) -> Changed:
     return _swap_endpoint(spec, sentence, replace(endpoint, fallback=endpoint.backends))
 
 
-def _redirect_kubelets(spec: ClusterSpec) -> Changed:
+def _share_endpoint(spec: ClusterSpec) -> Changed:
     plane = spec.plane
     if plane.node_endpoint == plane.endpoint:
         return None
     clients = {name: plane.endpoint if name == KUBELET else own for name, own in plane.clients.items()}
     spec = replace(spec, plane=replace(plane, clients=clients))
-    sentence = "point the kubelets to the address of users"
+    sentence = "point the kubelets to the `endpoint` of your users"
     return _change_processes(spec, sentence, (KUBELET,), lambda kubelet: replace(kubelet, endpoint=plane.endpoint))
 
 

@@ -207,4 +207,4 @@ def test_no_deadline_helps_if_a_takeover_outlasts_the_interval():
 def test_pinned_kubelets_are_moved_to_the_address_of_users():
     _, violation = forbid("outage", [WEB], "fault=machine delays=0", cluster=THREE | {"clients": {"kubelet": "cp-2"}})
     [fix] = violation["fixes"]
-    assert (fix["change"], fix["outcome"]) == ("point the kubelets to the address of users", "removed")
+    assert (fix["change"], fix["outcome"]) == ("point the kubelets to the `endpoint` of your users", "removed")
