@@ -12,8 +12,8 @@ from kubeproof.conformance.failover.advice.locating import ELECTION_FLAGS
 from kubeproof.conformance.failover.inputs.description import Description
 from kubeproof.conformance.failover.inputs.layout import build_plane
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
-from kubeproof.conformance.failover.inputs.readers.facts import Tree
-from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, Process
+from kubeproof.conformance.failover.inputs.readers.facts import add_source
+from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, Process, Source
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.failover.search.fixes.remedy import Remedy
 from kubeproof.conformance.failover.search.losses import find_zone_loss, list_machine_losses
@@ -27,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.release import Behaviour
 
-ASSUMED_PLANE: Tree = {"machines": {f"cp-{number}": {"runs": [ETCD, API_SERVER, *ELECTED]} for number in (1, 2, 3)}}
+ASSUMED_PLANE = {"machines": {f"cp-{number}": {"runs": [ETCD, API_SERVER, *ELECTED]} for number in (1, 2, 3)}}
 """The description of the control plane that a search has if the files have none."""
 
 
@@ -75,7 +75,7 @@ def _apply_changes(spec: ClusterSpec, changes: Sequence[Change]) -> tuple[list[s
 
 def lengthen_leases(cluster: ClusterFiles, components: Sequence[str]) -> Remedy | None:
     """Let the Leases of some components outlast a leader that is cut off."""
-    plane = cluster.plane or build_plane(convert(ASSUMED_PLANE, Description), ASSUMED_PLANE)
+    plane = cluster.plane or build_plane(convert(ASSUMED_PLANE, Description), add_source(ASSUMED_PLANE, Source("", 0)))
     unsafe: dict[str, Process] = {}
     seconds = 0
     for process in plane.processes:
