@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 
 from msgspec import structs
 
+from kubeproof.conformance.failover.advice.caveats import name_some
 from kubeproof.conformance.failover.inputs.flags import GATES_FLAG, is_decisive
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT
@@ -97,6 +98,14 @@ def reduce_plane(cluster: ClusterFiles, scenario: Scenario, limits: Limits) -> G
         losses = [*_list_losses(plane, scenario, limits)]
     given = GivenPlane([*list_leases(plane)], losses, lost_nodes)
     return _add_node_timers(given, plane) if plane else given
+
+
+def list_unsearched_addresses(plane: Plane) -> Iterator[str]:
+    """Yield the workers whose kubelets use another address than most. To lose these is no outage of the cluster."""
+    shared = (plane.endpoint, plane.node_endpoint)
+    nodes = [node for endpoint, own in plane.node_endpoints.items() if endpoint not in shared for node in own]
+    if workers := [node for node in nodes if node in plane.workers]:
+        yield f"the separate address of the API on {name_some(workers)}, which the table checks"
 
 
 def _add_node_timers(given: GivenPlane, plane: Plane) -> GivenPlane:

@@ -15,7 +15,12 @@ from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.workloads import find_toleration
 from kubeproof.conformance.failover.search import elections, leases
 from kubeproof.conformance.failover.search import invariants as of_invariants
-from kubeproof.conformance.failover.search.control_plane import PlaneModel, reduce_plane, translate_plane
+from kubeproof.conformance.failover.search.control_plane import (
+    PlaneModel,
+    list_unsearched_addresses,
+    reduce_plane,
+    translate_plane,
+)
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.skew import account_for_skew
 from kubeproof.conformance.manifests.cluster.api import Api
@@ -107,6 +112,7 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
     if cluster.plane:
         plan.account.extend(account_for_skew(cluster.plane))
         plan.not_modelled += elections.list_unsearched_timers(cluster.plane)
+        plan.not_modelled += list_unsearched_addresses(cluster.plane)
     if cluster.left_out:
         plan.account.gaps.append(report_left_out(cluster.left_out))
     coordinated = [

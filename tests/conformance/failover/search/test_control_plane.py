@@ -98,3 +98,10 @@ def test_the_model_with_informers_takes_a_control_plane_but_not_its_timers(flags
     _, plan = read_plan("failover", scenario, list_stated("failover", settings), Expectations(), Limits())
     assert not plan.searches[0].scenarios[0].model().is_whole
     assert ("two_leaders" in plan.hiding) == is_hidden
+
+
+def test_a_worker_with_an_address_of_its_own_is_named():
+    machines = {f"cp-{number}": {"runs": ["etcd", "kube-apiserver", MANAGER, SCHEDULER]} for number in (1, 2, 3)}
+    machines |= {f"w-{number}": {"runs": ["kubelet"]} for number in (1, 2, 3)}
+    machines["w-3"]["uses"] = {"kubelet": ["cp-2"]}
+    assert "the separate address of the API on w-3" in explore({"zones": {}, "machines": machines}, fault="machine").text
