@@ -55,7 +55,7 @@ def check_overlaps(
 
 
 def _is_usual(plane: Plane, schedule: Schedule, outage: OutageBound) -> bool:
-    if any(fault.manner.pauses_processes for fault in schedule):
+    if any(fault.manner.pauses_processes and fault.component in (None, outage.name) for fault in schedule):
         return False
     for timing in {process.timers.election for process in plane.list_running(outage.name)}:
         own = compute_overlaps(timing)

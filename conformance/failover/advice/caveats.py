@@ -72,10 +72,6 @@ def doubt_times(spec: ClusterSpec, outage: OutageBound) -> str | None:
     """Return why a recovery may take longer than its bound, if so."""
     if outage.delay and outage.worst.end < inf:
         return outage.delay
-    if any(fault.manner.pauses_processes and fault.component == API_SERVER for fault in outage.schedule):
-        endpoints = [*spec.plane.writers.values(), spec.plane.node_endpoint]
-        if any(own.is_balancing and not own.balancing.checks_readiness for own in endpoints):
-            return "the port of a paused API server stays open, so an endpoint that checks no path may keep using it"
     version = spec.plane.version
     if version.has(Older.NO_PINGS):
         hosts = {host for fault in outage.schedule if fault.manner.drops_packets for host in fault.hosts}

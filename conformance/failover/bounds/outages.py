@@ -11,7 +11,7 @@ from kubeproof.conformance.failover.bounds.bounds import Bounds
 from kubeproof.conformance.failover.bounds.outcomes import list_outcomes
 from kubeproof.conformance.failover.bounds.overlap import bound_overlap
 from kubeproof.conformance.failover.bounds.readiness import bound_unready
-from kubeproof.conformance.failover.bounds.replacement import Replacements, Shortage
+from kubeproof.conformance.failover.bounds.replacement import Replacements, Shortage, find_spare_nodes
 from kubeproof.conformance.failover.bounds.routing import list_dead_backends
 from kubeproof.conformance.failover.bounds.servers import LATENCY_S
 from kubeproof.conformance.failover.bounds.serving import is_absence
@@ -64,6 +64,11 @@ class OutageBound:
     """The share of a client's writes that fail in its longest period."""
     overlap: Period = NO_OUTAGE
     """The length and the cause of the longest time in which an elected component may have two leaders."""
+
+    @property
+    def proven_s(self) -> float:
+        """The time that it certainly does not exceed, which is infinite if its bound is in doubt."""
+        return inf if self.doubt or self.delay else self.worst.length
 
     @property
     def worst(self) -> Period:
@@ -214,7 +219,9 @@ def _bound_outages(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> I
     for timers in plane.eviction_timers:
         leaders = {name: _bound_operator(bounds, timers, name) for name in plane.operators}
         yield from (replace(outage, overlap=overlaps[name]) for name, outage in leaders.items())
-        yield from (_bound_endpoints(bounds, name, leaders[operator]) for name, operator in plane.operator_services.items())
+        yield from (
+            _bound_endpoints(bounds, timers, name, leaders[operator]) for name, operator in plane.operator_services.items()
+        )
         if spec.workloads:
             replacements = Replacements(bounds, timers, spec.profiles, failure.equals, spec.workloads.preemption_s)
             for profile in spec.profiles:
@@ -227,11 +234,7 @@ def _bound_operator(bounds: Bounds, timers: Timers, name: str) -> OutageBound:
     outage = OutageBound(name, name, bounds.without_leader[name], bounds.schedule, delay=bounds.doubt_leader(name))
     replicas = plane.list_running(name)
     hosts = [replica.host for replica in replicas]
-    spare = {kubelet.host for kubelet in plane.list_running(KUBELET)}
-    spare.difference_update(*[fault.hosts for fault in bounds.schedule if fault.component in (None, KUBELET) and not fault.step])
-    if plane.workers.issuperset(hosts):
-        spare &= plane.workers
-    if not replicas or not spare:
+    if not replicas or not find_spare_nodes(bounds, hosts):
         return outage
     own = replicas[0].timers
     profile = Profile(Ref("Deployment", "", name), len(hosts), dict.fromkeys(hosts, 1), own.toleration)
@@ -251,12 +254,13 @@ def _bound_operator(bounds: Bounds, timers: Timers, name: str) -> OutageBound:
     return replace(outage, periods=periods, profile=profile, shortages=[shortage])
 
 
-def _bound_endpoints(bounds: Bounds, name: str, leader: OutageBound) -> OutageBound:
+def _bound_endpoints(bounds: Bounds, timers: Timers, name: str, leader: OutageBound) -> OutageBound:
     """Bound the time in which the Service of an operator has no working endpoint."""
     shortages = leader.shortages
     if bounds.plane.get_pod(leader.name).ready == "always":  # A new pod then waits for no Lease.
         shortages = [shortage._replace(start_s=bounds.plane.durations.pod_start) for shortage in shortages]
-    return replace(leader, name=name, limit=name, periods=bound_unready(bounds, leader.name, leader.periods), shortages=shortages)
+    periods = bound_unready(bounds, timers, leader.name, leader.periods)
+    return replace(leader, name=name, limit=name, periods=periods, shortages=shortages)
 
 
 def _bound_workload(

@@ -3,18 +3,31 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import chain
 from math import inf
 
 from kubeproof.conformance.failover.bounds.bounds import Bounds
+from kubeproof.conformance.failover.bounds.replacement import STATUS_SYNC_S, Replacements, find_spare_nodes
 from kubeproof.conformance.failover.bounds.routing import PROXY_SYNC_S
 from kubeproof.conformance.failover.bounds.servers import LATENCY_S
-from kubeproof.conformance.failover.inputs.periods import Period, Work, drop_past, find_longest, format_seconds, intersect, unite
-from kubeproof.conformance.failover.inputs.records import Process
+from kubeproof.conformance.failover.inputs.periods import (
+    Period,
+    Work,
+    drop_past,
+    find_longest,
+    format_seconds,
+    intersect,
+    subtract,
+    unite,
+)
+from kubeproof.conformance.failover.inputs.records import KUBELET, Process, Timers
+from kubeproof.conformance.failover.inputs.workloads import Profile
 from kubeproof.conformance.systems.election.failover_time import compute_longest_work
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 
 
-def bound_unready(bounds: Bounds, operator: str, vacancies: Sequence[Period]) -> list[Period]:
+def bound_unready(bounds: Bounds, timers: Timers, operator: str, vacancies: Sequence[Period]) -> list[Period]:
     """Return the periods without an endpoint, from those without a leader."""
     plane = bounds.plane
     pod = plane.get_pod(operator)
@@ -25,19 +38,38 @@ def bound_unready(bounds: Bounds, operator: str, vacancies: Sequence[Period]) ->
     def add_listing(period: Period) -> Period:
         return listing.finish(period.extend(pod.probe_period_s))
 
+    replicas = plane.list_processes(operator)
+    unlisted = {replica.host: [*map(add_listing, _list_node_outages(bounds, timers, replica))] for replica in replicas}
     if pod.ready == "leader":
         probe = f"only the leader is ready, which a probe notices within {format_seconds(pod.probe_period_s)}"
-        return unite(add_listing(period._replace(cause=f"{period.cause}; {probe}")) for period in vacancies)
-    replicas = plane.list_processes(operator)
-    spared = [replica for replica in replicas if not bounds.list_faults(replica.host, operator)]
+        periods = [add_listing(period._replace(cause=f"{period.cause}; {probe}")) for period in vacancies]
+        return unite(chain(periods, *unlisted.values()))
+    spared = [host for host, own in unlisted.items() if not own and not bounds.list_faults(host, operator)]
     if len(spared) > len({fault.start for fault in bounds.schedule}):  # Each fault makes one leader exit, but no standby.
         return []
-    absences = [map(add_listing, _list_absences(bounds, replica)) for replica in replicas]
+    absences = [[*map(add_listing, _list_absences(bounds, replica)), *unlisted[replica.host]] for replica in replicas]
     periods = drop_past(intersect(absences))
     if find_longest(periods).end < inf:
         return periods
     # A replacement is ready no later than it leads.
-    return unite([*[period for period in periods if period.end < inf], *map(add_listing, vacancies)])
+    passing = [period for period in periods if period.end < inf]
+    return unite(chain(passing, map(add_listing, vacancies), *unlisted.values()))
+
+
+def _list_node_outages(bounds: Bounds, timers: Timers, replica: Process) -> Iterator[Period]:
+    """Yield when a replica may run on a node that is NotReady. It then leaves its Service, and keeps its Lease."""
+    profile = Profile(Ref("Deployment", "", replica.component), 1, {replica.host: 1}, replica.timers.toleration)
+    replacements = Replacements(bounds, timers, [profile], {}, 0.0)
+    periods = [*replacements.list_false_losses(profile)]
+    unnoticed_s = timers.controllers.node_monitor_grace_period - timers.node_lease / 4
+    replaced = {}
+    if replica.timers.pod.ready == "always" and find_spare_nodes(bounds, [replica.host]):
+        replaced = {own.fault: own.period.end for own in replacements.list_shortages(profile) if own.is_replaced}
+    for fault in bounds.list_faults(replica.host, KUBELET):
+        if fault.component == KUBELET and fault.end - fault.start + LATENCY_S > unnoticed_s:
+            cause = f"without its kubelet, {replica.host} becomes NotReady; its pods run on, but leave their Services"
+            periods.append(Period(fault.start + unnoticed_s, replaced.get(fault, fault.end + STATUS_SYNC_S), cause))
+    yield from subtract(drop_past(periods), bounds.list_absences(replica.host, replica.component))
 
 
 def _list_absences(bounds: Bounds, replica: Process) -> Iterator[Period]:

@@ -55,6 +55,16 @@ class Shortage(NamedTuple):
     """The time from the eviction to the last ready pod."""
 
 
+def find_spare_nodes(bounds: Bounds, hosts: Collection[str]) -> set[str]:
+    """Return the nodes without a fault that can take the pods of an operator on some hosts."""
+    plane = bounds.plane
+    spare = {kubelet.host for kubelet in plane.list_running(KUBELET)}
+    spare.difference_update(*[fault.hosts for fault in bounds.schedule if fault.component in (None, KUBELET) and not fault.step])
+    if plane.workers.issuperset(hosts):
+        spare &= plane.workers
+    return spare
+
+
 class Replacements:
     """The bounds for workloads under the timers of one controller manager. `equals` has the nodes that a machine stands for."""
 

@@ -182,6 +182,11 @@ def _bound_failed_server(bounds: ServerBounds, endpoint: Endpoint, server: Proce
     removal = _describe_removal(endpoint, host)
     if fault.component and not balancing.checks_port:
         yield from _bound_unnoticed(bounds, endpoint, host, Period(fault.start, fault.end, f"the API server on {host} is down"))
+    elif fault.component and fault.manner.pauses_processes and not (balancing.checks_readiness or endpoint.has_tunnel):
+        end = min(fault.end, bounds.find_loss(host) + timed_out_s)
+        cause = f"the API server on {host} is paused, and the endpoint keeps using it, since its port is open"
+        stops = [Period(own.start, own.end) for own in bounds.list_faults(host, API_SERVER) if own.manner.ends_processes]
+        yield from subtract([Period(fault.start, max(fault.start, end), cause)], stops)
     warning_s = get_warning_seconds(server, endpoint, fault)
     if warning_s >= bound_removal(endpoint, times_out=False):
         if balancing.closes_connections:

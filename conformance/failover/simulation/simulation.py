@@ -21,7 +21,7 @@ from kubeproof.conformance.failover.inputs import records
 from kubeproof.conformance.failover.inputs.faults import Fault, Schedule
 from kubeproof.conformance.failover.inputs.periods import Period, find_longest, unite
 from kubeproof.conformance.failover.inputs.plane import Plane
-from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, Endpoint, Health, Timers
+from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, KUBELET, Endpoint, Health, Timers
 from kubeproof.conformance.failover.simulation.lifecycle import SAMPLE_S, OperatorService, Stopwatch, count_leaders
 from kubeproof.conformance.failover.simulation.plane import STEP_S, Goal
 from kubeproof.conformance.failover.simulation.serving import PATIENCE_S, list_failing_spans
@@ -220,7 +220,23 @@ class _Simulation(MaintainedPlane):
     def _make_service(self, operator: str) -> OperatorService:
         pod = self._plane.get_pod(operator)
         phase_s = pod.probe_period_s * self._stream.between(0, 100) / 100
-        return OperatorService(pod, self._candidates[operator], phase_s, partial(self._is_cut, component=operator))
+        return OperatorService(pod, self._candidates[operator], phase_s, partial(self._is_out_of_reach, operator))
+
+    def _is_out_of_reach(self, operator: str, host: str) -> bool:
+        """Whether a replica is cut off, or its kubelet has been away for so long that its node is NotReady."""
+        return self._is_cut(host, operator) or any(own.start < self._now < own.end for own in self._list_unlisted(operator, host))
+
+    def _list_unlisted(self, operator: str, host: str) -> list[Period]:
+        """Return when the present faults of a kubelet cost a Service its pod. A replacement is not simulated, but timed."""
+        plane = self._plane
+        timers = plane.list_processes(operator)[0].timers
+        grace_s = plane.eviction_timers[0].controllers.node_monitor_grace_period
+        replaced_s = inf
+        if timers.pod.ready == "always":
+            fenced_s = inf if plane.fencing is None else max(plane.fencing, grace_s)
+            replaced_s = min(grace_s + timers.toleration, fenced_s) + plane.durations.pod_start
+        starts = [fault.start for fault in self._active if fault.component == KUBELET and host in fault.hosts]
+        return [Period(start + grace_s, start + replaced_s) for start in starts]
 
     def _sample(self, services: Mapping[str, OperatorService]) -> None:
         """Note which components have two leaders, and which Services of operators have no endpoint, again and again."""
@@ -332,6 +348,9 @@ class _Simulation(MaintainedPlane):
 
     def _is_done(self) -> bool:
         if self._overlaps or any(watch.is_running for watch in self._unready.values()):
+            return False
+        replicas = [(operator, host) for operator in self._served.values() for host in self._candidates[operator]]
+        if any(self._now < period.end for replica in replicas for period in self._list_unlisted(*replica)):
             return False
         if any(map(self._may_be_deposed, self._coordinated)):
             return False

@@ -247,3 +247,39 @@ def test_the_quick_operations_on_periods_agree_with_their_definitions():
             assert work.finish(Period(time, time)) == finish_work(time, 4, parts[0])
             *hit, is_overlap = (any(own.start <= time < own.end for own in part) for part in (*parts, overlaps))
             assert is_overlap == (sum(hit) >= 2)
+
+
+@pytest.mark.parametrize(
+    ("ready", "replicas", "length", "least", "most"),
+    [
+        ("leader", 2, {}, inf, inf),
+        ("leader", 2, {"for": 20}, 0, 0),
+        ("leader", 2, {"for": 140}, 100, 130),
+        ("always", 2, {}, 0, 0),
+        ("always", 1, {}, 300, 360),
+    ],
+)
+def test_a_pod_leaves_its_service_without_its_kubelet(tmp_path, ready, replicas, length, least, most):
+    spec = read(tmp_path, **describe([{"lose": "kubelet on worker-1"} | length], ready=ready, replicas=replicas))
+    assert least <= bound_failure(spec, spec.scripted[0])["billing/service"].worst.length <= most
+
+
+def test_a_service_ends_with_the_only_server_of_the_kubelets(tmp_path):
+    operators = {"billing": {"replicas": 3, "ready": "always"}}
+    [result] = check(
+        tmp_path, operators=operators, clients={"kubelet": "cp-1", "kube-proxy": "endpoint"}, story=[{"lose": "cp-1"}]
+    )
+    assert (result.details.properties["billing"], result.details.properties["billing/service"]) == ("holds", "violated")
+
+
+@pytest.mark.parametrize(("path", "stays"), [("tcp", True), ("/readyz", False), ("tunnel", False)])
+def test_a_check_of_the_port_misses_a_paused_server(tmp_path, path, stays):
+    story = [{"pause": "kube-apiserver on cp-1", "for": 200}]
+    [result] = check(tmp_path, endpoint={"kind": "local", "check": {"path": path}}, story=story, require={"leader": 30})
+    assert (result.verdict, result.details.times["api-writes"].worst > 200) == ("holds", stays)
+
+
+def test_a_simulation_confirms_a_service_without_its_kubelet(tmp_path):
+    keys = describe([{"lose": "kubelet on worker-1", "for": 70}], ready="always", replicas=1)
+    [result] = check(tmp_path, seeds=1, require={"billing/service": 10}, **keys)
+    assert (result.verdict, result.details.times["billing/service"].typical) == ("violated", pytest.approx(20, abs=1))
