@@ -332,11 +332,8 @@ class Checker:
                     yield self._explain_recurrence(failure, outage, observed)
                 elif exceeds(outage.worst.length, limit):
                     causes.setdefault((outage.worst.end == inf, outage.worst.cause), []).append(outage)
-                elif outage.doubt:
-                    effect = f"the outage of {outage.name} has no known maximum"
-                    yield Objection(name, GapKind.UNSETTLED, [outage.name], effect, outage.doubt)
-                elif doubt := doubt_times(spec, outage):
-                    yield Objection(name, GapKind.UNSETTLED, [outage.name], f"the outage of {outage.name} may be longer", doubt)
+                elif doubt := outage.doubt or doubt_times(spec, outage):
+                    yield self._explain_doubt(failure, outage, doubt)
                 elif slowest and slowest[outage.name].worst.length > limit:
                     yield object_to_untimed_address(spec, outage)
                 elif observed > outage.worst.length and not outage.delay:
@@ -383,14 +380,18 @@ class Checker:
         gap = None if is_certain else GapKind.UNSETTLED
         headline = f"{_state_lack(spec.plane, longest.limit, names, is_certain=is_certain)} {brief}"
         if longest.share < 1:
-            writes = (
-                "API writes"
-                if longest.limit == API_WRITES
-                else f"API writes of {'pods' if longest.limit == SERVICE_WRITES else longest.limit}"
-            )
-            lack = f"{format_share(longest.share)} of {writes} {'fail' if is_certain else 'may fail'}"
+            lack = f"{format_share(longest.share)} of {_name_writes(longest.limit)} {'fail' if is_certain else 'may fail'}"
             headline = f"{lack} {brief}"
         return Objection(longest.limit, gap, names, f"{lack} {extent}", reason, fix, headline, doubt)
+
+    def _explain_doubt(self, failure: Failure, outage: OutageBound, doubt: str) -> Objection:
+        """Explain an outage that may outlast its bound. If its clients need luck to reach the API, a change may end that."""
+        spec = self._spec
+        fix = None
+        if outage.delay and not outage.doubt and failure.name not in spec.accepted and not (spec.unmodelled or spec.unresolved):
+            fix = self._find_fix(failure, [outage])
+        effect = f"the outage of {outage.name} has no known maximum"
+        return Objection(outage.limit, GapKind.UNSETTLED, [outage.name], effect, doubt, fix)
 
     def _find_fix(self, failure: Failure, group: Sequence[OutageBound]) -> Advice | None:
         """Prefer the changes that this limit or API writes need anyway, so that one cause has one fix."""
@@ -509,6 +510,10 @@ def _agree(runs: Sequence[Outages]) -> bool:
     return all(max(own) - min(own) <= max(AGREEMENT_S, min(own) / 20) for own in lengths)
 
 
+def _name_writes(limit: str) -> str:
+    return {API_WRITES: "API writes", SERVICE_WRITES: "API writes from pods"}.get(limit, f"API writes of {limit}")
+
+
 def _describe_lack(plane: Plane, limit: str, names: Sequence[str]) -> str:
     if limit == API_WRITES:
         return "no API writes"
@@ -524,12 +529,8 @@ def _describe_lack(plane: Plane, limit: str, names: Sequence[str]) -> str:
 def _state_lack(plane: Plane, limit: str, names: Sequence[str], *, is_certain: bool) -> str:
     """Return the start of a sentence, which a duration completes."""
     may = "" if is_certain else "may "
-    if limit == API_WRITES:
-        return f"API writes {may}stop"
-    if limit == SERVICE_WRITES:
-        return f"API writes from pods {may}stop"
-    if limit in plane.clients:
-        return f"API writes of {limit} {may}stop"
+    if limit in plane.writers:
+        return f"{_name_writes(limit)} {may}stop"
     if limit in plane.announcers:
         return f"the addresses that {limit} announces {may}lack a leader"
     if limit in plane.operator_services:

@@ -110,11 +110,14 @@ def list_stranded_nodes(spec: ClusterSpec, writes: OutageBound) -> Iterator[Conc
         if cause := (outage.cause if outage.end == inf else bounds.bound_route(address).doubt):
             own = spec.lines.locate_key("machines", healthy[0], "uses", KUBELET)
             has_own = KUBELET in spec.lines.tree["machines"].get(healthy[0], {}).get("uses", ())
+            fix = "point the kubelets to the `endpoint` of your users, which recovers"
+            if address.learns and bounds.bound_route(address).doubt:
+                fix = "give their proxies a `fallback` that leads to all API servers (k3s: `server`)"
             yield Concern(
                 f"{format_count(len(healthy), 'healthy node')} can lose the API permanently",
                 [cause, "such a node becomes NotReady, its pods leave their Services, and it starts no new ones"],
                 [own if has_own else spec.lines.locate_key("node-endpoint")],
-                "point the kubelets to the `endpoint` of your users, which recovers",
+                fix,
                 is_effect=True,
             )
 

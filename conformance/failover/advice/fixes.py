@@ -14,6 +14,7 @@ from kubeproof.conformance.failover.advice.changes import (
     list_changes,
     list_longer_timeouts,
     make_standbys_ready,
+    redirect_kubelets,
 )
 from kubeproof.conformance.failover.advice.locating import locate_change, locate_failure
 from kubeproof.conformance.failover.advice.walkthrough import find_blockade
@@ -22,7 +23,7 @@ from kubeproof.conformance.failover.inputs.failures import Failure, read_scripte
 from kubeproof.conformance.failover.inputs.faults import list_steps
 from kubeproof.conformance.failover.inputs.periods import format_latency
 from kubeproof.conformance.failover.inputs.plane import Plane
-from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, Host
+from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, KUBELET, Host
 from kubeproof.conformance.failover.inputs.revisions import list_revisions
 from kubeproof.conformance.failover.inputs.spec import PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.failover.inputs.steps import Action
@@ -72,6 +73,7 @@ def find_fix(
     pauses = [story for story in spec.scripted if any(fault.manner.pauses_processes for fault in story.schedule)]
     spec = replace(spec, kinds=tuple(kind for kind in spec.kinds if kind.name in failure.kinds), scripted=())
     endpoint = ENDPOINT
+    of_users = spec.plane.endpoint
     used = [spec.plane.writers.get(limit), *[replica.endpoint for replica in spec.plane.list_processes(limit)]]
     if spec.plane.endpoint not in (*used, spec.plane.node_endpoint):
         endpoint = "node-endpoint"
@@ -79,7 +81,7 @@ def find_fix(
     if limit != PODS_REPLACED:
         spec = replace(spec, workloads=None, profiles=())
 
-    original = max(outage.worst.length for outage in outages)
+    original = max(outage.proven_s for outage in outages)
     known: dict[tuple[str, ...], float] = {(): original}
 
     @cache
@@ -113,6 +115,8 @@ def find_fix(
         candidates = [*list_changes(limit, len(failure.parts))]
         if operator := spec.plane.operator_services.get(limit):
             candidates = [partial(make_standbys_ready, operator), *list_changes(operator, len(failure.parts))]
+        if KUBELET in spec.plane.clients and spec.plane.endpoint.kind == "single":
+            candidates.insert(0, partial(redirect_kubelets, of_users))
         if order := _find_order(spec, failure, names, target, limits):
             # If an installer's steps fail all by themselves, a setting is the likelier cause.
             is_usual = failure.procedure and failure.procedure.origin and not failure.beside
@@ -212,7 +216,7 @@ def _keeps_limits(spec: ClusterSpec, failure: Failure, names: Collection[str]) -
 def find_missed_limits(spec: ClusterSpec, failure: Failure) -> set[str]:
     """Return the limits that the bounds of a failure do not prove."""
     outages = [outage for outage in bound_failure(spec, failure).values() if outage.limit in spec.limits]
-    return {outage.limit for outage in outages if outage.doubt or exceeds(outage.worst.length, spec.limits[outage.limit])}
+    return {outage.limit for outage in outages if exceeds(outage.proven_s, spec.limits[outage.limit])}
 
 
 def _breaks_limits(before: ClusterSpec, after: ClusterSpec, limits: Limits) -> bool:
@@ -259,7 +263,7 @@ def _bound_longest(spec: ClusterSpec, failures: Sequence[Failure], names: Collec
         limits.check()
         for name, outage in bound_failure(spec, failure).items():
             if name in names:
-                longest = max(longest, inf if outage.doubt or outage.delay else outage.worst.length)
+                longest = max(longest, outage.proven_s)
         if longest == inf:
             break
     return longest

@@ -107,7 +107,7 @@ def _locate_setting(lines: Lines, old: Process, new: Process) -> Place:
     if old.endpoint != new.endpoint and old.component in lines.tree.get("clients", ()):
         return lines.locate_key("clients", old.component)
     if old.component == ENDPOINT:
-        return lines.locate_endpoint("election")
+        return lines.locate_endpoint("election" if old.endpoint == new.endpoint else "through")
     if old.component not in COMPONENTS:
         return lines.locate_key("operators", old.component, "election" if old.timers.pod == new.timers.pod else "ready")
     if old.timers == new.timers:

@@ -96,7 +96,7 @@ def test_a_client_that_learns_its_servers_misses_the_return_of_one(tmp_path, fal
     seen = simulate(spec.plane, spec.scripted[0].schedule, Goal(("api-writes",), (), 80), 1, Limits())
     assert result.verdict == verdict
     assert (seen.outages["api-writes"][-1].end == inf) == (verdict == "violated")
-    assert ("fallback address" in format_results([result])) == (verdict == "violated")
+    assert ("fallback address" in format_results([result])) == (verdict != "holds")
 
 
 @pytest.mark.parametrize(
@@ -239,3 +239,19 @@ def test_talos_has_a_liveness_probe_with_its_newer_configuration(tmp_path, keys,
 def test_a_wrong_address_is_rejected_at_its_key(tmp_path, clients):
     with pytest.raises(InvalidInput, match=f"`{min(clients)}` in `clients`"):
         read(tmp_path, clients=clients)
+
+
+@pytest.mark.parametrize(
+    ("before", "fix", "after"),
+    [
+        ({"endpoint": {"kind": "lease", "through": "service"}}, "point kube-vip to", {"endpoint": "lease"}),
+        ({"clients": {"kubelet": "cp-1"}}, "point the kubelets to", {"clients": {"kubelet": "endpoint"}}),
+        ({"clients": {"kube-proxy": "cp-1"}}, "point kube-proxy to", {"clients": {"kube-proxy": "node-endpoint"}}),
+    ],
+)
+def test_one_change_frees_a_client_and_all_that_depend_on_it(tmp_path, before, fix, after):
+    keys = {"operators": {"billing": {"replicas": 2}}, "story": [{"lose": "cp-1"}]}
+    [result] = check(tmp_path, **before, **keys)
+    [advised] = {excess.fix for excess in result.details.excesses}
+    assert fix in advised
+    assert check(tmp_path, **after, **keys)[0].verdict == "holds"
