@@ -27,7 +27,10 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.release import Behaviour
 
-ASSUMED_PLANE = {"machines": {f"cp-{number}": {"runs": [ETCD, API_SERVER, *ELECTED]} for number in (1, 2, 3)}}
+ASSUMED_PLANE = {
+    "machines": {f"cp-{number}": {"runs": [ETCD, API_SERVER, *ELECTED]} for number in (1, 2, 3)},
+    "endpoint": {"kind": "balancer"},
+}
 """The description of the control plane that a search has if the files have none."""
 
 
