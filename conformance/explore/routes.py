@@ -11,6 +11,7 @@ from numpy.typing import ArrayLike, NDArray
 from kubeproof.conformance.explore.expansion import SOURCE_SHIFT
 
 Numbers = NDArray[np.intc]
+Mask = NDArray[np.bool_]
 UNREACHED = -1
 
 
@@ -42,8 +43,8 @@ class Adjacency:
         self._ends = np.cumsum(self._degrees)
         self._targets = targets[np.argsort(sources, kind="stable")]
 
-    def find_routes(self, roots: ArrayLike) -> Routes:
-        """Search breadth-first from the states with these numbers."""
+    def find_routes(self, roots: ArrayLike, within: Mask | None = None) -> Routes:
+        """Search breadth-first from the states with these numbers. With `within`, go on only to those states."""
         distances = np.full(len(self._degrees), UNREACHED, np.intc)
         neighbours = distances.copy()
         level = np.asarray(roots)
@@ -54,6 +55,8 @@ class Adjacency:
             positions = np.repeat(self._ends[level] - np.cumsum(degrees), degrees) + np.arange(degrees.sum())
             targets = self._targets[positions]
             is_new = distances[targets] == UNREACHED
+            if within is not None:
+                is_new &= within[targets]
             sources = np.repeat(level, degrees)[is_new]
             level, first = np.unique(targets[is_new], return_index=True)
             neighbours[level] = sources[first]

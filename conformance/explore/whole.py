@@ -76,9 +76,14 @@ class WholeExploration:
         return self._found
 
     @property
+    def unexpanded(self) -> range:
+        """The numbers of the states whose steps are not known yet."""
+        return range(self._expanded, len(self._found.states))
+
+    @property
     def is_complete(self) -> bool:
         """Whether all states that were found have been expanded."""
-        return self._expanded == len(self._found.states)
+        return not self.unexpanded
 
     def run(self) -> None:
         """Explore all states and check all properties. Raises Broken for the first that does not hold, or LimitReached."""

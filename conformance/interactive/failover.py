@@ -20,7 +20,7 @@ from kubeproof.conformance.interactive.views.parts import View
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.by_hand import UnboundedModel
-from kubeproof.conformance.systems.kubernetes.harm.answering import answer_path
+from kubeproof.conformance.systems.kubernetes.harm.answering import answer_path, omit_unproven
 from kubeproof.conformance.systems.kubernetes.harm.recovery import Aftermath
 from kubeproof.conformance.systems.kubernetes.harm.wording import list_grounds, state_causes, state_harm
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import InvalidInvariant
@@ -61,6 +61,7 @@ class FailoverPresenter(Presenter):
             return goal
         hazard = next(each for each in (*self._model.observable, *self._model.always) if each.id == goal.id)
         answer = answer_path(hazard, path, self._cluster.bounded.settings, self._aftermath)
+        omit_unproven(answer, self._cluster.bounded.settings, self._unbounded.scenario.bugs)
         return replace(goal, when=state_causes(answer.causes), harm=state_harm(answer), grounds=tuple(list_grounds(answer)))
 
     def start(self) -> TrackedState:

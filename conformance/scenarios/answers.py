@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from functools import cached_property
+from functools import cached_property, partial
 from typing import NamedTuple, cast
 
 import numpy as np
@@ -18,14 +18,17 @@ from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.scenarios import recorded
+from kubeproof.conformance.scenarios.election_answers import ElectionAnswers
 from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.coordinated.steps import Election
 from kubeproof.conformance.systems.election import takeover
 from kubeproof.conformance.systems.election.failover_time import compute_shortest_pause
-from kubeproof.conformance.systems.kubernetes.harm.answering import answer_path
+from kubeproof.conformance.systems.kubernetes.harm.answering import answer_path, omit_unproven
+from kubeproof.conformance.systems.kubernetes.harm.endings import Endings
 from kubeproof.conformance.systems.kubernetes.harm.extents import measure_extent
 from kubeproof.conformance.systems.kubernetes.harm.merging import merge_answers
 from kubeproof.conformance.systems.kubernetes.harm.paths import FaultGraph
-from kubeproof.conformance.systems.kubernetes.harm.recovery import Aftermath
+from kubeproof.conformance.systems.kubernetes.harm.recovery import IRREVERSIBLE, OF_ONE_STEP, UNKNOWN, Aftermath
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
@@ -39,6 +42,7 @@ class Answers:
         self._search = search
         self._model = search.model
         self._limits = limits
+        self._bugs = scenario.bugs
         self._cluster = cast(Cluster, search.model.system)
         self._aftermath = Aftermath(
             self._cluster.list_moves, self._cluster.settings.workload, convert(scenario.plane, GivenPlane)
@@ -47,6 +51,10 @@ class Answers:
     @cached_property
     def _graph(self) -> FaultGraph:
         return FaultGraph(self._search, self._cluster)
+
+    @cached_property
+    def _endings(self) -> Endings:
+        return Endings(self._search)
 
     def find(self, id_: str, shortest: Way) -> tuple[HazardAnswer, Way]:
         """Return the answer for a hazard, and the path to show: a short one, without a needless or merely restated fault."""
@@ -57,11 +65,12 @@ class Answers:
             self._limits.check()
             harmed = np.flatnonzero(~self._search.found.evaluate(hazard.id, hazard.holds))
             paths += self._graph.generate_paths(harmed)
-            of_states.append(self._survey(hazard, harmed.tolist(), self._graph.find_resting(harmed)))
+            of_states.append(self._survey(hazard, harmed.tolist()))
         paths.sort(key=len)
         of_paths = [answer_path(hazard, path, self._cluster.settings, self._aftermath) for path in paths]
         answer = merge_answers([*of_paths, *of_states])
         answer.is_complete = bool(of_states) and self._search.is_complete
+        omit_unproven(answer, self._cluster.settings, self._bugs)
         shown = None
         for path, own in zip(paths, of_paths, strict=True):
             (cause,) = own.causes
@@ -72,13 +81,21 @@ class Answers:
                 shown = self._make_way(path)
         return answer, shown or shortest
 
-    def _survey(self, hazard: Property, harmed: Sequence[int], resting: Sequence[State]) -> HazardAnswer:
+    def _survey(self, hazard: Property, harmed: Sequence[int]) -> HazardAnswer:
         """Return what all states of a hazard add to its paths. It may heal after the shortest ones, and stay after another."""
         answer = HazardAnswer([], restates_fault=True)
         answer.extent = measure_extent(hazard.id, self._cluster.settings, map(self._graph.get_state, harmed))
-        if resting:
-            answer.recovery = self._aftermath.assess(hazard, resting[0])
+        if hazard.id not in (*IRREVERSIBLE, takeover.TWO_LEADERS):  # A former leader always exits at its deadline.
+            answer.recovery = self._assess_worst(hazard, harmed)
         return answer
+
+    def _assess_worst(self, hazard: Property, harmed: Sequence[int]) -> HazardRecovery:
+        is_healed = partial(self._aftermath.is_healed, hazard) if hazard.id in OF_ONE_STEP else hazard.holds
+        worst = self._endings.find_worst(harmed, self._search.found.evaluate(hazard.id, is_healed))
+        recovery = self._aftermath.assess(hazard, self._graph.get_state(worst.number))
+        if recovery.heals and not worst.can_heal:  # A bound of the search has cut that run off, and perhaps others.
+            return replace(recovery, heals=None, seconds=None, outcome=UNKNOWN)
+        return recovery
 
     def _get_move(self, state: plain.GlobalState, action: Action) -> Move:
         return self._cluster.get_move(cast(State, state.locals[0]), cast(Event, action.taken[0].cause))
@@ -123,6 +140,18 @@ class OperatorAnswers(NamedTuple):
             recovery = HazardRecovery(True, float(overlap), "heals")
             answers.append(HazardAnswer([cause], restates_fault=kind == takeover.PAUSE, recovery=recovery))
         return merge_answers(answers), way
+
+
+AnyAnswers = Answers | OperatorAnswers | ElectionAnswers
+
+
+def prepare_answers(scenario: Scenario, search: WholeExploration, limits: Limits) -> AnyAnswers:
+    """Return what answers the hazards of a search of a workload, of an operator's Lease, or of a coordinated election."""
+    if scenario.system == takeover.SYSTEM:
+        return OperatorAnswers(scenario)
+    if isinstance(search.model.system, Election):
+        return ElectionAnswers(search)
+    return Answers(scenario, search, limits)
 
 
 def _list_key_steps(model: Model, way: Way) -> list[str]:

@@ -68,7 +68,7 @@ from kubeproof.conformance.workers.interruptions import make_gap
 from kubeproof.impl.release import MIXED
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.scenarios.answers import Answers, OperatorAnswers
+    from kubeproof.conformance.scenarios.answers import AnyAnswers
     from kubeproof.conformance.workers.cluster import Cluster
 
 UNCHECKED_GOAL_HINT = "explore another size, or list the goal under leaves_out in the scenario"
@@ -374,16 +374,16 @@ def _explore(exploration: Search, limits: Limits) -> Counterexample | None:
     return None
 
 
-def _prepare_answers(scenario: Scenario, exploration: Search, limits: Limits) -> Answers | OperatorAnswers | None:
-    if scenario.system not in ("failover", "operator-lease") or not isinstance(exploration, WholeExploration):
+def _prepare_answers(scenario: Scenario, exploration: Search, limits: Limits) -> AnyAnswers | None:
+    if scenario.system not in KEPT_SYSTEMS or not isinstance(exploration, WholeExploration):
         return None
-    from kubeproof.conformance.scenarios.answers import Answers, OperatorAnswers  # It loads the model of failovers.
+    from kubeproof.conformance.scenarios.answers import prepare_answers  # It loads the model of failovers.
 
-    return Answers(scenario, exploration, limits) if scenario.system == "failover" else OperatorAnswers(scenario)
+    return prepare_answers(scenario, exploration, limits)
 
 
 def _report_hazards(
-    name: str, scenario: Scenario, exploration: Search, limits: Limits, answers: Answers | OperatorAnswers | None
+    name: str, scenario: Scenario, exploration: Search, limits: Limits, answers: AnyAnswers | None
 ) -> ExplorationDetails:
     """List each hazard of the model, with a shortest path and its Run if the search has reached it."""
     model = exploration.model

@@ -57,7 +57,7 @@ def describe_hazards(reached: Sequence[Reached]) -> Iterator[Problem]:
 
 
 def _rank_group(group: Sequence[Reached]) -> list[AnswerRank]:
-    """Hazards without an answer, such as an election that never ends, keep their order before the others."""
+    """Hazards without an answer, such as those of a custom model, keep their order before the others."""
     return sorted(rank_answer(each.hazard.answer) for each in group if each.hazard.answer)
 
 
@@ -96,17 +96,17 @@ def describe_cause(group: Sequence[Reached], heading: Heading) -> Problem:
         why=tuple(why),
         steps=merge_repeated_steps(key_steps or steps),
         all_steps=steps,
-        when=_state_conditions(hazard.answer) if hazard.answer else (),
-        harm=tuple(state_harm(each.hazard.answer) for each in group if each.hazard.answer),
+        when=_state_conditions(hazard.id, hazard.answer) if hazard.answer else (),
+        harm=tuple(state_harm(each.hazard.answer) for each in group if each.hazard.answer and each.hazard.answer.recovery),
         fixes=(*tested, *make_fixes(hazard.remains or "")) if tested else make_fixes(fix),
         notes=tuple(note_hazard(each.hazard, has_steps=each is not main) for each in reversed(group)),
     )
 
 
-def _state_conditions(answer: HazardAnswer) -> tuple[str, ...]:
+def _state_conditions(hazard: str, answer: HazardAnswer) -> tuple[str, ...]:
     """Return the line on the causes, unless the first line of the block has all of it."""
     first, *others = answer.causes
-    return (state_causes(answer.causes),) if others or first.seconds else ()
+    return (state_causes(answer.causes),) if others or first.seconds or hazard in OF_ELECTIONS else ()
 
 
 def _list_tested_fixes(hazard: ExploredHazard) -> list[Fix]:

@@ -71,6 +71,8 @@ class HazardCause(Struct):
     """The pause, lag or partition must be longer than this; null if no timer sets a minimum."""
     timing: str = ""
     """What must last so long, and the timers that say so."""
+    is_lag: bool = False
+    """Whether `seconds` is the lag of a cache, and not the duration of the fault."""
 
 
 class HazardExtent(Struct):
@@ -92,7 +94,7 @@ class HazardRecovery(Struct):
     """What becomes of a hazard when the faults stop, former leaders exit, and the components run on."""
 
     heals: bool | None
-    """Whether the harm ends without help; null if the components did not come to rest."""
+    """Whether the harm ends without help; null if that is unknown."""
     seconds: float | None = None
     """About how long that takes once the fault has ended; null if it stays, or waits for pods to finish or terminate."""
     outcome: str = ""

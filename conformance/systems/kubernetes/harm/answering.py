@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from msgspec.structs import replace
+
 from kubeproof.conformance.explore.system import Property
 from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause
 from kubeproof.conformance.systems.election.failover_time import Timing
@@ -15,6 +17,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAG
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move, Settings
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import SCHEDULER
+from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Job
 
 
 def answer_path(hazard: Property, path: Sequence[Move], settings: Settings, aftermath: Aftermath) -> HazardAnswer:
@@ -30,6 +34,24 @@ def answer_path(hazard: Property, path: Sequence[Move], settings: Settings, afte
         extent=measure_extent(hazard.id, settings, [state]),
         recovery=aftermath.assess(hazard, state, max(overlaps, default=0)),
     )
+
+
+def omit_unproven(answer: HazardAnswer, settings: Settings, bugs: Sequence[str]) -> None:
+    """Remove the theorems from an answer if a planted bug or the workload is outside their assumptions."""
+    if not bugs and _is_specified(settings):
+        return
+    if answer.extent:
+        answer.extent = replace(answer.extent, theorem=None, bound="")
+    if answer.recovery:
+        answer.recovery = replace(answer.recovery, theorem=None, proven="")
+
+
+def _is_specified(settings: Settings) -> bool:
+    """Whether a workload is no Job, or meets `no_indexes` and `fixed_job_counts` of models/job."""
+    if not isinstance(settings.workload, Job):
+        return True
+    spec = settings.workload.make_job_spec(settings.replicas)
+    return spec.get("completionMode") != "Indexed" and bool(spec["completions"]) and SCALINGS not in settings.allowed
 
 
 def _restates(hazard: str, fault: Move, plane: GivenPlane) -> bool:

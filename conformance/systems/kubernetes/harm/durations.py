@@ -7,9 +7,15 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
-from kubeproof.conformance.systems.kubernetes.model.failover.state import FORMER, NETWORK
+from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, FORMER, NETWORK, REPLICA, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE, DISCONNECT, STALE, Move
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import EVICTION, NODE_MONITOR
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import EVICTION, NODE_MONITOR, is_healthy
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
+from kubeproof.conformance.systems.kubernetes.objects import fields
+
+TAKEOVERS = (faults.CRASH, faults.PAUSE, faults.PARTITION, faults.MACHINE)
+RETRIES = {"jobs": "1 s"} | dict.fromkeys(("replicasets", "deployments", "statefulsets", "daemonsets", "cronjobs"), "5 ms")
+"""The first backoff of each controller's queue: `DefaultJobApiBackOff`, or that of `DefaultTypedControllerRateLimiter`."""
 
 
 class Duration(NamedTuple):
@@ -17,18 +23,60 @@ class Duration(NamedTuple):
 
     seconds: float | None = None
     reason: str = ""
+    is_lag: bool = False
+
+
+def lacks_former_writes(state: State) -> bool:
+    """Whether nothing is left of a former leader that could still write. A path of such states outlasts no Lease."""
+    return not any(delay.holder in (FORMER, NETWORK) for delay in state.delays)
+
+
+def lacks_own_delays(state: State) -> bool:
+    """Whether the present leaders are up to date. A path of such states needs no lag beside its fault."""
+    return not any(delay.holder == CURRENT for delay in state.delays)
+
+
+def lacks_lost_nodes(state: State) -> bool:
+    """Whether no node is reported as lost. A path of such states outlasts no grace period."""
+    return all(map(is_healthy, select_collection(state.items, "nodes")))
+
+
+def lacks_evicting_taints(state: State) -> bool:
+    """Whether no node evicts its pods. A path of such states outlasts no toleration."""
+    taints = [taint for node in select_collection(state.items, "nodes") for taint in fields.items(node.value, "spec", "taints")]
+    return not any(taint["effect"] == "NoExecute" for taint in taints)
 
 
 def compute_duration(hazard: str, path: Sequence[Move], plane: GivenPlane) -> Duration:
     """Return the longest of the times that the faults of a path need."""
     durations = [_time_fault(hazard, move, path[number + 1 :], plane) for number, move in enumerate(path) if move.fault]
+    durations += [_time_stale_start(path[: number + 1], plane) for number, move in enumerate(path) if move.name in TAKEOVERS]
     if timed := [duration for duration in durations if duration]:
         return max(timed)
-    if any(move.name == STALE for move in path):
-        return Duration(None, "no timer protects: a watch need only lag until its controller syncs again")
+    if stale := next((move for move in path if move.name == STALE), None):
+        return Duration(None, f"no timer protects: {_state_lag(stale, path)}")
     if any(move.name == ARRIVE for move in path):
         return Duration(None, "no timer protects: a request need only be overtaken by the other steps")
     return Duration()
+
+
+def _state_lag(stale: Move, path: Sequence[Move]) -> str:
+    has_failed = any(move.name in (faults.API_SERVER, faults.ETCD_LEADER) and move.task == stale.task for move in path)
+    if has_failed and stale.task.kind in RETRIES:
+        return f"a watch need only lag until its controller retries, {RETRIES[stale.task.kind]} after the error"
+    return "a watch need only lag until another event starts a sync"
+
+
+def _time_stale_start(path: Sequence[Move], plane: GivenPlane) -> Duration | None:
+    """Return the lag with which a leader that takes over in the last step misses a write of its predecessor."""
+    *earlier, takeover = path
+    process = takeover.task.process
+    lags = any(move.begun and move.begun.holder == REPLICA and move.begun.task.process == process for move in earlier)
+    if not (lags or faults.starts_stale_scheduler(takeover)):
+        return None
+    lease = plane.find_lease(process)
+    reason = f"a cache must lack the last write of the {process} until its Lease of {lease.duration:g} s has expired"
+    return Duration(lease.takeover, reason, is_lag=True)
 
 
 def _time_fault(hazard: str, fault: Move, later: Sequence[Move], plane: GivenPlane) -> Duration | None:

@@ -20,7 +20,10 @@ from kubeproof.impl.controllers.pods import has_ended, is_active
 
 Counts = Iterable[tuple[int, int]]
 """Numbers in a state, each with the largest one that would be no hazard."""
-_LAPSES = "for each leader, and a pod for each lapse, such as a lost response"
+_LAPSES = (
+    "for each leader, and a pod for each lapse: a lost response, an expired expectation, a pod that a stale list sets back, "
+    "or the end of another leader's pod while a controller waits for its own"
+)
 BOUNDS = {
     "replica_set.pods_are_bounded": f"a ReplicaSet has at most its highest replicas {_LAPSES}",
     "job.active_pods_are_bounded": f"a Job has at most its parallelism {_LAPSES}",
@@ -115,4 +118,6 @@ def measure_extent(hazard: str, settings: Settings, states: Iterable[State]) -> 
 def _find_bound(hazard: str, settings: Settings) -> str | None:
     if hazard == "more_pods":
         return _OF_SURPLUS.get(settings.workload.resource.plural)
-    return "scheduling.overcommitment_is_bounded" if hazard == "overcommitted_node" else None
+    if hazard == "overcommitted_node" and not settings.workload.given.host_port:  # The theorem is about resources.
+        return "scheduling.overcommitment_is_bounded"
+    return None

@@ -7,14 +7,15 @@ from math import inf
 
 from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
 
-CauseRank = tuple[int, bool, float, list[int]]
+CauseRank = tuple[int, bool, float, bool, list[int]]
 AnswerRank = tuple[bool, bool, CauseRank]
 FAULTS_BY_RARITY = ("apiserver", "etcd-leader", "crash", "machine", "node", "pause", "partition", "restore")
 
 
 def rank_cause(cause: HazardCause) -> CauseRank:
     """Return a key by which the cause that needs least comes first. A restore needs a disaster."""
-    return len(cause.faults), "restore" in cause.faults, cause.seconds or 0, [*map(FAULTS_BY_RARITY.index, cause.faults)]
+    rarities = [FAULTS_BY_RARITY.index(kind) for kind in cause.faults if kind in FAULTS_BY_RARITY]
+    return len(cause.faults), "restore" in cause.faults, cause.seconds or 0, cause.is_lag, rarities
 
 
 def rank_answer(answer: HazardAnswer) -> AnswerRank:

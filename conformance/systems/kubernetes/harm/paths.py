@@ -14,10 +14,15 @@ from numpy.typing import NDArray
 
 from kubeproof.conformance.explore.routes import UNREACHED, Adjacency, Routes, split_edges
 from kubeproof.conformance.explore.whole import WholeExploration
+from kubeproof.conformance.systems.kubernetes.harm.durations import (
+    lacks_evicting_taints,
+    lacks_former_writes,
+    lacks_lost_nodes,
+    lacks_own_delays,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import DISCONNECT, FAULTS, Move
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
-from kubeproof.conformance.systems.kubernetes.model.failover.work_queue import RESYNC
 
 
 class FaultGraph:
@@ -33,23 +38,30 @@ class FaultGraph:
         sources, targets = split_edges(edges[event] for event in sorted(edges, key=str) if event not in of_faults)
         self._from_start = Adjacency(sources, targets, count).find_routes([0])
         self._backwards = Adjacency(targets, sources, count)
-        busy, _ = split_edges(group for (name, costs), group in edges.items() if costs is None and name != RESYNC)
-        self._is_at_rest = np.bincount(busy, minlength=count) == 0
+        milder = [lacks_former_writes, lacks_own_delays]
+        if any(name == DISCONNECT for name, _ in of_faults):
+            milder += [lacks_lost_nodes, lacks_evicting_taints]
+        self._milder = [search.found.evaluate(condition.__name__, condition) for condition in milder]
 
     def get_state(self, number: int) -> State:
         """Return the state with this number."""
         return cast(State, self._search.found.states[number])
 
-    def find_resting(self, harmed: NDArray[np.intp]) -> list[State]:
-        """Return the first of these states in which the search has no step that happens by itself, if there is one."""
-        return [*map(self.get_state, harmed[self._is_at_rest[harmed]][:1].tolist())]
-
     def generate_paths(self, harmed: NDArray[np.intp]) -> Iterator[list[Move]]:
-        """Yield a path without a fault to one of these states, or else paths with each fault that is enough."""
+        """Yield a path without a fault to one of these states, or else paths with each fault that is enough.
+
+        The path with the fewest steps may wait for a timer that a longer one avoids, so those that avoid one are added.
+        """
         to_harm = self._backwards.find_routes(harmed)
         if to_harm.distances[0] != UNREACHED:
             yield self._list_moves(to_harm.follow(0))
             return
+        yield from self._generate_causes(to_harm)
+        for is_mild in self._milder:
+            if not is_mild.all():
+                yield from self._generate_causes(self._backwards.find_routes(harmed[is_mild[harmed]], is_mild))
+
+    def _generate_causes(self, to_harm: Routes) -> Iterator[list[Move]]:
         for sources, targets in self._faults:
             before = self._from_start.distances[sources]
             after = to_harm.distances[targets]

@@ -17,7 +17,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import FORMER
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import RECONNECT, Move
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import KUBELET
 from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import happens_by_itself
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, list_running_containers
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, list_running_containers, select_collection
+from kubeproof.impl.controllers.pods import is_deleted
 
 ListMoves = Callable[[State], Iterable[Move]]
 STEPS_MAX = 200
@@ -38,7 +39,7 @@ IRREVERSIBLE = {
     "deleted_claim": Damage("permanent", "restore the claim's data from a backup"),
     "deleted_orphan": Damage("permanent", "create the pod again"),
     "repeated_work": Damage("permanent", "undo the extra pod's work"),
-    "stranded_pod": Damage("it stays while the node is away", "taint the node `out-of-service`"),
+    "stranded_pod": Damage("stays without its node", "shut that down, taint it `out-of-service`"),
 }
 """No component undoes these, even if a later state looks healthy: a new claim of the same name is empty."""
 LASTING = {
@@ -50,6 +51,8 @@ LASTING = {
     "duplicate_pod": Damage("permanent", "stop the old containers"),
 }
 """The words for a hazard that is still there when the components rest."""
+WITHOUT_CAPACITY = Damage("stays without its node", "add one")
+UNKNOWN = "whether it heals is unknown"
 UNFINISHED = Damage("the workload does not recover", "delete its stuck pods")
 OF_ONE_STEP = ("deleted_replacement", "exceeded_budget", "remaining_dependent")
 """These are events, whose harm ends when the workload has converged."""
@@ -90,27 +93,32 @@ class Aftermath(NamedTuple):
         return recovery
 
     def _find_end(self, hazard: Property, state: State) -> HazardRecovery:
+        if hazard.id == "stranded_pod" and _lacks_capacity(state):
+            return HazardRecovery(False, None, *WITHOUT_CAPACITY)
         if hazard.id in IRREVERSIBLE:
             return HazardRecovery(False, None, *IRREVERSIBLE[hazard.id])
         first = _stop_faults(state)
         moves = self._run_on(first)
         if len(moves) == STEPS_MAX:
-            return HazardRecovery(None, outcome="whether it heals is unknown")
+            return HazardRecovery(None, outcome=UNKNOWN)
         states = [first, *[move.after for move in moves]]
-        if not self._is_healed(hazard, states[-1]):
-            return HazardRecovery(False, None, *LASTING.get(hazard.id, UNFINISHED))
-        needed = max((number for number, each in enumerate(states, 1) if not self._is_healed(hazard, each)), default=0)
+        if not self.is_healed(hazard, states[-1]):
+            otherwise = LASTING["missing_pod"] if states[-1].past.idle else UNFINISHED
+            return HazardRecovery(False, None, *LASTING.get(hazard.id, otherwise))
+        needed = max((number for number, each in enumerate(states, 1) if not self.is_healed(hazard, each)), default=0)
         if any(map(_ends_work, moves[:needed])):
             return HazardRecovery(True, outcome="heals when a Job's pods finish")
         running = [len(list_running_containers(each.items)) for each in states[: needed + 1]]
-        if running != sorted(running):
+        is_terminating = any(pod.node and is_deleted(pod.value) for pod in select_collection(first.items, "pods"))
+        if running != sorted(running) or (is_terminating and hazard.id in OF_ONE_STEP):
             return HazardRecovery(True, outcome="heals after `terminationGracePeriodSeconds`")
         seconds = SYNCS_S if needed else 0.0
         if running[-1] > running[0]:
             seconds += self.plane.pod_start
         return HazardRecovery(True, seconds, "heals")
 
-    def _is_healed(self, hazard: Property, state: State) -> bool:
+    def is_healed(self, hazard: Property, state: State) -> bool:
+        """Whether the harm has ended in a state that follows the hazard."""
         return self.workload.has_converged(state.items) if hazard.id in OF_ONE_STEP else hazard.holds(state)
 
     def _run_on(self, state: State) -> list[Move]:
@@ -122,6 +130,13 @@ class Aftermath(NamedTuple):
             moves.append(min(possible, key=_rank_by_delay))
             state = moves[-1].after
         return moves
+
+
+def _lacks_capacity(state: State) -> bool:
+    """Whether a pod of a state at rest has no node to go to, so that fencing would not help."""
+    return len(select_collection(state.items, "nodes")) == 1 or not all(
+        pod.node for pod in select_collection(state.items, "pods")
+    )
 
 
 def _stop_faults(state: State) -> State:

@@ -10,7 +10,6 @@ COPIES = "copies"
 NEIGHBOURS = "pods together"
 """Of these two units, only one is ever allowed."""
 FAULT_NAMES = {
-    "crash": "leader crash",
     "apiserver": "apiserver loss",
     "etcd-leader": "etcd-leader change",
     "machine": "machine loss",
@@ -21,12 +20,10 @@ FAULT_NAMES = {
 
 def state_causes(causes: Sequence[HazardCause]) -> str:
     """Return the faults of which each is enough, grouped by how long they must last."""
-    groups: dict[float | None, list[str]] = {}
+    groups: dict[str, list[str]] = {}
     for cause in causes:
-        groups.setdefault(cause.seconds or None, []).append(_name_faults(cause))
-    clauses = []
-    for seconds, names in groups.items():
-        clauses.append(f"{' or '.join(names)} over {_format_seconds(seconds)}" if seconds else ", ".join(names))
+        groups.setdefault(_state_duration(cause), []).append(_name_faults(cause))
+    clauses = [f"{' or '.join(names)} {duration}" if duration else ", ".join(names) for duration, names in groups.items()]
     return "; ".join(clauses)
 
 
@@ -39,7 +36,8 @@ def state_harm(answer: HazardAnswer) -> str:
             size += f", not {extent.allowed}"
         clauses.append(size if answer.is_complete else f"at least {size}")
     if answer.recovery:
-        clauses.append(state_recovery(answer.recovery))
+        end = state_recovery(answer.recovery)
+        clauses.append(f"this run {end}" if answer.recovery.heals and not answer.is_complete else end)
     return "; ".join(clauses)
 
 
@@ -55,7 +53,7 @@ def state_recovery(recovery: HazardRecovery) -> str:
 def list_grounds(answer: HazardAnswer) -> Iterator[str]:
     """Yield where the times come from, and what is proven for any size."""
     if not answer.is_complete:
-        yield "a search has stopped early: other faults may cause it too, and it may get worse"
+        yield "a search has stopped early: other faults may cause it too, and it may get worse or stay"
     reasons: dict[str, list[HazardCause]] = {}
     for cause in answer.causes:
         if cause.timing:
@@ -63,9 +61,16 @@ def list_grounds(answer: HazardAnswer) -> Iterator[str]:
     for reason, causes in reasons.items():
         yield f"{state_causes(causes)}: {reason}"
     if answer.extent and answer.extent.theorem:
-        yield f"proven bound: {answer.extent.bound} [{answer.extent.theorem}]"
+        yield f"proven bound, without a restore: {answer.extent.bound} [{answer.extent.theorem}]"
     if answer.recovery and answer.recovery.theorem:
         yield f"proven recovery: {answer.recovery.proven} [{answer.recovery.theorem}]"
+
+
+def _state_duration(cause: HazardCause) -> str:
+    if not cause.seconds:
+        return ""
+    duration = f"over {_format_seconds(cause.seconds)}"
+    return f"with a lag {duration}" if cause.is_lag else duration
 
 
 def _name_faults(cause: HazardCause) -> str:
