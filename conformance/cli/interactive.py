@@ -7,6 +7,7 @@ import sys
 import threading
 from collections.abc import Sequence
 from contextlib import nullcontext, suppress
+from functools import partial
 from typing import TYPE_CHECKING, TextIO
 
 import click
@@ -16,6 +17,7 @@ from kubeproof.conformance.cli.scenario_help import explain_settings
 from kubeproof.conformance.cli.table import print_text
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.commands.explore.stepping import Origin
     from kubeproof.conformance.interactive.stepper import Stepper
     from kubeproof.conformance.scenarios.scenario import Scenario
 
@@ -51,11 +53,11 @@ def serve_run(runs: Sequence[str], node: str | None, model: str | None) -> int:
         return _serve(position.stepper, position.address, output)
 
 
-def serve_scenario(scenario: Scenario) -> int:
+def serve_scenario(scenario: Scenario, origin: Origin | None = None) -> int:
     """Serve the page for a scenario."""
     from kubeproof.conformance.interactive.stepper import Stepper
 
-    return _serve(Stepper(scenario), None, sys.stdout)
+    return _serve(Stepper(scenario), None, sys.stdout, origin)
 
 
 def serve_model(model: str, settings: Sequence[str]) -> int:
@@ -68,13 +70,14 @@ def serve_model(model: str, settings: Sequence[str]) -> int:
         return _serve(Stepper(own.make_scenario(settings=settings)), None, output)
 
 
-def _serve(stepper: Stepper, path: str | None, output: TextIO) -> int:
+def _serve(stepper: Stepper, path: str | None, output: TextIO, origin: Origin | None = None) -> int:
     """Serve until interrupted. Without a `path`, the page opens with the documented hazards, or else in the initial state."""
+    from kubeproof.conformance.commands.explore.stepping import answer_hazard
     from kubeproof.conformance.interactive.page.server import PageServer
     from kubeproof.conformance.interactive.page.site import Place, Site
     from kubeproof.conformance.record.interruption import interrupt_on_signals
 
-    site = Site(stepper, explain_settings(stepper.scenario.system))
+    site = Site(stepper, explain_settings(stepper.scenario.system), partial(answer_hazard, origin))
     site.show(Place())  # A mistake in the model is reported here, like by any other command.
     with suppress(KeyboardInterrupt), interrupt_on_signals(), PageServer(site) as server:
         url = server.url

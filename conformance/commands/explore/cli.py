@@ -153,4 +153,8 @@ def _serve(options: ExploreOptions) -> int:
         return serve_model(options.models[0], settings)
     if options.scenarios == [FAILOVER]:
         settings = allow_all_faults(settings)
-    return serve_scenario(load_input(options.scenarios[0], settings, collect_inputs(options), options.node, print_note))
+    from kubeproof.conformance.commands.explore.stepping import Origin
+
+    inputs = collect_inputs(options)
+    scenario = load_input(options.scenarios[0], settings, inputs, options.node, print_note)
+    return serve_scenario(scenario, Origin(scenario, options.scenarios[0], settings, inputs))

@@ -108,6 +108,10 @@ class _Handler(BaseHTTPRequestHandler):
             with self.server.lock:
                 run = site.write_run(_read_place(query))
             self._send(JSON_LINES, run)
+        elif name == "answer":
+            with self.server.lock:
+                lines = site.answer(_read_place(query), _read_field(query, "goal") or "")
+            self._send(JSON, msgspec.json.encode(lines))
         elif name == "search":
             goal = _read_field(query, "goal")
             self._stream(site.search(_read_place(query), goal, _read_field(query, "condition"), _read_budgets(query)))

@@ -7,7 +7,7 @@ and the back button need nothing here. A place can only choose among scenarios a
 from __future__ import annotations
 
 import inspect
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 from io import BytesIO
 from typing import NamedTuple
@@ -24,6 +24,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 FAILOVER = "failover"
+ANSWERED = (FAILOVER, "coordinated-election", "operator-lease")
+AnswerHazard = Callable[[Scenario, str], list[str]]
 STEPPERS_KEPT = 8
 OF_SEARCH = ("symmetry", "every_order", "prefers_informers")
 """Options that choose how the explorer searches a failover, and not what the cluster is."""
@@ -71,6 +73,7 @@ class Shown(Struct, frozen=True):
     steps: list[PastStep]
     settings: list[Setting]
     condition_example: str
+    has_answers: bool = False
 
 
 class Outcome(Struct, frozen=True):
@@ -84,10 +87,11 @@ class Outcome(Struct, frozen=True):
 class Site:
     """Responds to the page of one scenario. Like the models, it must be used by one thread at a time.
 
-    `meanings` explains the settings that the manual describes.
+    `meanings` explains the settings that the manual describes. `answer_hazard` searches a whole scenario.
     """
 
-    def __init__(self, stepper: Stepper, meanings: Mapping[str, str] = {}) -> None:
+    def __init__(self, stepper: Stepper, meanings: Mapping[str, str] = {}, answer_hazard: AnswerHazard | None = None) -> None:
+        self._answer_hazard = answer_hazard if stepper.scenario.system in ANSWERED else None
         self._meanings = meanings
         self._stepper = stepper
         self._hazards = {hazard.id: hazard for hazard in documented.list_hazards() if stepper.scenario.system == FAILOVER}
@@ -110,7 +114,16 @@ class Site:
         stepper = self._get_stepper(place.hazard, place.settings)
         screen = self._open(place).make_screen()
         steps = screen.path if place.at is None else stepper.open(place.path).steps
-        return Shown(_name_scenario(stepper.scenario), screen, steps, list_settings(stepper.scenario), stepper.condition_example)
+        settings = list_settings(stepper.scenario)
+        has_answers = self._answer_hazard is not None
+        return Shown(_name_scenario(stepper.scenario), screen, steps, settings, stepper.condition_example, has_answers)
+
+    def answer(self, place: Place, goal: str) -> list[str]:
+        """Return all causes of a hazard in the scenario of a place, its worst harm, and its fixes."""
+        stepper = self._get_stepper(place.hazard, place.settings)
+        if self._answer_hazard is None or goal not in stepper.goals.all:
+            raise InvalidInput("goal", None, "expected a hazard of a failover")
+        return self._answer_hazard(stepper.scenario, goal)
 
     def run_on(self, place: Place) -> str:
         """Return the path that continues from a place until nothing happens."""

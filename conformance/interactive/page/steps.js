@@ -13,7 +13,7 @@ function showSteps(response) {
   fill("home-label", screen.view.kind === "failover" ? "Hazards and settings" : "Settings");
   showSearch(shown);
   showPath();
-  fill("caption", drawCaption(screen.path.at(-1), screen.path.length), drawReached(screen.reached, screen.path.at(-2)?.reached));
+  fill("caption", drawCaption(screen.path.at(-1), screen.path.length), drawReached(screen.reached, screen.path.at(-2)?.reached, drawAnswer));
   fill("picture", drawView(screen.view));
   byId("filter").value = "";
   showChoices();
@@ -23,6 +23,19 @@ function showSteps(response) {
   byId("save").download = `${shown.title.split(",")[0].replace(/\W+/g, "-")}-${screen.path.length}-steps.ndjson`;
   if (hadFocus === "choices") listFocusable()[0]?.focus({ preventScroll: true });
   if (hadFocus === "path") byId("path").querySelector("[aria-current]").focus();
+}
+
+// The other causes of a hazard and its fixes take a search of the whole scenario, so that runs only on request.
+function drawAnswer(goal) {
+  if (!shown.has_answers || !goal.prevention) return null;
+  const button = element("button", { type: "button" }, "All causes and fixes");
+  const answer = element("div", { class: "answer", "aria-live": "polite" }, button);
+  const show = (lines) => answer.replaceChildren(...lines.map((line) => element("p", {}, formatCode(line))));
+  button.onclick = () => {
+    show(["Searching, for at most a minute…"]);
+    requestJson("answer", `${formatPlace(readPlace())}&goal=${encodeURIComponent(goal.id)}`).then(show, (error) => show([error.message]));
+  };
+  return answer;
 }
 
 // Going back keeps the later steps in the address, until another step branches off.

@@ -256,7 +256,7 @@ function drawFields(fields) {
 // Hazards and violations in the state, each a `Goal` of screen.py.
 
 // What the last step has reached comes first. What was reached before it is folded.
-function drawReached(goals, earlierIds = []) {
+function drawReached(goals, earlierIds = [], drawMore = () => null) {
   const isNew = (goal) => !earlierIds.includes(goal.id);
   return goals.filter(isHarmful).sort((one, other) => isNew(other) - isNew(one)).map((goal) => {
     const tone = chooseTone(goal);
@@ -264,7 +264,7 @@ function drawReached(goals, earlierIds = []) {
     const line = [element("b", {}, `${label}: ${goal.id}`), " ", goal.kind === "invariant" && "Expected: ", formatCode(goal.sentence)];
     const notes = [
       goal.detail,
-      goal.when && `When: ${goal.when}. Harm: ${goal.harm}.`,
+      goal.when && `This path: ${goal.when}. Harm: ${goal.harm}.`,
       goal.prevention && `Prevention: ${goal.prevention}`,
     ].filter(Boolean);
     if (!notes.length) return element("div", { class: `reached is-${tone}` }, line);
@@ -273,7 +273,7 @@ function drawReached(goals, earlierIds = []) {
       const grounds = goal.grounds.map((ground) => element("p", {}, ground));
       paragraphs.push(element("details", {}, element("summary", {}, "Timers and theorems"), grounds));
     }
-    return element("details", { class: `reached is-${tone}`, open: isNew(goal) }, element("summary", {}, line), paragraphs);
+    return element("details", { class: `reached is-${tone}`, open: isNew(goal) }, element("summary", {}, line), paragraphs, drawMore(goal));
   });
 }
 

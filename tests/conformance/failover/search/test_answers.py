@@ -3,17 +3,25 @@
 import random
 from functools import cache
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
 
 import kubeproof
+from kubeproof.conformance.commands.explore.inputs import UserInputs, load_input
+from kubeproof.conformance.commands.explore.stepping import Origin, answer_hazard
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.explore.routes import UNREACHED, Adjacency
+from kubeproof.conformance.explore.system import Model
+from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.explore import How, explore
+from kubeproof.conformance.systems.coordinated.steps import Move
+from kubeproof.conformance.systems.kubernetes.harm.endings import Endings
 from kubeproof.conformance.systems.kubernetes.harm.extents import BOUNDS
 from kubeproof.conformance.systems.kubernetes.harm.recovery import RECOVERIES
+from kubeproof.conformance.systems.kubernetes.harm.wording import state_causes, state_harm
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import KINDS
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from tests.conformance.failover.search.files import (
@@ -122,7 +130,64 @@ def test_a_planted_bug_keeps_a_harm_from_healing(tmp_path):
         explore(name, settings, Limits(), How(explains=True, forbids=("duplicate_pod",))) for name in ("failover", str(scenario))
     ]
     assert [result.details.violation.answer.recovery.heals for result in results] == [True, False]
-    assert not results[0].details.violation.answer.is_complete
+    assert state_harm(results[0].details.violation.answer).startswith("at least 2 copies; this run heals")
+
+
+@pytest.mark.parametrize(("exit_costs", "can_heal"), [(None, True), ("deletions", False)])
+def test_a_harm_does_not_heal_if_another_order_ends_in_a_loop(exit_costs, can_heal):
+    edges = [(0, "faults", 1), (1, None, 0), (1, None, 2), (2, None, 3), (3, None, 2), (3, exit_costs, 0)]
+    system = SimpleNamespace(
+        initial=lambda: (0,),
+        list_moves=lambda state: [Move("step", costs, target) for source, costs, target in edges if source == state],
+    )
+    search = WholeExploration(Model(system, ("loop",), messages_max=0, is_whole=True), Limits())
+    search.run()
+    assert Endings(search).find_worst([1], np.arange(4) == 0) == (2, can_heal)
+
+
+def test_a_lag_has_its_time_and_is_named_only_where_it_is_needed():
+    answer = find_built_in("replicaset", "crash,pause", "replicas=2", "release=1.34")["overcommitted_node"].answer
+    assert state_causes(answer.causes) == "pause over 13 s; crash with a lag over 13 s"
+    [cause] = find_built_in("replicaset", "apiserver", "replicas=2")["more_pods"].answer.causes
+    assert "5 ms after the error" in cause.timing
+
+
+@pytest.mark.parametrize(("mode", "is_proven"), [("NonIndexed", True), ("Indexed", False)])
+def test_a_theorem_is_quoted_only_within_its_assumptions(mode, is_proven, tmp_path):
+    app = write_objects(tmp_path / "app.yaml", make_workload("Job", "work", completions=1, completionMode=mode))
+    answer = find_hazards([app], "fault=etcd-leader", "deletions=0")["more_pods"].answer
+    assert (bool(answer.extent.theorem), bool(answer.recovery.theorem)) == (is_proven, is_proven)
+
+
+def test_fencing_is_no_repair_without_a_node_to_spare(tmp_path):
+    app = write_objects(tmp_path / "app.yaml", make_workload("ReplicaSet", "web", 2, keep_apart("web")))
+    hazard = find_hazards([describe_plane(tmp_path), app], "fault=node", "workload=creation", "delays=0")["stranded_pod"]
+    assert state_harm(hazard.answer) == "stays without its node: add one"
+
+
+def test_the_causes_in_a_coordinated_election_are_those_of_single_searches():
+    def search(fault):
+        return explore(
+            "coordinated-election", ["candidates=2", "faults=1", f"fault={fault}"], Limits(), How(explains=True)
+        ).details
+
+    kinds = "crash", "rollback"
+    [hazard] = [each for each in search(",".join(kinds)).observable if each.steps]
+    assert [cause.faults for cause in hazard.answer.causes] == [[kind] for kind in kinds if hazard.id in search(kind).witnessed]
+    assert hazard.answer.recovery.heals
+
+
+def test_the_page_for_stepping_has_all_causes_and_the_tested_fix(tmp_path):
+    inputs = UserInputs([write_objects(tmp_path / "app.yaml", make_workload("Deployment", "web", 1))])
+    settings = ["fault=pause,etcd-leader"]
+    scenario = load_input("failover", settings, inputs)
+    lines = answer_hazard(Origin(scenario, "failover", settings, inputs), scenario, "more_pods")
+    assert lines[:2] == ["When: etcd-leader change; pause over 13 s", "Harm: 2 pods, not 1; heals in about 11 s"]
+    assert lines[2].startswith("Fix: make it a StatefulSet")
+    assert lines[2].endswith("(tested)")
+    *same, untested = answer_hazard(None, scenario, "more_pods")
+    assert same == lines[:2]
+    assert "tested" not in untested
 
 
 def test_two_leaders_are_a_finding_only_with_worse_timers_than_the_defaults(tmp_path):

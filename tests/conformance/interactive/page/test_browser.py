@@ -71,6 +71,14 @@ def list_reached(page):
     return page.locator(".reached b").all_inner_texts()
 
 
+def test_a_reached_hazard_offers_its_other_causes(page, failover):
+    page.goto(f"{failover}#set=fault=pause,etcd-leader&set=deletions=0&path=")
+    page.locator("#goal").select_option("more_pods")
+    page.locator("#find").click()
+    page.locator(".reached", has_text="more_pods").get_by_text("All causes and fixes").click()
+    expect(page.get_by_text("When: etcd-leader change; pause over 13 s")).to_be_visible()
+
+
 def test_a_hazard_is_reached_by_clicks_found_again_reloaded_saved_and_replayed(page, failover, tmp_path):
     page.goto(failover)
     page.check("#settings [value=pause]")
