@@ -244,8 +244,11 @@ def _choose_repetitions(hazard: str, own: Sequence[SearchResult], remedy: Remedy
     if hazard in OF_CONTROL_PLANE:
         avoidable = [searched for searched in causing if list_faults(searched.scenario) != (remedy.unaffected,)]
         return [Repetition(searched, searched.search.scenarios[0]) for searched in avoidable or causing]
+    repeated = [Repetition(searched, _find_size(searched, hazard)) for searched in causing]
+    if hazard == "stranded_pod" and all(searched.result.verdict is Verdict.HOLDS for searched in own):
+        return repeated  # Fencing changes no step, so the other searches would hold again.
     others = [Repetition(searched, searched.search.scenarios[0]) for searched in own if not _has_reached(searched, hazard)]
-    return [*[Repetition(searched, _find_size(searched, hazard)) for searched in causing], *others]
+    return [*repeated, *others]
 
 
 def _find_size(searched: SearchResult, hazard: str) -> Scenario:
