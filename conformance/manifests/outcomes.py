@@ -28,7 +28,7 @@ Verb = Literal[
     "apply",  # a workload gets another template or specification; `detail` says which
     "create",  # a pod, ReplicaSet, ControllerRevision or claim
     "reject_create",  # admission rejects a pod of the workload `target`; `detail` is the API server's message
-    "reject_request",  # a webhook rejects another request for the workload `target`; `detail` is the reason
+    "reject_request",  # a webhook rejects another request for the workload `target`; `detail` is REQUEST: REASON
     "scale",  # `before` and `after` are the replicas
     "update",  # any other write to a workload, a ReplicaSet or the status of a budget; `detail` says what
     "delete",
@@ -36,7 +36,7 @@ Verb = Literal[
     "nominate",
     "clear_nomination",
     "preempt",  # `target` is the victim, `detail` the name of the pod that it makes room for
-    "provision",  # the claim `target` gets a volume; `detail` says which, or where it can be used
+    "provision",  # the claim `target` gets a volume; `detail` says where it can be used
     "start",  # the pod runs, and is not ready
     "ready",
     "unready",  # the pod is no longer ready; `detail` says what it waits for
@@ -90,8 +90,6 @@ class Write(NamedTuple):
     before: int | None = None
     after: int | None = None
     budgets: tuple[Ref, ...] = ()
-    request: str = ""
-    """What a webhook has rejected, in words."""
 
 
 class PodView(NamedTuple):

@@ -156,11 +156,13 @@ def _describe_happening(write: Write) -> str:
         case "reject_create":
             return f"a new pod of {_format_short(write.target)} is rejected: {write.detail}"
         case "reject_request":
-            return f"{write.request} of {_format_short(write.target)} is rejected: {write.detail}"
+            request, _, reason = write.detail.partition(": ")
+            return f"{request} of {_format_short(write.target)} is rejected: {reason}"
         case "unready":
             return f"{_format_short(write.target)} is no longer ready: {write.detail}"
         case "provision":
-            return f"{_format_short(write.target)} gets {write.detail}"
+            volume = write.detail if write.detail.startswith("the ") else f"a volume {write.detail}"
+            return f"{_format_short(write.target)} gets {volume}"
         case "take_over":
             return f"a new leader of {write.target.name} takes over"
         case "cordon" | "uncordon":

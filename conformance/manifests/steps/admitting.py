@@ -38,7 +38,7 @@ def find_rejected(world: World, state: State, move: Move) -> Write | None:
     for operation, subject in _list_requests(world, move):
         if rejection := world.gates.find_rejection(state, operation, subject):
             ref = world.group.workloads[subject.workload if isinstance(subject, Template) else subject].ref
-            return Write("reject_request", ref, detail=rejection, request=operation.words)
+            return Write("reject_request", ref, detail=f"{operation.words}: {rejection}")
     return None
 
 

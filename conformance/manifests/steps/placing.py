@@ -89,7 +89,7 @@ def assign_volumes(world: World, state: State, node: int, binding: Binding) -> t
         if claims[claim].reach == "node":
             host = world.hosts.all[state.nodes[node]]
             state = world.hosts.replace_host(state, node, host._replace(claims=tuple(sorted([*host.claims, claim]))))
-            writes.append(Write("provision", make_ref(claims[claim].object), detail=f"a volume on {name}"))
+            writes.append(Write("provision", make_ref(claims[claim].object), detail=f"on {name}"))
         elif claims[claim].reach in ("zone", "two zones") and world.topology.zones[zone]:
             write, state = _provision_in_zone(world, state, claim, zone)
             writes.append(write)
@@ -97,10 +97,9 @@ def assign_volumes(world: World, state: State, node: int, binding: Binding) -> t
 
 
 def _provision_in_zone(world: World, state: State, claim: int, zone: int) -> tuple[Write, State]:
-    volume = "a volume"
+    detail = f"in {world.topology.zones[zone]}"
     if any(claim in provisioned for provisioned in state.zones):
-        volume = "the second replica of its volume"
-    detail = f"{volume} in {world.topology.zones[zone]}"
+        detail = f"the second replica of its volume {detail}"
     write = Write("provision", make_ref(world.inventory.storage.claims[claim].object), detail=detail)
     zones = (*state.zones[:zone], tuple(sorted([*state.zones[zone], claim])), *state.zones[zone + 1 :])
     return write, state._replace(zones=zones)
