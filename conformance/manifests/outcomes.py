@@ -80,7 +80,7 @@ class Identity(NamedTuple):
 
 
 class Write(NamedTuple):
-    """One thing that a step does to one object."""
+    """One thing that a step does to one object. Stored Runs have digests of it, so its fields and details stay as they are."""
 
     verb: Verb
     target: Ref

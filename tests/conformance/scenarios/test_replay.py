@@ -279,6 +279,14 @@ def test_counterexamples_of_earlier_versions_happen_again(monkeypatch: pytest.Mo
         assert result.verdict is Verdict.HOLDS, (path, result.message)
 
 
+@pytest.mark.parametrize(
+    "name", ["9b8ae1ae/manifests-invariant", "9b8ae1ae/manifests-upgrade", "9b8ae1ae/failover-hazard", "150e3c07/search-hazard"]
+)
+def test_searches_of_earlier_versions_happen_again(name: str) -> None:
+    result = replay(str(STORED / f"{name}.ndjson"), Limits())
+    assert result.verdict is Verdict.HOLDS, result.message
+
+
 @pytest.mark.slow
 @skip_without("stored/judge")
 def test_all_files_of_earlier_versions_open() -> None:
