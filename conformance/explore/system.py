@@ -231,6 +231,8 @@ class Narrated(NamedTuple):
     cause: str = ""
     """The fault as the subject of a sentence, where its kind says too little."""
     adds_only_state: bool = False
+    client: str = ""
+    """The client that the fault cuts off, if the system itself keeps working."""
 
 
 class Label(NamedTuple):

@@ -667,7 +667,8 @@ def _summarize_path(model: Model, way: Way) -> PathSummary:
     key_steps = [step.gist for step in narration if step.gist]
     faults = [step.fault for step in narration if step.fault]
     cause = next((step.cause for step in reversed(narration) if step.fault), "")
-    return PathSummary(faults if key_steps else None, key_steps, narration[-1].conflict if narration else "", cause)
+    client = next((step.client for step in reversed(narration) if step.fault), "")
+    return PathSummary(faults if key_steps else None, key_steps, narration[-1].conflict if narration else "", cause, client)
 
 
 def _write_run(name: str, suffix: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = ()) -> Path:

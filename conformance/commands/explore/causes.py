@@ -134,7 +134,8 @@ def _word_harms(group: Sequence[Reached]) -> tuple[str, str]:
     cause = summary.cause if summary and summary.cause else _name_cause(faults)
     hazards = {each.hazard.id: each.hazard for each in group}
     if OUTAGE in hazards and "restore" not in (faults or ()):  # The size of the cluster is the cause of all that follows.
-        return f"{cause} can {HARMS[OUTAGE].effect}", hazards[OUTAGE].remains or f"run {hazards[OUTAGE].prevention}"
+        effect = f"cut {summary.client} off from the API" if summary and summary.client else HARMS[OUTAGE].effect
+        return f"{cause} can {effect}", hazards[OUTAGE].remains or f"run {hazards[OUTAGE].prevention}"
     if [*hazards] == ["two_leaders"] and faults and "pause" not in faults:
         return f"{cause} can {HARMS['two_leaders'].effect}", hazards["two_leaders"].remains or LONGER_LEASE
     told = [id_ for id_ in hazards if id_ not in OF_FAULTS] or [*hazards]

@@ -6,7 +6,7 @@ no code with the bounds, which tests compare it with.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from itertools import combinations
 from math import inf
 from typing import NamedTuple
@@ -22,10 +22,11 @@ REDUNDANT_ADDRESS = "an address for all API servers that checks /readyz and clos
 
 
 class Stop(NamedTuple):
-    """Why a cluster does not recover, and what it would need."""
+    """Why a cluster does not recover, and what it would need. With a `client`, the cluster itself keeps working."""
 
     effect: str
     prevention: str
+    client: str = ""
 
 
 class Remains:
@@ -48,15 +49,18 @@ class Remains:
         if not self._serving:
             return Stop("no API server with a member of etcd is left", "a further API server, with another member of etcd")
         addresses = {"users": plane.endpoint, "kubelets": plane.node_endpoint, "pods": plane.service}
-        for client, endpoint in (*addresses.items(), *plane.clients.items()):
+        for client, endpoint in addresses.items():
             if endpoint and (stop := self._find_dead_end(endpoint) or self._find_unchecked(endpoint)):
                 return stop if endpoint == plane.endpoint else stop._replace(effect=f"for {client}, {stop.effect}")
         for component in ELECTED:
             if not any(map(self._can_lead, self._list_alive(component))):
                 return Stop(f"no {component} that reaches the API is left", f"{component} with each API server")
+        for client, endpoint in plane.clients.items():
+            if stop := self._find_dead_end(endpoint) or self._find_unchecked(endpoint):
+                return Stop(f"for {client}, {stop.effect}", stop.prevention, client)
         for operator in plane.operators:  # Unlike a static pod, a lost replica is replaced.
             if not any(map(self._can_lead, plane.list_processes(operator))):
-                return Stop(f"no replica of {operator} reaches the API", f"{operator} with {REDUNDANT_ADDRESS}")
+                return Stop(f"no replica of {operator} reaches the API", f"{operator} with {REDUNDANT_ADDRESS}", operator)
         return None
 
     def _list_alive(self, component: str) -> list[Process]:
@@ -114,7 +118,8 @@ def list_machine_losses(plane: Plane, most: int, limits: Limits) -> Iterator[Los
     Raises LimitReached.
     """
     if stop := Remains(plane, ()).find_stop():
-        yield Loss("what is down already", "the control plane is degraded already", *stop)
+        cause = "the control plane is degraded already"
+        yield Loss("what is down already", cause, stop.effect, stop.prevention, client=stop.client)
     is_found = stop is not None
     machines = [host.name for host in plane.machines if host.name not in plane.workers]
     members = [member.host for member in plane.list_running(ETCD) if member.host in machines]
@@ -123,13 +128,21 @@ def list_machine_losses(plane: Plane, most: int, limits: Limits) -> Iterator[Los
         if count == fatal <= len(members):
             yield from _lose_machines(plane, members[:count])
             return
-        for lost in combinations(machines, count):
-            if is_found:
-                break
-            limits.check()
-            for loss in _lose_machines(plane, lost):
-                is_found = True
-                yield loss
+        if not is_found and (loss := _find_worst_loss(plane, combinations(machines, count), limits)):
+            is_found = True
+            yield loss
+
+
+def _find_worst_loss(plane: Plane, choices: Iterable[Collection[str]], limits: Limits) -> Loss | None:
+    """Return the first loss that stops the cluster, or else the first that cuts off a client."""
+    of_client = None
+    for lost in choices:
+        limits.check()
+        for loss in _lose_machines(plane, lost):
+            if not loss.client:
+                return loss
+            of_client = of_client or loss
+    return of_client
 
 
 def _lose_machines(plane: Plane, lost: Collection[str]) -> Iterator[Loss]:
@@ -149,10 +162,10 @@ def find_zone_loss(plane: Plane, most: int, limits: Limits) -> Loss | None:
             limits.check()
             if stop := Remains(plane, [host.name for zone in zones for host in plane.zones[zone]]).find_stop():
                 names = [f"zone {zone}" for zone in zones]
-                return _make_loss(names, Stop(stop.effect, f"{stop.prevention}, outside {join_with_and(names)}"))
+                return _make_loss(names, stop._replace(prevention=f"{stop.prevention}, outside {join_with_and(names)}"))
     return None
 
 
 def _make_loss(names: Collection[str], stop: Stop, *, needs_restore: bool = False) -> Loss:
     cause = f"{join_with_and(names)} {'is' if len(names) == 1 else 'are'} lost"
-    return Loss(f"losing {join_with_and(names)}", cause, *stop, faults=len(names), needs_restore=needs_restore)
+    return Loss(f"losing {join_with_and(names)}", cause, stop.effect, stop.prevention, len(names), needs_restore, stop.client)

@@ -58,6 +58,8 @@ class PathSummary(Struct):
     """The objects that contradict each other at its end, if the model names them."""
     cause: str = ""
     """Its last fault in words, such as "losing zone a", where the kind says too little."""
+    client: str = ""
+    """The client that this fault cuts off from the API, if the cluster itself keeps working."""
 
 
 class HazardCause(Struct):

@@ -37,6 +37,8 @@ def invoke(*arguments):
     [
         ({"endpoint": "single"}, {"forbid": "outage"}, "losing cp-1 can stop the cluster"),
         ({"endpoint": "single"}, {"forbid": "outage", "masters": 3, "etcd": "stacked"}, "losing cp-1 can stop the cluster"),
+        ({"clients": {"cilium": "cp-2"}}, {"forbid": "outage"}, "losing cp-2 can cut cilium off from the API"),
+        ({"clients": {"cilium": "cp-1", "kubelet": "cp-3"}}, {"forbid": "outage"}, "losing cp-3 can stop the cluster"),
         ({"etcd": {"external": {"a": 3}}}, {"forbid": "outage", "faults": 2}, "etcd-1 and etcd-2 are lost; with 1 of 3 members"),
         ({"zones": make_zones(2, 1)}, {"forbid": "outage", "fault": "machine,node", "nodes": 1}, "losing zone a can stop"),
         (

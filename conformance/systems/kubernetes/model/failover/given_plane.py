@@ -28,6 +28,8 @@ class Loss(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True):
     prevention: str
     faults: Annotated[int, Meta(ge=1)] = 1
     needs_restore: bool = False
+    client: str = ""
+    """The client that loses the API, if the cluster itself keeps working."""
 
 
 class Lease(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True):

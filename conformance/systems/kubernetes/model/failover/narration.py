@@ -86,7 +86,7 @@ def narrate(
         if move.name == faults.PAUSE != move.fault:
             step = step._replace(cause="a leader that is cut off")
         elif move.loss:
-            step = step._replace(cause=move.loss.name)
+            step = step._replace(cause=move.loss.name, client=move.loss.client)
         narrated.append(step._replace(fault=faults.NODE if move.name == steps.DISCONNECT else move.fault or ""))
         names = names.follow(state, move)
     return narrated
