@@ -28,6 +28,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import (
     Quota,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.items import TOKEN
+from kubeproof.conformance.systems.kubernetes.model.failover.placing import NO_SCHEDULE
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import CONVERGES
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import DELETE, make_claim_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
@@ -167,6 +168,8 @@ class UserWorkload:
             names.append("a budget that it shares" if len(self.budgets) == 1 else "several budgets")
         if 0 in (self.value["spec"].get("successfulJobsHistoryLimit"), self.value["spec"].get("failedJobsHistoryLimit")):
             names.append("the deletion of finished Jobs")
+        if self._omits_toleration():
+            names.append("the toleration for a lost node's NoSchedule")
         return names
 
     def count_least_replicas(self, activity: Activity) -> int:
@@ -318,7 +321,16 @@ class UserWorkload:
             tolerations = fields.find_tolerations(template, taint)
             if tolerations and all("tolerationSeconds" not in toleration for toleration in tolerations):
                 pod.setdefault("tolerations", []).append(taint | {"operator": "Exists"})
+        # A pod that can also be evicted from a lost node would be bound there in an endless loop.
+        stays = self.ref.kind == "DaemonSet" or fields.find_tolerations({"spec": pod}, NO_SCHEDULE | {"effect": "NoExecute"})
+        if stays and fields.find_tolerations(template, NO_SCHEDULE):
+            pod.setdefault("tolerations", []).append(NO_SCHEDULE | {"operator": "Exists"})
         return pod
+
+    def _omits_toleration(self) -> bool:
+        """Whether its pods can be bound to a lost node, but those of its model cannot."""
+        is_tolerated = bool(fields.find_tolerations(get_job_spec(self.value)["template"], NO_SCHEDULE))
+        return is_tolerated and not fields.find_tolerations({"spec": self._shrink_pod()}, NO_SCHEDULE)
 
     def _choose_few_nodes(self, activity: Activity, peak: int) -> ModelNodes:
         """Return two large nodes. If nodes or a rule limit its pods, return one for each pod, and a spare one if there is any."""

@@ -1,6 +1,8 @@
 """`kubeproof explore failover FILE...` from the files to the verdict, and from its Runs back."""
 
 import json
+import multiprocessing
+import signal
 from pathlib import Path
 
 import pytest
@@ -188,6 +190,31 @@ def test_the_result_does_not_depend_on_the_processes(monkeypatch, tmp_path):
     alone = summarize(1)
     assert {"deleted_replacement", "lost_write"} <= {*alone[1]}
     assert summarize(2) == alone
+
+
+def test_a_killed_worker_is_no_pass(monkeypatch):
+    def explore_scenario(name, scenario, limits, how):
+        if scenario.options["fault"] == "restore" and multiprocessing.parent_process():
+            signal.raise_signal(signal.SIGKILL)
+        return original(name, scenario, limits, how)
+
+    original = running.explore_scenario
+    monkeypatch.setattr(running, "explore_scenario", explore_scenario)
+    found = explore(make_workload("StatefulSet", "db", 1), fault="crash,restore", delays=0, jobs=2)
+    assert found.verdict == "unknown"
+    assert "killed by SIGKILL" in found.text
+
+
+def test_a_toleration_for_the_binding_to_a_lost_node_is_modelled_or_named():
+    def tolerate(**effect):
+        pod = {"tolerations": [{"operator": "Exists", **effect}]}
+        path = write_objects(Path("app.yaml"), make_workload("StatefulSet", "db", 1, pod))
+        return json.loads(invoke("explore", "failover", path, "--no-suggestions", "--json", "--set", "fault=node", "delays=0"))
+
+    both = tolerate()
+    assert both["generated"] > tolerate(effect="NoExecute")["generated"]
+    assert both["not_modelled"] == []
+    assert "lost node's NoSchedule" in tolerate(effect="NoSchedule")["not_modelled"][0]
 
 
 def test_a_time_limit_in_a_larger_size_is_no_pass(monkeypatch):

@@ -8,16 +8,13 @@ from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.node_taints import UNREACHABLE
 
 SMALL_CPU = f"{1000 // PODS_PER_NODE_MAX}m"
-
-
-def is_small(pod: Object) -> bool:
-    """Whether no search has enough pods like this one to fill a node."""
-    return bool(pod["spec"]["containers"][0]["resources"]["requests"]["cpu"] == SMALL_CPU)
+NO_SCHEDULE = {"key": UNREACHABLE, "effect": "NoSchedule"}
 
 
 def is_always_admitted(pod: Object) -> bool:
-    """Whether a kubelet runs a pod whatever else it runs."""
-    return is_small(pod) and "ports" not in pod["spec"]["containers"][0]
+    """Whether a kubelet runs a pod whatever else it runs. No search has enough small pods to fill a node."""
+    container = pod["spec"]["containers"][0]
+    return container["resources"]["requests"]["cpu"] == SMALL_CPU and "ports" not in container
 
 
 def fits_anywhere(pod: Object) -> bool:
@@ -33,5 +30,5 @@ def add_no_schedule(node: Object) -> Object:
     """
     if fields.has(node, "Ready"):
         return node
-    taints = [*fields.items(node, "spec", "taints"), {"key": UNREACHABLE, "effect": "NoSchedule"}]
+    taints = [*fields.items(node, "spec", "taints"), NO_SCHEDULE]
     return node | {"spec": node["spec"] | {"taints": taints}}

@@ -226,7 +226,7 @@ class Syncs:
         return sync is None and not end.is_requeued
 
     def _remove_from_node(self, items: Items, pod: Item) -> tuple[Effect, ...]:
-        """Return the kubelet's syncs that remove a terminating pod. Unless it is small, they must leave its node empty."""
+        """Return the kubelet's syncs that remove a terminating pod. If it can hinder others, they must leave its node empty."""
         task = Task(KUBELET, pod.uid, pod.node)
         effects = list[Effect]()
         for _ in range(REMOVAL_SYNCS):
@@ -234,7 +234,7 @@ class Syncs:
                 if sync.task == task and not sync.effect.successes:
                     effects.append(sync.effect)
                     items = apply_difference(items, sync.effect.named)
-        if self._is_revised and placing.is_small(pod.value):
+        if self._is_revised and placing.is_always_admitted(pod.value):
             return tuple(effects) if all(item.uid != pod.uid for item in items) else ()
         return tuple(effects) if all(item.collection == "nodes" for item in items) else ()
 

@@ -6,6 +6,7 @@ from math import inf
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, model, scopes, system
+from kubeproof.conformance.systems.kubernetes.model.failover import syncs as of_syncs
 from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP
@@ -26,6 +27,8 @@ BUDGETED = SMALL | {"kind": "ReplicaSet", "activity": "eviction", "budget": {"na
 EVICTION = {"given": BUDGETED, "replicas": 2, "deletions": 2}
 TERM = {"topologyKey": fields.HOSTNAME, "labelSelector": {"matchLabels": LABELS}}
 APART = {"given": ROLLOUT["given"] | {"node_labels": [{}], "pod": {"affinity": {"podAntiAffinity": {fields.REQUIRED: [TERM]}}}}}
+PORT = {"given": APART["given"] | {"pods_per_node": 1, "host_port": True}}
+QUOTA = {"given": CREATION["given"] | {"quota": {"name": "limit", "pods": 2}}}
 LEADERS = ",".join((*faults.OF_CONTROL_PLANE, faults.MACHINE))
 SHARING = Sharing()
 
@@ -64,6 +67,12 @@ CLEAN = {
     "eviction, restore": EVICTION | {"fault": "restore", "nodes": 1},
     "eviction, node": EVICTION | {"fault": "node", "delays": 0},
     "job, node": JOB | {"fault": "node"},
+    "host port, restore": PORT | {"fault": "restore"},
+    "host port, node": PORT | {"fault": "node", "delays": 0},
+    "quota": QUOTA | {"fault": f"{LEADERS},restore", "nodes": 1},
+    "two faults": CREATION | {"fault": f"{LEADERS},restore", "faults": 2, "deletions": 1, "nodes": 1},
+    "two faults, node": CREATION | {"fault": "pause,node", "faults": 2, "delays": 0},
+    "two faults, eviction": EVICTION | {"fault": "apiserver,restore", "faults": 2, "nodes": 1},
 }
 
 
@@ -89,6 +98,28 @@ def test_a_documented_bug_is_found_in_no_more_steps(bug):
     reduced, plain = [run(settings | {"bugs": [bug]}) for run in (search, search_plainly)]
     assert reduced["verdict"] == plain["verdict"] == guarantee
     assert len(reduced["counterexample"]) <= len(plain["counterexample"])
+
+
+@pytest.mark.slow
+def test_an_invariant_sees_the_objects_of_the_plain_search():
+    original = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "metadata": {"name": "web", "namespace": "default"}}
+    original["spec"] = {"template": {"metadata": {"labels": LABELS}, "spec": {"containers": [{"name": "c"}]}}}
+    budget = original | {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "spec": {"minAvailable": 1}}
+    settings = EVICTION | {"given": BUDGETED | {"originals": [original, budget]}, "fault": "crash", "nodes": 1, "delays": 0}
+    watched = search(settings | {"invariants": {"few": {"always": 'objects("pods").size() < 9'}}})
+    assert {state.items for state in watched["states"]} == {state.items for state in search_plainly(settings)["states"]}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("settings", [STATEFUL, JOB], ids=["stateful", "job"])
+def test_evictions_from_a_node_that_is_ready_again_add_no_hazard(monkeypatch, settings):
+    settings = settings | {"fault": "node"}
+    without = search(settings)
+    generate = of_syncs._generate_node_tasks
+    monkeypatch.setattr(of_syncs, "_generate_node_tasks", lambda items, **_: generate(items, evicts_after_return=True))
+    found = search(settings, Sharing())
+    assert (found["verdict"], found["hazards"].keys()) == (without["verdict"], without["hazards"].keys())
+    assert found["statistics"].generated > without["statistics"].generated
 
 
 @pytest.mark.slow
