@@ -158,6 +158,7 @@ class Schedule:
             "with the hazards of a larger size",
             self.searcher.name,
             last.search.scenarios,
+            last.scenario,
             scenario,
             self.searcher.forbidden,
             self.searcher.how.exact,
