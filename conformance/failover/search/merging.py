@@ -40,7 +40,7 @@ def merge_accounts(plan: SearchPlan, done: Sequence[SearchResult]) -> Account:
         account.gaps += [gap._replace(reason=f"{where}: {gap.reason}") for gap in result.gaps]
         if result.property:
             # Each group of faults finds what needs no fault.
-            finding = Finding(result.property, f"{where}: {result.message}", step=searched.details.steps or None)
+            finding: AnyFinding = Finding(result.property, f"{where}: {result.message}", step=searched.details.steps or None)
             findings.setdefault((where, result.property), finding)
         elif not result.gaps:
             account.outside |= searched.details.not_judged or {}
