@@ -352,8 +352,11 @@ def read_workloads(
 
 
 def _print(manifests: Sequence[Manifest]) -> Printed:
-    """Return some objects as one file, in which each keeps its location."""
-    locations = {(found.value["kind"], found.name): Location(found.origin.file, found.origin.line) for found in manifests}
+    """Return some objects as one file, in which each keeps the location of its name."""
+    locations = {
+        (found.value["kind"], found.name): Location(found.origin.file, found.origin.find_line("metadata", "name"))
+        for found in manifests
+    }
     text = json.dumps([manifest.value for manifest in manifests])
     return Printed("from", text.encode(), lambda kind, name, *_: locations[kind, name])
 
