@@ -114,8 +114,8 @@ def _list_tested_fixes(hazard: ExploredHazard) -> list[Fix]:
     workloads: dict[str, list[str]] = {}
     for fix in hazard.fixes or ():
         if fix.outcome == "removed":
-            risks = [id_ for id_ in fix.adds if id_ not in TRANSIENT]
-            change = f"{fix.change}, risking {join_with_and(risks)}" if risks else fix.change
+            risks = [HARMS[id_].effect for id_ in fix.adds if id_ not in TRANSIENT]
+            change = f"{fix.change}, which can {join_with_and(risks)}" if risks else fix.change
             workloads.setdefault(change, []).append(fix.workload)
     if len(workloads) == 1 and not hazard.remains:
         return [Fix(change, is_tested=True) for change in workloads]

@@ -60,7 +60,7 @@ HARMS = {
     "remaining_dependent": Harm("end a foreground deletion early", "wait for the pods too, with `kubectl wait --for=delete`"),
     "repeated_work": Harm("start a pod for a complete Job", "make the Job's work idempotent"),
     "broken_anti_affinity": Harm("break a required anti-affinity", "to keep the pods off one node, give them one `hostPort`"),
-    "stranded_pod": Harm("strand a pod until it returns", "shut it down and taint it `out-of-service`; keep a node to spare"),
+    "stranded_pod": Harm("strand a pod", "shut it down and taint it `out-of-service`; keep a node to spare"),
     **OF_ELECTIONS,
 }
 

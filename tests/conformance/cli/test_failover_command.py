@@ -50,7 +50,7 @@ def test_the_search_is_that_of_explore_with_all_faults(monkeypatch, words, old):
 
 @pytest.mark.parametrize("words", ["failover --interactive", "explore failover --interactive"])
 def test_the_page_allows_all_faults(monkeypatch, words):
-    monkeypatch.setattr(explore, "serve_scenario", lambda scenario: scenario)
+    monkeypatch.setattr(explore, "serve_scenario", lambda scenario, _origin: scenario)
     name, *arguments = words.split()
     assert ALL_FAULTS in cli.commands[name].main(arguments, standalone_mode=False).format_settings()
 

@@ -34,8 +34,8 @@ class Damage(NamedTuple):
 
 
 IRREVERSIBLE = {
-    "outage": Damage("permanent", "replace what is lost"),
-    "lost_write": Damage("permanent", "reapply the writes"),
+    "outage": Damage("permanent outage", "replace what is lost"),
+    "lost_write": Damage("writes stay lost", "reapply them"),
     "deleted_claim": Damage("permanent", "restore the claim's data from a backup"),
     "deleted_orphan": Damage("permanent", "create the pod again"),
     "repeated_work": Damage("permanent", "undo the extra pod's work"),

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
 
-COPIES = "copies"
+COPIES = "pod copies"
 NEIGHBOURS = "pods together"
 """Of these two units, only one is ever allowed."""
 FAULT_NAMES = {

@@ -130,7 +130,7 @@ def test_a_planted_bug_keeps_a_harm_from_healing(tmp_path):
         explore(name, settings, Limits(), How(explains=True, forbids=("duplicate_pod",))) for name in ("failover", str(scenario))
     ]
     assert [result.details.violation.answer.recovery.heals for result in results] == [True, False]
-    assert state_harm(results[0].details.violation.answer).startswith("at least 2 copies; this run heals")
+    assert state_harm(results[0].details.violation.answer).startswith("at least 2 pod copies; this run heals")
 
 
 @pytest.mark.parametrize(("exit_costs", "can_heal"), [(None, True), ("deletions", False)])
