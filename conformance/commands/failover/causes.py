@@ -120,7 +120,7 @@ def _describe_cause(cases: Sequence[_Case], owners: dict[str, _Case]) -> Problem
         sentence = main.excess.effect
     elif len(sentence) + len(main.excess.property) > SENTENCE_MAX:
         sentence = main.excess.effect
-        why.insert(0, f"that is so {state_condition([first, *further])}")
+        why[0] = ", ".join(filter(None, (state_condition([first, *further]), why[0])))
     elif further:
         why.insert(1, f"likewise {state_condition(further)}")
     why += [f"also, {own[0].excess.effect} {state_condition(_list_clauses(own))}" for own in others]

@@ -170,7 +170,7 @@ def format_cell(row: FailoverDetails, names: Sequence[str]) -> str:
     limit = min((row.limits.get(excess.property, inf) for excess in row.excesses if name in excess.measures), default=inf)
     # If a limit is undecided although the bound keeps it, then that bound is in doubt.
     has_bound = not times.doubt and (verdict is not Verdict.UNKNOWN or (times.worst or 0) > limit)
-    parts = [_format_times(times, has_bound=has_bound)]
+    parts = [_format_times(times, limit, has_bound=has_bound)]
     if times.share:
         parts.append(f"{times.share:.0%} fail")
     if times.pods and times.pods.most:
@@ -186,7 +186,7 @@ def format_cell(row: FailoverDetails, names: Sequence[str]) -> str:
     return ", ".join(parts)
 
 
-def _format_times(times: OutageTimes, *, has_bound: bool) -> str:
+def _format_times(times: OutageTimes, limit: float, *, has_bound: bool) -> str:
     if times.worst is None:
         return "permanent"
     if not has_bound:
@@ -195,4 +195,6 @@ def _format_times(times: OutageTimes, *, has_bound: bool) -> str:
         return NO_OUTAGE
     if times.typical is None:
         return f"max {ceil(times.worst)} s"
-    return f"{times.typical:.0f}/{ceil(times.worst)} s"
+    # Rounding must not move a time to the other side of its limit.
+    digits = 0 if (times.typical > limit) == (round(times.typical) > limit) else 1
+    return f"{times.typical:.{digits}f}/{ceil(times.worst)} s"

@@ -22,7 +22,7 @@ def list_passed(rows: Rows, passed: Rows) -> Iterator[str]:
         if len(recovered) == 1:
             which = f'"{recovered[0]}"'
         elif len(recovered) == len(rows):
-            which = f"all {len(rows)} failures"
+            which = "both failures" if len(rows) == 2 else f"all {len(rows)} failures"
         yield f"the cluster recovers from {which}{' in time' if limits else ''}"
         if limits and len(passed) == len(rows):
             yield f"your limits are {limits}"

@@ -83,7 +83,10 @@ class Lines:
         """Return the place of the first of some flags that is set, or else of another flag of the process."""
         given = {name: flag.source for name, flag in process.flags.items() if flag.source.line}
         source = next((given[name] for name in names if name in given), None)
-        return self.locate(source or self._find_written("flags", process.component) or next(iter(given.values()), None))
+        if source:
+            return self.locate(source)
+        place = self.locate(self._find_written("flags", process.component) or next(iter(given.values()), None))
+        return structs.replace(place, what="add the flag here") if place.line else place
 
     def locate_workload(self, workload: Ref, *keys: str) -> Place:
         """Return the place of a workload's field. It is quoted later, by the rules for manifests."""
