@@ -10,12 +10,21 @@ from kubeproof.conformance.failover.bounds.outages import OVERTIME_S, OutageBoun
 from kubeproof.conformance.failover.bounds.replacement import POD_COLLECTION_S, Shortage
 from kubeproof.conformance.failover.inputs.faults import Schedule
 from kubeproof.conformance.failover.inputs.periods import Period, finish_work, subtract, unite
-from kubeproof.conformance.failover.inputs.records import ELECTED
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET
 from kubeproof.conformance.failover.inputs.spec import PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.failover.inputs.workloads import Profile
 from kubeproof.conformance.failover.simulation.plane import NODE_WRITES, Goal
 from kubeproof.conformance.failover.simulation.simulation import Observation
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
+
+
+def is_simulated(plane: Plane, outage: OutageBound) -> bool:
+    """Whether a simulation can observe an outage. Of the kubelets it follows one address, which a healthy node must use."""
+    if outage.name != KUBELET or not plane.has_mixed_kubelets:
+        return True
+    bounds = Bounds(plane, outage.schedule)
+    return not all(bounds.list_faults(node, KUBELET) for node in plane.node_endpoints.get(plane.clients[KUBELET], ()))
 
 
 def choose_goal(outages: Sequence[OutageBound]) -> Goal:

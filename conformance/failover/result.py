@@ -58,7 +58,7 @@ from kubeproof.conformance.failover.leadership import (
     list_rollouts,
 )
 from kubeproof.conformance.failover.objections import Objection, object_to_untimed_address
-from kubeproof.conformance.failover.observing import choose_goal, observe
+from kubeproof.conformance.failover.observing import choose_goal, is_simulated, observe
 from kubeproof.conformance.failover.simulation.plane import Goal
 from kubeproof.conformance.failover.simulation.simulation import SIMULATED_MAX_S, Observation, compute_read_chance, simulate
 from kubeproof.conformance.failover.skew import (
@@ -281,7 +281,7 @@ class Checker:
             fault._replace(manner=Manner.SILENT) if fault.manner.drops_packets and fault.end == inf else fault
             for fault in schedule
         )
-        outages = [*bound_schedule(self._spec, failure, schedule).values()]
+        outages = [own for own in bound_schedule(self._spec, failure, schedule).values() if is_simulated(self._spec.plane, own)]
         goal = choose_goal(outages)._replace(
             is_unlucky=is_unlucky,
             bimodal=list_bimodal(self._spec.plane, outages),

@@ -93,7 +93,7 @@ def _list_split_elections(spec: ClusterSpec) -> Iterator[Concern]:
 
 def list_stranded_nodes(spec: ClusterSpec, writes: OutageBound) -> Iterator[Concern]:
     """Yield the healthy nodes that a failure cuts off permanently, although the `writes` of users recover."""
-    if writes.worst.end == inf:
+    if writes.worst.end == inf or spec.plane.has_mixed_kubelets:
         return
     for endpoint, nodes in spec.plane.node_endpoints.items():
         if endpoint in (spec.plane.endpoint, spec.plane.clients.get(KUBELET)):

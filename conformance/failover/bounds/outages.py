@@ -8,6 +8,7 @@ from itertools import chain, permutations
 from math import inf
 
 from kubeproof.conformance.failover.bounds.bounds import Bounds
+from kubeproof.conformance.failover.bounds.kubelets import bound_kubelets
 from kubeproof.conformance.failover.bounds.outcomes import list_outcomes
 from kubeproof.conformance.failover.bounds.overlap import bound_overlap
 from kubeproof.conformance.failover.bounds.readiness import bound_unready
@@ -205,8 +206,11 @@ def _bound_outages(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> I
     plane = spec.plane
     bounds = Bounds(plane, schedule)
     for name, endpoint in plane.writers.items():
-        periods = bounds.blame_etcd(drop_past([*list_dead_backends(bounds, endpoint), *bounds.bound_writes(endpoint)]))
-        yield OutageBound(name, name, periods, schedule, delay=bounds.bound_route(endpoint).doubt)
+        routes = [([*list_dead_backends(bounds, endpoint), *bounds.bound_writes(endpoint)], bounds.bound_route(endpoint).doubt)]
+        if name == KUBELET and plane.has_mixed_kubelets:
+            routes = [*bound_kubelets(bounds)]
+        periods = bounds.blame_etcd(drop_past(period for own, _ in routes for period in own))
+        yield OutageBound(name, name, periods, schedule, delay=next((doubt for _, doubt in routes if doubt), ""))
     slowness = find_slowness(plane, schedule)
     is_erratic = bool(slowness and (slowness.doubt or slowness.is_stall)) or any(
         fault.manner.fails_requests for fault in schedule

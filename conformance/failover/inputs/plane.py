@@ -125,6 +125,11 @@ class Plane:
         return max(sizes, key=sizes.__getitem__, default=self.endpoint)
 
     @property
+    def has_mixed_kubelets(self) -> bool:
+        """Whether the kubelets have a column that covers several addresses."""
+        return KUBELET in self.clients and len(self.node_endpoints) > 1
+
+    @property
     def proxy_endpoint(self) -> Endpoint:
         """The address at which kube-proxy learns the changes of the Service `kubernetes`."""
         return self.clients.get(KUBE_PROXY, self.node_endpoint)
