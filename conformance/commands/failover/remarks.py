@@ -40,8 +40,8 @@ def list_scope(rows: Rows, *, has_passed: bool) -> Iterator[str]:
             yield "any duration passes, as you have set no limit (the key `require`)"
         if any(row.latency for row in rows):
             yield "assumes that your latency is the longest; if it is not, write it as in `mean 200ms` or `p99 200ms`"
-        elif first.main_assumption:
-            yield f"assumes that {first.main_assumption}"
+        else:
+            yield from dict.fromkeys(f"assumes that {row.main_assumption}" for row in rows if row.main_assumption)
     if omitted := _list_omitted(rows):
         yield f"does not model {name_first(omitted, 1)}"
     if any(STEPS_ACCEPTED in (row.properties or {}) for row in rows):

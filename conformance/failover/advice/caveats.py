@@ -10,10 +10,11 @@ from kubeproof.conformance.failover.bounds.outages import OutageBound
 from kubeproof.conformance.failover.bounds.replacement import Replacements
 from kubeproof.conformance.failover.bounds.servers import DEAD_CONNECTION_S
 from kubeproof.conformance.failover.inputs.failures import Failure
+from kubeproof.conformance.failover.inputs.faults import Fault
 from kubeproof.conformance.failover.inputs.periods import format_seconds
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.records import BUNDLED, DATASTORE, ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint
-from kubeproof.conformance.failover.inputs.spec import ClusterSpec
+from kubeproof.conformance.failover.inputs.spec import PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -29,6 +30,11 @@ DURATIONS = {
     "machine_stop": "the machine of a removed member stops after {}",
 }
 ENDPOINTS = {"balancer": "a load balancer", "vip": "a virtual IP address", "local": "a proxy on each node"}
+KEEPS_DATA = "a machine or member that returns has its data and certificates"
+KEEPS_CONTAINERS = "containers, also those of the control plane, run on while their kubelet restarts"
+OMITS_FAILED_KUBELETS = "a kubelet needs no API while it is itself stopped or cut off, so its column omits that time"
+KEEPS_READINESS_SINCE = 35
+"""An older kubelet starts with all probes as failed (KEP-4781, the gate ChangeContainerStatusOnKubeletRestart)."""
 
 
 def list_notes(spec: ClusterSpec, failure: Failure, outages: Mapping[str, OutageBound]) -> Iterator[str]:
@@ -85,7 +91,28 @@ def doubt_times(spec: ClusterSpec, outage: OutageBound) -> str | None:
             is_long = fault.manner.ends_processes and fault.end - fault.start > unnoticed_s
             if is_long and fault.component in BUNDLED and outage.profile.nodes.keys() & fault.hosts:
                 return f"k3s exits with its kubelet too: to time its pods, stop `kubelet on {fault.hosts[0]}` instead"
+    return _doubt_readiness(spec, outage)
+
+
+def _doubt_readiness(spec: ClusterSpec, outage: OutageBound) -> str | None:
+    """Return that the restart of a kubelet makes pods unready, if their probes could then exceed the limit."""
+    plane = spec.plane
+    profile = outage.profile
+    if outage.limit != PODS_REPLACED or not profile or not profile.probe_s:
+        return None
+    if outage.worst.length + plane.durations.pod_start + profile.probe_s <= spec.limits[PODS_REPLACED]:
+        return None
+    restarted = {host for fault in outage.schedule if _restarts_kubelet(fault) for host in fault.hosts if host in profile.nodes}
+    for kubelet in plane.list_running(KUBELET):
+        if kubelet.host in restarted and (kubelet.minor or inf) < KEEPS_READINESS_SINCE:
+            return (
+                f"before 1.{KEEPS_READINESS_SINCE}, a kubelet that restarts marks its pods as not ready until their probes pass"
+            )
     return None
+
+
+def _restarts_kubelet(fault: Fault) -> bool:
+    return fault.component == KUBELET and fault.manner.ends_processes and fault.end < inf
 
 
 def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
@@ -107,8 +134,12 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
         yield f"etcd has {format_count(len(members), 'member')}, and can lose {spare}{condition}; {_describe_members(plane)}"
     for endpoint, clients in _group_clients(plane).items():
         yield f"{join_with_and(clients)} reach the API through {_describe_endpoint(plane, endpoint)}"
-    if assumption := state_main_assumption(plane):
+    if assumption := _assume_reliable_balancer(plane):
         yield assumption
+    yield KEEPS_DATA
+    yield KEEPS_CONTAINERS
+    if KUBELET in plane.clients:
+        yield OMITS_FAILED_KUBELETS
     if plane.coordinated:
         yield f"the API servers have --runtime-config=coordination.k8s.io/v1beta1=true, which {GATE} needs"
         yield f"the clocks agree: with {GATE}, one that is behind can cause two leaders of {' or '.join(plane.coordinated)}"
@@ -144,7 +175,22 @@ def _describe_maintenance(spec: ClusterSpec) -> Iterator[str]:
         yield "the tool for maintenance waits only for etcd and the API; its own checks, timeouts and bugs are not modelled"
 
 
-def state_main_assumption(plane: Plane) -> str:
+def state_main_assumption(plane: Plane, failure: Failure) -> str:
+    """Return the assumption on which the user's own steps depend most, or else that about the balancer."""
+    faults = () if failure.kinds else failure.schedule
+    if any(map(_restarts_kubelet, faults)) and not plane.version.is_one_process:
+        return KEEPS_CONTAINERS
+    returning = [fault for fault in faults if fault.manner.ends_processes and not fault.component and fault.end < inf]
+    if all(any(fault.hits(member, ETCD) for fault in returning) for member in plane.list_hosts(ETCD)):
+        return KEEPS_DATA
+    if KUBELET in plane.clients and any(
+        fault.manner.isolates_processes and fault.component in (None, KUBELET) for fault in faults
+    ):
+        return OMITS_FAILED_KUBELETS
+    return _assume_reliable_balancer(plane)
+
+
+def _assume_reliable_balancer(plane: Plane) -> str:
     """Return that the balancer never fails, if the files do not say where it runs."""
     if plane.endpoint.kind != "balancer" or _list_endpoint_hosts(plane):
         return ""

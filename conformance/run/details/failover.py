@@ -282,6 +282,6 @@ class FailoverDetails(Details):
     concerns: list[Concern] = field(default_factory=list)
     """What is degraded, is not modelled, or looks like a mistake, with its lines."""
     main_assumption: str = ""
-    """The one of `assumptions_made` that a single lost machine may refute, if any."""
+    """The one of `assumptions_made` on which this failure depends most, if any."""
     clause: str = ""
     """The failure in words that can follow "if"."""
