@@ -35,6 +35,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS,
 from kubeproof.conformance.failover.inputs.readers.texts import Field, Text, reject
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, KUBELET, Health, Host
 from kubeproof.conformance.failover.inputs.spec import LIMITS, ClusterSpec, read_accepted, read_limits
+from kubeproof.conformance.failover.inputs.unsupported import reject_unsupported
 from kubeproof.conformance.failover.inputs.workloads import Workloads
 from kubeproof.conformance.manifests.left_out import describe, find_unaccepted
 from kubeproof.conformance.manifests.problem import Problem
@@ -107,6 +108,7 @@ def open_files(paths: Sequence[str], limits: Limits, *, name: str) -> Files:
             raise InvalidInput(text.file, None, problem)
     written = description or Field({}, Origin(name), Text(name, ""))
     try:
+        reject_unsupported(written)
         given = convert(written.value, Description)
         for path in given.sources:
             texts += open_texts(os.path.join(os.path.dirname(written.origin.file), path), limits)

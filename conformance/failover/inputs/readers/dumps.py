@@ -18,6 +18,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     name_program,
     read_command,
 )
+from kubeproof.conformance.failover.inputs.readers.installers import OTHER_STORE
 from kubeproof.conformance.failover.inputs.readers.texts import Field
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, KUBELET, SERVING, Setting, Shutdown
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import OLD_ZONE
@@ -92,6 +93,11 @@ def _read_node(facts: Facts, node: Field) -> None:
         machine.runs.update(SERVING)
     if roles.members:
         machine.runs.add(ETCD)
+    if labels.get("node.kubernetes.io/microk8s-controlplane"):
+        machine.runs.update(SERVING)
+    if labels.get("microk8s.io/cluster") and ETCD not in facts.keys:
+        facts.keys[ETCD] = Value("managed", node.source)
+        facts.add_gap(ETCD, f"the datastore of MicroK8s (write its `flags`, {OTHER_STORE})", node.source)
     if EXCLUDED in labels.list_keys():
         facts.add_gap("exclude-disruption", f"the label exclude-disruption of the node {name}")
     if node.get("status", "nodeInfo", "osImage").text.startswith("Talos"):

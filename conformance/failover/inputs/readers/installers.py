@@ -10,6 +10,7 @@ from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
 from kubeproof.conformance.failover.inputs.records import Source
 
 ALL_KEYS = "`zones`, `etcd`, `endpoint` and `flags`"
+OTHER_STORE = "`etcd: managed`, and the outage that you measure as a story, such as `{lose: datastore, for: 60s}`"
 MANAGED = "`zones` and `etcd: managed`, if the provider documents them"
 
 
