@@ -60,6 +60,7 @@ HARMLESS = {
     "strict-reconfig-check": "true",
 }
 """The values with which some other flags change nothing."""
+ADVERTISE_ADDRESS = "advertise-address"
 EVICTION_TIMEOUT = "pod-eviction-timeout"
 HINTS = {EVICTION_TIMEOUT: " (it was removed: set default-unreachable-toleration-seconds of kube-apiserver)"}
 OLD_GRACE_PERIOD_S = 40.0

@@ -24,7 +24,7 @@ from kubeproof.conformance.failover.inputs.discovery import (
     parse_documents,
 )
 from kubeproof.conformance.failover.inputs.failures import KINDS, Kind, Maintenance, is_usual, read_kind, read_scripted
-from kubeproof.conformance.failover.inputs.flags import EVICTION_TIMEOUT
+from kubeproof.conformance.failover.inputs.flags import ADVERTISE_ADDRESS, EVICTION_TIMEOUT
 from kubeproof.conformance.failover.inputs.layout import build_plane, list_unmodelled
 from kubeproof.conformance.failover.inputs.lines import Lines, find_source
 from kubeproof.conformance.failover.inputs.merging.long_form import build_long_form
@@ -180,6 +180,9 @@ def _list_harmless(given: Description, plane: Plane) -> Iterator[str]:
     """Yield the names of the gaps that cannot change a verdict on these failures and limits."""
     if API_WRITES not in given.require and not (given.require and _has_balanced_candidates(plane)):
         yield ENDPOINT_TIMERS
+    endpoints = [*plane.writers.values(), *map(plane.get_endpoint, plane.processes)]
+    if not any(endpoint.kind == "service" or endpoint.learns for endpoint in endpoints):
+        yield ADVERTISE_ADDRESS
     is_healthy = all(process.health is Health.UP for process in plane.processes)
     if (
         is_healthy

@@ -32,6 +32,7 @@ from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
 OF_ADDRESS = (
+    "advertise-address",
     ENDPOINT,
     ENDPOINT_TIMERS,
     TRACK_SCRIPT,

@@ -57,6 +57,7 @@ def build_long_form(given: Description, written: Field, facts: Facts, release: s
     table = FlagTable(inventory, given, written, facts, version)
     servers = [table.collect(machine, API_SERVER) for machine in inventory.list_running(API_SERVER)]
     table.check_servers(servers)
+    table.check_advertised(inventory.list_running(API_SERVER))
     place_members(inventory, given, facts, [flags["etcd-servers"] for flags in servers if "etcd-servers" in flags])
     tree[ENDPOINT] = choose_endpoint(inventory, facts, _expand_kind(stated.get(ENDPOINT)))
     _choose_node_endpoint(tree, stated, facts, version)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections import ChainMap
 from collections.abc import Sequence
 
 from kubeproof.conformance.failover.inputs.description import Description
 from kubeproof.conformance.failover.inputs.flags import (
+    ADVERTISE_ADDRESS,
     GATES_FLAG,
     LIVENESS,
     Flags,
@@ -122,6 +124,24 @@ class FlagTable:
             address = flags.get("bind-address")
             if address and parse_host(address.text) == LOCALHOST and not self._version.is_one_process:
                 self._facts.add_gap("bind-address", f"bind-address at {address.source}, which no other machine reaches")
+
+    def check_advertised(self, servers: Sequence[Machine]) -> None:
+        """Note API servers that share an address, which is the key of their entry (pkg/controlplane/reconcilers/lease.go)."""
+        seen: set[str] = set()
+        for machine in servers:
+            # A file that stands for those of all machines has the address of only one.
+            flags = ChainMap(
+                self._read_written("machines", machine.name, "flags", API_SERVER),
+                self._read_written("flags", API_SERVER),
+                *[dict(own.flags) for own in self._sets.get(API_SERVER, {}).get(machine.name, ())],
+            )
+            address = flags.get(ADVERTISE_ADDRESS)
+            if address is None or address.text in ("", "0.0.0.0", "::") or has_variable(address.text):
+                continue
+            if address.text in seen:
+                effect = "one that stops removes their only entry from the Service `kubernetes`, for up to 10 s"
+                self._facts.add_gap(ADVERTISE_ADDRESS, f"API servers with the same {ADVERTISE_ADDRESS}: {effect}", address.source)
+            seen.add(address.text)
 
     def _read_written(self, *keys: str) -> dict[str, Setting]:
         return {name.lstrip("-"): flag for name, flag in self._written.get(*keys).read_entries().items()}
