@@ -33,7 +33,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.history import BUDG
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CLOCKS, OUTAGES, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Settings, Steps
-from kubeproof.conformance.systems.kubernetes.model.failover.stranding import is_stranded
+from kubeproof.conformance.systems.kubernetes.model.failover.stranding import is_stranded, may_rest_without_node
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
     DELETE,
     ORPHAN,
@@ -217,7 +217,7 @@ class Properties:
             absent["overcommitted_node"] = lambda state: not facts(state.named).is_overcommitted
         if fields.at(self._workload.given.pod, "affinity", "podAntiAffinity", fields.REQUIRED):
             breaks = cache(partial(_breaks_anti_affinity, has_host_port=self._workload.given.host_port))
-            absent["broken_anti_affinity"] = lambda state: not breaks(state.items)
+            absent["broken_anti_affinity"] = lambda state: not breaks(state.named)
         if isinstance(self._workload, Job):
             absent["miscounted_job"] = lambda state: self._job_facts(state.workloads).succeeded <= state.past.successes
         if may_stop:
@@ -226,7 +226,8 @@ class Properties:
             absent["duplicate_pod"] = lambda state: not (state.past.is_restored and facts(state.named).name_runs_twice)
         if lost_nodes != "return" and self._may_strand_pods():
             strands = cache(partial(is_stranded, self._workload, self._steps.syncs, is_fenced=lost_nodes == "are fenced"))
-            absent["stranded_pod"] = lambda state: bool(state.delays) or not strands(state.items)
+            may_rest = cache(may_rest_without_node)
+            absent["stranded_pod"] = lambda state: not may_rest(state.named) or bool(state.delays) or not strands(state.items)
         for name, is_present in self._define_workload_hazards():
             absent[name] = _negate(is_present)
         return tuple([Property(name, HAZARDS[name].sentence, holds) for name, holds in absent.items()])

@@ -16,23 +16,30 @@ from kubeproof.impl.controllers.pods import has_ended, is_active, is_ready
 OUT_OF_SERVICE = {"key": node_taints.OUT_OF_SERVICE, "effect": "NoExecute"}
 
 
+def may_rest_without_node(items: Items) -> bool:
+    """Whether one node is known to be lost, and the pods of the others are ready. It reads only pods, nodes and outages."""
+    if len(select_collection(items, OUTAGES)) != 1 or all(map(is_healthy, select_collection(items, "nodes"))):
+        return False
+    return all(map(_is_settled, _list_running_elsewhere(items)))
+
+
 def is_stranded(workload: Workload, syncs: Syncs, items: Items, *, is_fenced: bool) -> bool:
     """Whether a workload lacks a pod for as long as one node stays lost. The small cluster has no second node to spare."""
-    outages = select_collection(items, OUTAGES)
+    if not may_rest_without_node(items):
+        return False
     nodes = select_collection(items, "nodes")
-    if len(outages) != 1 or all(map(is_healthy, nodes)):
-        return False
-    elsewhere = [pod for pod in select_collection(items, "pods") if pod.node and pod.node != outages[0].name]
-    running = [pod for pod in elsewhere if not has_ended(pod.value)]
-    if not all(map(_is_settled, running)):  # Most states end here, before their syncs are needed.
-        return False
     wanted = _count_wanted(workload, items)
     if len(nodes) == 1:  # The model never comes to rest then, as it taints the only node and undoes that in turn.
         return wanted > 0
     is_evicted = is_fenced and not fields.find_tolerations({"spec": workload.given.pod}, OUT_OF_SERVICE)
     if is_evicted and (len(nodes) - 1) * _count_slots(workload) >= wanted:
         return False  # The taint out-of-service deletes the pods of the lost node, and their replacements fit.
-    return len(running) < wanted and not syncs.list_fresh(items)
+    return len(_list_running_elsewhere(items)) < wanted and not syncs.list_fresh(items)
+
+
+def _list_running_elsewhere(items: Items) -> list[Item]:
+    (outage,) = select_collection(items, OUTAGES)
+    return [pod for pod in select_collection(items, "pods") if pod.node and pod.node != outage.name and not has_ended(pod.value)]
 
 
 def _is_settled(pod: Item) -> bool:
