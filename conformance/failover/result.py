@@ -264,7 +264,7 @@ class Checker:
             unsafe_timers=["; ".join([each.sentence, *each.reasons, each.fix]) for each in self._unsafe_timers],
             concerns=[*self._concerns, *list_stranded_nodes(spec, outages[API_WRITES])],
             clause=failure.clause,
-            main_assumption=state_main_assumption(spec.plane, failure),
+            main_assumption=state_main_assumption(spec, failure),
             accepted=spec.accepted.get(failure.name) if any(finding.excuse for finding in account.findings) else None,
         )
         if details.forces_election:

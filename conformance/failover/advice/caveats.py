@@ -175,9 +175,10 @@ def _describe_maintenance(spec: ClusterSpec) -> Iterator[str]:
         yield "the tool for maintenance waits only for etcd and the API; its own checks, timeouts and bugs are not modelled"
 
 
-def state_main_assumption(plane: Plane, failure: Failure) -> str:
+def state_main_assumption(spec: ClusterSpec, failure: Failure) -> str:
     """Return the assumption on which the user's own steps depend most, or else that about the balancer."""
-    faults = () if failure.kinds else failure.schedule
+    plane = spec.plane
+    faults = failure.schedule if failure.is_story or failure.name in spec.maintenance.own else ()
     if any(map(_restarts_kubelet, faults)) and not plane.version.is_one_process:
         return KEEPS_CONTAINERS
     returning = [fault for fault in faults if fault.manner.ends_processes and not fault.component and fault.end < inf]
