@@ -7,6 +7,7 @@
     slowness                    the timeouts that a slow disk or link may trip
     serving                     the share of requests that fail at a server that can be reached
     learning  bundling          clients that forget servers, and the one process of k3s
+    kubelets                    the column of kubelets with several addresses
     replacement                 when pods are replaced
     reconfiguration  outcomes   which steps etcd accepts, and what becomes of the rest
     outages                     the entry point: each outage in the worst variant of a failure

@@ -4,6 +4,7 @@
     merging/  flags  versions                   what these say together
     layout  expansion  records  plane  spec     one record for each process
     clients                                     the address of each client
+    unsupported                                 advice on the setups that have no model
     lines                                       where each setting is written
     workloads  spare_nodes                      the pods, and whether their replacements find a node at all
     failures  faults  manners  periods          what is tried: each failure is a schedule of faults
