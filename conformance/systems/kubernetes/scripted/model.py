@@ -62,6 +62,7 @@ class Executions:
         self.kinds = kinds
         self._faults_max = faults_max
         self._done: dict[tuple[Fault, ...], tuple[list[Step], dict[int, list[Fault]]]] = {}
+        self._narrated: dict[Position, Narrated] = {}
 
     @cached_property
     def setup(self) -> Execution:
@@ -104,13 +105,19 @@ class Executions:
         """Return the step that has led to a state. The states of the setup have negative numbers."""
         if state.steps < 0:
             return next((step.sentence for step in self.setup.steps[: state.steps][-1:]), "the store is empty")
-        return self.execute(state.faults)[state.steps - 1].sentence if state.steps else "the setup is done"
+        return self._narrate_step(state).sentence if state.steps else "the setup is done"
 
     def narrate(self, path: Sequence[tuple[Any, Action]]) -> list[Narrated]:
         """Word each step of a path. The actor of a write is its sender."""
         positions: list[Any] = [action.taken[0].step.state for _, action in path]
-        steps = [self.execute(position.faults)[position.steps - 1] for position in positions]
-        return [Narrated("cluster" if isinstance(step.what, str) else step.what.actor, step.sentence) for step in steps]
+        return [self._narrate_step(position) for position in positions]
+
+    def _narrate_step(self, position: Position) -> Narrated:
+        """Word the step that has led to a state. Each part of a result asks for it, and comparing objects is costly."""
+        if position not in self._narrated:
+            step = self.execute(position.faults)[position.steps - 1]
+            self._narrated[position] = Narrated("cluster" if isinstance(step.what, str) else step.what.actor, step.sentence)
+        return self._narrated[position]
 
 
 def model(
