@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from copy import copy
 from functools import lru_cache
+from operator import attrgetter
 from typing import Any, NamedTuple
 
 from kubeproof.models.logic.formulas import (
@@ -41,28 +42,32 @@ class Update(NamedTuple):
 Updates = Mapping[Symbol, Update]
 
 
+def _list_parts_of_count(term: Count) -> tuple[Expression, ...]:
+    if term.size.is_total:
+        return (*term.arguments, term.body, term.weight)
+    return (*term.arguments, term.body)
+
+
+# Every traversal asks for the parts of each expression, and a table is several times faster than `match`.
+_LIST_PARTS: dict[type, Callable[[Any], tuple[Expression, ...]]] = {
+    Apply: attrgetter("arguments"),
+    Holds: attrgetter("arguments"),
+    Equal: attrgetter("left", "right"),
+    LessOrEqual: attrgetter("left", "right"),
+    Arithmetic: attrgetter("left", "right"),
+    Not: lambda negation: (negation.part,),
+    And: attrgetter("parts"),
+    Or: attrgetter("parts"),
+    Choice: attrgetter("condition", "yes", "no"),
+    Quantified: lambda quantified: (quantified.body,),
+    Count: _list_parts_of_count,
+}
+
+
 def children(expression: Expression) -> tuple[Expression, ...]:
     """Return the parts of an expression, in reading order."""
-    match expression:
-        case Variable():  # The most frequent case comes first.
-            return ()
-        case Apply() | Holds():
-            return expression.arguments
-        case Equal() | LessOrEqual() | Arithmetic():
-            return (expression.left, expression.right)
-        case Not():
-            return (expression.part,)
-        case And() | Or():
-            return expression.parts
-        case Choice():
-            return (expression.condition, expression.yes, expression.no)
-        case Quantified():
-            return (expression.body,)
-        case Count() if expression.size.is_total:
-            return (*expression.arguments, expression.body, expression.weight)
-        case Count():
-            return (*expression.arguments, expression.body)
-    return ()
+    list_parts = _LIST_PARTS.get(type(expression))
+    return () if list_parts is None else list_parts(expression)
 
 
 def walk(expression: Expression) -> Iterator[Expression]:
@@ -101,10 +106,10 @@ def substitute(expression: Any, variables: Mapping[Variable, Element], updates: 
 
     With `updates`, a formula about the state after a step becomes one about the state before it (its weakest precondition).
     """
+    if isinstance(expression, Variable):
+        return variables.get(expression, expression)
     updates = updates or {}
     match expression:
-        case Variable():
-            return variables.get(expression, expression)
         case Quantified():
             fresh = tuple(Variable(each.name, each.domain) for each in expression.variables)
             inner = {**variables, **dict(zip(expression.variables, fresh, strict=True))}
@@ -112,12 +117,12 @@ def substitute(expression: Any, variables: Mapping[Variable, Element], updates: 
         case Count():
             return _substitute_in_count(expression, variables, updates)
         case Apply() | Holds():
-            arguments = tuple(substitute(each, variables, updates) for each in expression.arguments)
+            arguments = tuple([substitute(each, variables, updates) for each in expression.arguments])
             update = updates.get(expression.symbol)
             if update is None:
                 return with_children(expression, arguments)
             return substitute(update.body, dict(zip(update.parameters, arguments, strict=True)))
-    return with_children(expression, tuple(substitute(each, variables, updates) for each in children(expression)))
+    return with_children(expression, tuple([substitute(each, variables, updates) for each in children(expression)]))
 
 
 def _substitute_in_count(term: Count, variables: Mapping[Variable, Element], updates: Updates) -> Count:
