@@ -9,14 +9,15 @@ The *witnesses* at the end guard against a vacuous pass: for example, some resta
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from kubeproof.conformance.explore.system import Local, Property
 from kubeproof.conformance.systems.etcd.model.client import Client, Contradicted, compute_expected_history
 from kubeproof.conformance.systems.etcd.model.member import NOW_MS, Panicked, Running
 from kubeproof.conformance.systems.store.model.history import History
 from kubeproof.impl.etcd.member import MemberOptions
-from kubeproof.impl.store import Server, hash_kv
+from kubeproof.impl.store import Server, ServerState, hash_kv
+from kubeproof.impl.store.hash_kv import HashKV
 
 
 def has_not_panicked(state: Local) -> bool:
@@ -40,6 +41,7 @@ class Comparison:
 
     options: MemberOptions
     base: int
+    _hashes: dict[ServerState, HashKV] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     def applies_once(self, one: Local, other: Local) -> bool:
         """The revision is that of the entries up to the consistent index: each was applied exactly once."""
@@ -65,7 +67,14 @@ class Comparison:
         """Members that have applied the same entries have the same revision and hash."""
         if not isinstance(one, Running) or not isinstance(other, Running) or one.applied != other.applied:
             return True
-        return hash_kv(self._restore_server(one).store) == hash_kv(self._restore_server(other).store)
+        return self._hash_store(one) == self._hash_store(other)
+
+    def _hash_store(self, state: Running) -> HashKV:
+        """Return the revision and hash of a member's store. Many states of members have the same store."""
+        kv = state.member.server.kv
+        if kv not in self._hashes:
+            self._hashes[kv] = hash_kv(self._restore_server(state).store)
+        return self._hashes[kv]
 
     def _pair_with_history(self, one: Local, other: Local) -> tuple[Running, History] | None:
         """Return a member with the expected history of its entries, or None unless these are a member and the client."""
