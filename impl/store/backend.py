@@ -72,7 +72,7 @@ class Bucket(Generic[K, V]):
 
     def committed(self) -> dict[K, V]:
         """Return the content on disk."""
-        bucket = Bucket[K, V]()
+        bucket: Bucket[K, V] = Bucket()
         bucket.now, bucket.before = self.now.copy(), self.before.copy()
         bucket.take_back()
         return bucket.now
