@@ -9,7 +9,9 @@ from importlib import import_module
 from kubeproof import conformance, impl, models
 from kubeproof.conformance.explore.compiled.compiling import interpreter
 from kubeproof.conformance.run.collector import throttle_collector
+from kubeproof.conformance.run.kept import SEARCHING_PARTS
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.unfinished import hash_program
 from kubeproof.conformance.scenarios.explore import explore
 
 with throttle_collector():
@@ -20,4 +22,7 @@ with throttle_collector():
     interpreter.patience = 0  # The commands share the machine code that is loaded here.
     for scenario in ("two-phase-commit", "raft-read-alone"):  # the second needs more of the compiled search
         explore(scenario, (), Limits())
+# Each command that can resume or keep its work would read all files of kubeproof.
+hash_program()
+hash_program(SEARCHING_PARTS)
 gc.freeze()  # A collection in a fork would copy all inherited memory.

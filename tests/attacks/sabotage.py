@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.explore import known_steps
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.unfinished import hash_program
 from tests.internal_errors import PLANTED
 
 OUTPUT = tuple(f"kubeproof.conformance.{name}" for name in ("cli", "report", "run.terminal", "run.progress"))
@@ -71,8 +72,9 @@ def read_census(file):
     )
 
 
-def forget_steps():
-    """Steps that an earlier command has cached would spare this one the attacked function."""
+def forget_earlier_work():
+    """Cached steps and digests would spare this command the attacked function."""
+    hash_program.cache_clear()
     known_steps.recall = lambda *_: 0
     known_steps.keep = lambda *_: None
 

@@ -44,7 +44,7 @@ def execute(input_, attack=None):
         for name, text in input_.files.items():
             Path(folder, name).write_text(text)
         mark = Path(folder, ".attacked")
-        patches = [sabotage.forget_steps, *input_.patches]
+        patches = [sabotage.forget_earlier_work, *input_.patches]
         if attack:
             patches.append(partial(attack, mark=mark))
         arguments = shlex.split(input_.command)
