@@ -182,7 +182,7 @@ def state_main_assumption(spec: ClusterSpec, failure: Failure) -> str:
     if any(map(_restarts_kubelet, faults)) and not plane.version.is_one_process:
         return KEEPS_CONTAINERS
     returning = [fault for fault in faults if fault.manner.ends_processes and not fault.component and fault.end < inf]
-    if all(any(fault.hits(member, ETCD) for fault in returning) for member in plane.list_hosts(ETCD)):
+    if returning and all(any(fault.hits(member, ETCD) for fault in returning) for member in plane.list_hosts(ETCD)):
         return KEEPS_DATA
     if KUBELET in plane.clients and any(
         fault.manner.isolates_processes and fault.component in (None, KUBELET) for fault in faults
