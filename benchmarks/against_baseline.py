@@ -32,6 +32,12 @@ COMMANDS = {
 }
 
 
+def share_one_processor() -> None:
+    """Confine this process and its children to one processor, on Linux. Those of a virtual machine can differ by a third."""
+    if sys.platform == "linux":
+        os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
+
+
 def measure_both(baseline: str, command: str) -> tuple[float, float]:
     """Return the processor seconds of a command here and in the baseline. Exits unless they reach the same verdict."""
     arguments = [word.format(root=ROOT) for word in shlex.split(command)]

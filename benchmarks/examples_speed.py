@@ -1,7 +1,7 @@
 """The processor time of the README's three examples and of three pages, against another installation: `examples_speed.py PYTHON`.
 
 `manifests` stands for `verify`, which runs the same job.
-The method is that of against_baseline.py, so the caches are filled.
+The method is that of against_baseline.py, so the caches are filled. Both installations share one processor.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
 
-from benchmarks.against_baseline import ROOT, measure_both
+from benchmarks.against_baseline import ROOT, measure_both, share_one_processor
 
 ROUNDS = 3
 FOLDER = "{root}/conformance/cli/examples"
@@ -31,6 +31,7 @@ PAGES = {
 
 def main(baseline: str) -> None:
     """Print the times of each example, and their sums."""
+    share_one_processor()
     rows = {}
     with TemporaryDirectory() as folder:
         billing = Path(folder, "billing.yaml")
