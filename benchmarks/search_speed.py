@@ -1,7 +1,7 @@
 """Compares `kubeproof failover` with another installation, as processor time: `search_speed.py PYTHON [CASE...]`.
 
-The limits are for an installation in which all kinds of fault share one search. Both run at the same time, each in one process
-and with an empty cache. No fixes are tried. The exit code is 1 if a ratio exceeds its limit, or a search gets no verdict.
+The limits are for an installation in which all kinds of fault share one search. Both run at the same time, on one processor
+and with empty caches. No fixes are tried. The exit code is 1 if a ratio exceeds its limit, or a search gets no verdict.
 """
 
 from __future__ import annotations
@@ -14,6 +14,8 @@ import tempfile
 from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
+
+from benchmarks.against_baseline import share_one_processor
 
 EXAMPLE = str(Path(__file__).resolve().parents[1] / "conformance/cli/examples/cluster.yaml")
 SEARCH = ("failover", "--search")
@@ -80,14 +82,12 @@ def compare(python: str, names: list[str], folder: Path) -> bool:
     (folder / "two.json").write_text(json.dumps(make_application(2)))
     (folder / "three.json").write_text(json.dumps(make_application(3)))
     (folder / "zones.json").write_text(json.dumps({"zones": {zone: {"control-plane": 1, "workers": 2} for zone in "abc"}}))
-    baselines: dict[tuple[str, ...], Command] = {}
+    share_one_processor()
     passes = True
     for name in names:
         case = CASES[name]
         own = Command(sys.executable, case.own, folder)
-        if case.baseline not in baselines:
-            baselines[case.baseline] = Command(python, case.baseline, folder)
-        baseline = baselines[case.baseline]
+        baseline = Command(python, case.baseline, folder)
         ratio = own.seconds / baseline.seconds
         verdicts, replicas = own.read_outcome()
         times = f"{own.seconds:5.1f} s against {baseline.seconds:5.1f} s: {ratio:.2f}, at most {case.limit:g}"
@@ -97,5 +97,7 @@ def compare(python: str, names: list[str], folder: Path) -> bool:
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as scratch:
-        sys.exit(not compare(os.path.abspath(sys.argv[1]), sys.argv[2:] or [*CASES], Path(scratch)))
+    if sys.argv[1:]:
+        with tempfile.TemporaryDirectory() as scratch:
+            sys.exit(not compare(os.path.abspath(sys.argv[1]), sys.argv[2:] or [*CASES], Path(scratch)))
+    print("skipped: name the Python of another installation")
