@@ -31,7 +31,6 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader imp
 from kubeproof.conformance.systems.kubernetes.logs.readers.etcd import EtcdReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.exports import Export, is_export
 from kubeproof.conformance.systems.kubernetes.logs.readers.lines import Lines, is_logger_record
-from kubeproof.conformance.systems.kubernetes.logs.readers.parallel import ParallelReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.runs import RunReader, is_header
 from kubeproof.conformance.systems.kubernetes.logs.readers.watches import (
     ListReader,
@@ -252,7 +251,7 @@ class Sources:
         for number, source in enumerate(self._sources):
             with self._open_lines(number, context) as lines:
                 if source.reader is AuditReader and jobs > 1:
-                    _read_in_parallel(source, ParallelReader(lines, context, facts, jobs, limits))
+                    _read_in_parallel(source, lines, context, facts, jobs, limits)
                 else:
                     for block in source.blocks:
                         facts.add(lines.read(block))
@@ -288,7 +287,11 @@ class Sources:
             self.remarks.append(f"{source.path}: {_describe_skipped(lines)}")
 
 
-def _read_in_parallel(source: Source, reader: ParallelReader) -> None:
+def _read_in_parallel(source: Source, lines: Lines, context: Context, facts: SortedFacts, jobs: int, limits: Limits) -> None:
+    # Recognising a trace of any format imports this module, and needs no multiprocessing.
+    from kubeproof.conformance.systems.kubernetes.logs.readers.parallel import ParallelReader
+
+    reader = ParallelReader(lines, context, facts, jobs, limits)
     if source.export is not None:
         reader.read_export(source.export)
     elif source.is_verbatim:
