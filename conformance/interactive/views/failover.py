@@ -27,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGET
 from kubeproof.conformance.systems.kubernetes.model.failover.labels import describe_requests
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import COLLECTIONS, name_role
+from kubeproof.conformance.systems.kubernetes.model.failover.reductions import reduce_for_budget
 from kubeproof.conformance.systems.kubernetes.model.failover.roster import Roster
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
@@ -160,7 +161,7 @@ def _compare(names: Names, cached: Items, stored: Items) -> list[Difference]:
     for key, item in (old | new).items():
         in_cache = _summarize(names, old[key]) if key in old else None
         in_store = _summarize(names, new[key]) if key in new else None
-        is_stale = old.get(key) is not new.get(key)
+        is_stale = key not in old or key not in new or old[key] not in (new[key], reduce_for_budget(new[key]))
         if is_stale and in_cache == in_store:
             in_cache = f"{in_cache} ({'an older version' if old[key].uid == new[key].uid else 'an earlier pod of this name'})"
         differences.append(Difference(name=_name_object(names, item), cached=in_cache, stored=in_store, is_stale=is_stale))

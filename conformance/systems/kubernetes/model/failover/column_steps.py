@@ -53,7 +53,6 @@ from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
     Steps,
     begin_delay,
     end_delay,
-    fill_delay,
     find_blocked,
     is_blocked,
     plan_delay_moves,
@@ -245,7 +244,7 @@ class ColumnSteps:
         )
         scope = self._narrow(before.items[rows], columns.apply(_make_delays, missing))
         positions = positions[rows]
-        plan = columns.apply(_begin, planned.plan[positions], columns.apply(fill_delay, scope, missing))
+        plan = columns.apply(_begin, planned.plan[positions], columns.apply(self._steps.fill_delay, scope, missing))
         return insert_after(planned, positions, select(planned, positions)._replace(plan=plan))
 
     def _complete(self, states: _States, planned: _Planned) -> _Moves:

@@ -66,7 +66,7 @@ class DelayCarrier:
             if collection:
                 if self._is_harmless(delay, items):
                     continue
-                current = select_relevant(items, task, collection)
+                current = self._syncs.select_cached(items, task, collection)
             elif holder == BACKUP:
                 current = states.select_stored(items)
             else:

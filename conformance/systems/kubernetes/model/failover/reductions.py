@@ -51,6 +51,13 @@ def matters_in_a_cache(item: Item) -> bool:
 
 
 @cache
+def reduce_for_budget(pod: Item) -> Item:
+    """Return a pod without its spec and its version. The sync of a disruption budget reads neither, and writes no pod."""
+    metadata = {name: value for name, value in pod.value["metadata"].items() if name != "resourceVersion"}
+    return Item.intern(pod.value | {"metadata": metadata, "spec": {}})
+
+
+@cache
 def depends_only_on_cache(collection: str, owner: Item) -> bool:
     """Whether an owner's future syncs depend only on the cache of one collection, unless a user scales the workload.
 

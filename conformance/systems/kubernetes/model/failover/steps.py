@@ -355,7 +355,7 @@ class Steps:
         moves = [self.complete_move(move)]
         if after.left.delays:
             for missing in self.list_missing(state, self._caches(scopes.select_for_workloads(state.items)), plan):
-                moves.append(self.complete_move(replace(move, begun=fill_delay(state.items, missing))))
+                moves.append(self.complete_move(replace(move, begun=self.fill_delay(state.items, missing))))
         return moves
 
     def complete_move(self, move: Move) -> Move:
@@ -403,6 +403,12 @@ class Steps:
         if BACKUP in holders and plan.effect.exchanges and all(delay.holder != BACKUP for delay in state.delays):
             missing.append(Delay(BACKUP, A_USER, "", ()))
         return missing
+
+    def fill_delay(self, items: Items, missing: Delay) -> Delay:
+        """Return a cache or a backup with what it has of these objects."""
+        holder, task, collection, *_ = missing
+        copies = states.select_stored(items) if holder == BACKUP else self.syncs.select_cached(items, task, collection)
+        return Delay(holder, task, collection, copies)
 
     def list_uses(self, items: Items, delay: Delay) -> tuple[Sync, ...]:
         """Return what a delay can do to these objects: the arrival of its next request, or the syncs on its stale cache."""
@@ -552,13 +558,6 @@ def begin_delay(left: Left, kept: Delay | None, begun: Delay | None, delays: Del
     if begun.is_in_flight:
         return spend_budget(left, DELAYS), delays, begun
     return spend_budget(left, DELAYS), (*delays, begun), kept
-
-
-def fill_delay(items: Items, missing: Delay) -> Delay:
-    """Return a cache or a backup with what it has of these objects."""
-    holder, task, collection, *_ = missing
-    copies = states.select_stored(items) if holder == BACKUP else select_relevant(items, task, collection)
-    return Delay(holder, task, collection, copies)
 
 
 def end_delay(delays: Delays, plan: Plan) -> Delays:

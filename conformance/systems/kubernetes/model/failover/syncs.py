@@ -164,6 +164,13 @@ class Syncs:
         """Return the fresh syncs of all other components, for the objects that concern them."""
         return self._of_nodes(scope)
 
+    def select_cached(self, items: Items, task: Task, collection: str) -> Items:
+        """Return what a task's cache of one collection keeps of these objects."""
+        relevant = select_relevant(items, task, collection)
+        if self._is_revised and task.kind == BUDGETS and collection == "pods":
+            return tuple(map(reductions.reduce_for_budget, relevant))
+        return relevant
+
     def list_stale(self, items: Items, task: Task, collection: str, cached: Items) -> tuple[Sync, ...]:
         """Return the syncs of a task that has older states of its objects in one collection."""
         return self._with_cache(scopes.select_for_workloads(items), task, collection, cached)

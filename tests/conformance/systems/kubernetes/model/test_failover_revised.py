@@ -5,7 +5,7 @@ from math import inf
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.model.failover import faults, model, scopes, system
+from kubeproof.conformance.systems.kubernetes.model.failover import faults, model, reductions, scopes, system
 from kubeproof.conformance.systems.kubernetes.model.failover import syncs as of_syncs
 from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
@@ -148,6 +148,28 @@ def test_a_kubelet_treats_small_pods_independently(monkeypatch, settings):
     split = search(settings)
     monkeypatch.setattr(scopes, "split_node", lambda items: [items])
     assert omit_addresses(search(settings, Sharing())) == omit_addresses(split)
+
+
+STALE_BUDGETS = {
+    "no fault": EVICTION | {"fault": "none"},
+    "leaders": EVICTION | {"fault": LEADERS},
+    "node": EVICTION | {"fault": "node"},
+    "stateful": EVICTION | {"given": BUDGETED | {"kind": "StatefulSet"}, "fault": "pause"},
+    "bug": EVICTION | {"fault": "none", "bugs": ["evicted_pods_healthy"]},
+}
+
+
+@pytest.mark.parametrize("case", sample([*STALE_BUDGETS], ["no fault"]))
+def test_the_cache_of_a_budget_needs_no_whole_pods(monkeypatch, case):
+    def measure(found):
+        depths = {hazard: len(path) for hazard, path in found["hazards"].items()}
+        return found["verdict"], depths, {(state.items, state.left, state.marks) for state in found["states"]}
+
+    reduced = search(STALE_BUDGETS[case])
+    monkeypatch.setattr(reductions, "reduce_for_budget", lambda pod: pod)
+    whole = search(STALE_BUDGETS[case], Sharing())
+    assert measure(reduced) == measure(whole)
+    assert len(reduced["states"]) < len(whole["states"])
 
 
 def test_a_budget_stays_while_a_write_can_be_based_on_an_old_version():
