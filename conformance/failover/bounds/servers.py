@@ -136,11 +136,25 @@ class ServerBounds:
         return any(period.end == inf for period in self.without_etcd_leader)
 
     def blame_etcd(self, periods: list[Period]) -> list[Period]:
-        """Name a lost majority as the cause of what never ends, even if another fault has begun that period."""
+        """Name a lost majority as the cause of what waits for it, even if another fault has begun that period."""
+        periods = [*map(self._blame_passing_minority, periods)]
         if not self.loses_majority:
             return periods
         cause = find_longest(self.without_etcd_leader).cause
         return [period._replace(cause=cause) if period.end == inf else period for period in periods]
+
+    def _blame_passing_minority(self, period: Period) -> Period:
+        """Name a lost majority that takes up most of a period, unless that also waits for a later repair."""
+        for minority in self._passing_minorities:
+            shared_s = min(minority.end, period.end) - max(minority.start, period.start)
+            if shared_s > period.length / 2 and not any(minority.end < fault.end <= period.end for fault in self.schedule):
+                return period._replace(cause=minority.cause)
+        return period
+
+    @cached_property
+    def _passing_minorities(self) -> list[Period]:
+        replicated = [members for members in self.membership.history if len(members.voters) > 1]
+        return [period for members in replicated for period in self._bound_minorities(members) if period.end < inf]
 
     def list_certain_minorities(self) -> Iterator[Period]:
         """Yield the periods in which etcd certainly has no majority."""
