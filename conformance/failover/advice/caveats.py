@@ -16,6 +16,7 @@ from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.records import BUNDLED, DATASTORE, ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint
 from kubeproof.conformance.failover.inputs.spec import PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.systems.election.coordinated_time import GATE
+from kubeproof.conformance.systems.election.failover_time import compute_step_down_time
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
@@ -30,7 +31,8 @@ DURATIONS = {
     "machine_stop": "the machine of a removed member stops after {}",
 }
 ENDPOINTS = {"balancer": "a load balancer", "vip": "a virtual IP address", "local": "a proxy on each node"}
-KEEPS_DATA = "a machine or member that returns has its data and certificates"
+STARTS_AGAIN = "whatever returns has its data and certificates, starts without the API, and hits no bug"
+WORKS_AS_DESIGNED = "{} and its proxies work as designed: the bugs of its releases are not modelled"
 KEEPS_CONTAINERS = "containers, also those of the control plane, run on while their kubelet restarts"
 OMITS_FAILED_KUBELETS = "a kubelet needs no API while it is itself stopped or cut off, so its column omits that time"
 KEEPS_READINESS_SINCE = 35
@@ -49,6 +51,11 @@ def list_notes(spec: ClusterSpec, failure: Failure, outages: Mapping[str, Outage
             yield f"the Services that {name} announces are unreachable while no replica acts as its leader"
     if exiting := [name for name in (*ELECTED, *plane.operators) if Bounds(plane, outages[name].schedule).may_exit(name)]:
         yield f"a healthy leader of {' or '.join(exiting)} may miss its renew deadline, exit and restart"
+    if failure.is_story:
+        for name in (*ELECTED, *plane.operators):
+            yield from _describe_isolated_leader(plane, outages[name])
+    if any(fault.manner.holds_requests for fault in failure.schedule):
+        yield "a server with a `hang` responds to pings, so clients keep their connections; for a frozen process, write `pause`"
     if plane.endpoint.is_elected and bounds.may_exit(ENDPOINT):
         yield "the machine with the address may fail to renew its claim, and remove the address although it is healthy"
     if bounds.loses_majority and DATASTORE not in plane.by_name:
@@ -74,6 +81,16 @@ def list_notes(spec: ClusterSpec, failure: Failure, outages: Mapping[str, Outage
             break
 
 
+def _describe_isolated_leader(plane: Plane, outage: OutageBound) -> Iterator[str]:
+    """Yield when the leader of a component exits, if a fault may cut it off."""
+    cuts = [fault for fault in outage.schedule if fault.manner.isolates_processes and not fault.manner.pauses_processes]
+    leaders = [own for own in plane.list_running(outage.name) if any(cut.hits(own.host, own.component) for cut in cuts)]
+    if leaders:
+        wait = format_seconds(float(max(compute_step_down_time(leader.timers.election).last for leader in leaders)))
+        restart = format_seconds(plane.durations.restart)
+        yield f"a leader of {outage.name} that stays cut off exits within {wait}, and restarts {restart} later"
+
+
 def doubt_times(spec: ClusterSpec, outage: OutageBound) -> str | None:
     """Return why a recovery may take longer than its bound, if so."""
     if outage.delay and outage.worst.end < inf:
@@ -84,6 +101,11 @@ def doubt_times(spec: ClusterSpec, outage: OutageBound) -> str | None:
         returns = any(fault.manner.drops_packets and fault.end < inf for fault in outage.schedule)
         if returns or not hosts <= spec.plane.workers:
             return f"in Kubernetes {version.label}, {Older.NO_PINGS.sentence}"
+    endpoint = spec.plane.writers.get(outage.name)
+    if version.distribution == "rke2" and endpoint and endpoint.has_tunnel:
+        pauses = [fault for fault in outage.schedule if fault.manner.pauses_processes and fault.component == API_SERVER]
+        if any(fault.end - fault.start > outage.worst.length for fault in pauses):
+            return "the tunnel of RKE2 ends at rke2-server, so its proxy may keep using a paused API server"
     if version.is_one_process and outage.profile:
         timers = spec.plane.eviction_timers[0]
         unnoticed_s = timers.controllers.node_monitor_grace_period - timers.node_lease / 2
@@ -124,7 +146,7 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
         grace_period = format_seconds(plane.eviction_timers[0].controllers.node_monitor_grace_period)
         yield f"Kubernetes {plane.version.label} behaves as {plane.release}, with a node-monitor-grace-period of {grace_period}"
     if plane.version.distribution != "kubeadm":
-        yield f"{plane.version.distribution} and its proxies work as designed: the bugs of its releases are not modelled"
+        yield WORKS_AS_DESIGNED.format(plane.version.distribution)
     if plane.version.is_one_process:
         yield "a k3s server exits if one of its components ends or loses its Lease, but not for a mere election of etcd"
     if members == [DATASTORE]:
@@ -136,7 +158,7 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
         yield f"{join_with_and(clients)} reach the API through {_describe_endpoint(plane, endpoint)}"
     if assumption := _assume_reliable_balancer(plane):
         yield assumption
-    yield KEEPS_DATA
+    yield STARTS_AGAIN
     yield KEEPS_CONTAINERS
     if KUBELET in plane.clients:
         yield OMITS_FAILED_KUBELETS
@@ -183,11 +205,15 @@ def state_main_assumption(spec: ClusterSpec, failure: Failure) -> str:
         return KEEPS_CONTAINERS
     returning = [fault for fault in faults if fault.manner.ends_processes and not fault.component and fault.end < inf]
     if returning and all(any(fault.hits(member, ETCD) for fault in returning) for member in plane.list_hosts(ETCD)):
-        return KEEPS_DATA
+        return STARTS_AGAIN
     if KUBELET in plane.clients and any(
         fault.manner.isolates_processes and fault.component in (None, KUBELET) for fault in faults
     ):
         return OMITS_FAILED_KUBELETS
+    if any(fault.manner.ends_processes and fault.end < inf for fault in faults):
+        return STARTS_AGAIN
+    if faults and plane.node_endpoint.has_tunnel and plane.version.distribution != "kubeadm":
+        return WORKS_AS_DESIGNED.format(plane.version.distribution)
     return _assume_reliable_balancer(plane)
 
 

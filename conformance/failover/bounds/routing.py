@@ -180,6 +180,9 @@ def _bound_failed_server(bounds: ServerBounds, endpoint: Endpoint, server: Proce
     refused_s = bound_removal(endpoint, times_out=False, is_machine=fault.component is None)
     timed_out_s = bound_removal(endpoint, times_out=True, is_machine=fault.component is None)
     removal = _describe_removal(endpoint, host)
+    if endpoint.has_tunnel and fault.component and fault.manner.pauses_processes:
+        wait = format_seconds(balancing.check_timeout_s)
+        removal = f"the API server on {host} is paused, and the proxy is assumed to notice that within {wait}"
     if fault.component and not balancing.checks_port:
         yield from _bound_unnoticed(bounds, endpoint, host, Period(fault.start, fault.end, f"the API server on {host} is down"))
     elif fault.component and fault.manner.pauses_processes and not (balancing.checks_readiness or endpoint.has_tunnel):

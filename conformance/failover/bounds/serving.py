@@ -95,4 +95,8 @@ def _describe_symptom(fault: Fault) -> str:
         return "has no leader" if fault.component == ETCD else "cannot reach etcd"
     requests = "all requests" if fault.share == 1 else f"{format_share(fault.share)} of its requests"
     symptom = f"hangs on {requests}" if fault.manner.holds_requests else f"fails {requests}"
-    return f"{symptom} while health checks pass" if fault.passes_checks else symptom
+    if fault.passes_checks:
+        symptom += " while health checks pass"
+    if fault.manner.holds_requests and fault.end == inf:
+        symptom += " (also after a restart: only `for` ends a `hang`)"
+    return symptom
