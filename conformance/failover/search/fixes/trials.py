@@ -36,7 +36,8 @@ class Repetition(NamedTuple):
 class Trial(Struct):
     """What one search with a remedy has found."""
 
-    verdict: Verdict
+    verdict: Verdict | None = None
+    """It is None if no states were left for the search."""
     states: int = 0
     hazards: list[str] = []
     violated: str | None = None
@@ -67,7 +68,7 @@ class Trials:
         (scenario,) = search.scenarios
         key = msgspec.json.encode(structs.replace(scenario, given=omit_names(scenario.given)), order="sorted")
         if key not in self._known:
-            self._known[key] = self._recall_or_search(search) if self.states_left > 0 else Trial(Verdict.UNKNOWN)
+            self._known[key] = self._recall_or_search(search) if self.states_left > 0 else Trial()
             self.states_left -= self._known[key].states
         return self._known[key]
 
