@@ -154,6 +154,10 @@ def _show_cache(names: Names, items: Items, delay: Delay, process: str) -> Cache
     )
 
 
+def _is_current(cached: Item, stored: Item) -> bool:
+    return cached is stored or (stored.collection == "pods" and cached is reduce_for_budget(stored))
+
+
 def _compare(names: Names, cached: Items, stored: Items) -> list[Difference]:
     old = {item.key: item for item in cached}
     new = {item.key: item for item in stored}
@@ -161,7 +165,7 @@ def _compare(names: Names, cached: Items, stored: Items) -> list[Difference]:
     for key, item in (old | new).items():
         in_cache = _summarize(names, old[key]) if key in old else None
         in_store = _summarize(names, new[key]) if key in new else None
-        is_stale = key not in old or key not in new or old[key] not in (new[key], reduce_for_budget(new[key]))
+        is_stale = key not in old or key not in new or not _is_current(old[key], new[key])
         if is_stale and in_cache == in_store:
             in_cache = f"{in_cache} ({'an older version' if old[key].uid == new[key].uid else 'an earlier pod of this name'})"
         differences.append(Difference(name=_name_object(names, item), cached=in_cache, stored=in_store, is_stale=is_stale))
