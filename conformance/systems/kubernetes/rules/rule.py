@@ -170,6 +170,10 @@ class Rule(NamedTuple):
     needs: Collection[str] = ()
     monotone: Collection[str] = ()
 
+    def __hash__(self) -> int:
+        """Rules are looked up in tables, although their collections may be lists or sets."""
+        return hash(self.id)
+
 
 def on(
     *kinds: str,
