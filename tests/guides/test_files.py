@@ -194,4 +194,4 @@ def test_the_configuration_with_every_key_is_accepted(terminal):
 def test_a_link_and_its_mutants(terminal):
     show, prove = read_block("docs/proofs.md", "--mutants").splitlines()
     assert "end_to_end" in terminal.run(show)
-    assert "as expected" in terminal.run(prove)
+    assert "1 of 1 deliberately broken variant has the expected result" in terminal.run(prove)
