@@ -107,7 +107,9 @@ def test_every_local_step_is_one_of_the_specification(name: str) -> None:
 @pytest.mark.parametrize("system", SYSTEMS)
 def test_every_action_is_used(system: str) -> None:
     used: Counter[str] = sum((judged(name).actions for name in SYSTEMS[system].covering), Counter())
-    assert set(used) == set(SYSTEMS[system].actions)
+    # Only the documented bugs take an action that breaks a hypothesis.
+    faults = {name for name, action in SYSTEMS[system].specification.actions.items() if action.violates}
+    assert set(used) == set(SYSTEMS[system].actions) - faults
 
 
 @pytest.mark.parametrize("system", SYSTEMS)
