@@ -129,7 +129,7 @@ def test_an_unknown_result_is_not_kept(name, cache):
 
 
 def stop_early():
-    searches.SHARED_STATES = 200
+    searches.SHARED_STATES = 500
     searches.GROWTH = 0
 
 
