@@ -214,18 +214,21 @@ class _Planner:
 
     def add_searches(self) -> None:
         plan = self._plan
-        plan.not_modelled += [f"{ref}, as {reason}" for ref, reason in self._found.idle.items() if self._is_wanted(ref)]
+        idle = [f"{ref}, as {reason}" for ref, reason in self._found.idle.items() if self._is_wanted(ref)]
+        plan.not_modelled += idle
         unmodelled = [
             f"{ref} is not searched: {reason}" for ref, reason in self._found.unmodelled.items() if self._is_wanted(ref)
         ]
         plan.account.gaps += [Gap(GapKind.UNREAD, text) for text in unmodelled]
         names = []
+        has_match = bool(plan.searches or unmodelled or idle)
         for owner in self._owners:
             for activity in owner.list_activities():
                 names += [owner.ref.name, owner.ref.kind.lower(), activity]
                 if self._is_wanted(owner.ref, activity):
+                    has_match = True
                     self._add_search(owner, activity)
-        if self._wanted and not (plan.searches or unmodelled or plan.not_modelled):
+        if self._wanted and not has_match:
             raise InvalidInput("--set workload", None, explain_unknown_value("/".join(self._wanted), dict.fromkeys(names)))
         searched = {name for search in plan.searches for name in search.scenarios[0].invariants}
         open_ = {name for gap in plan.account.gaps for name in gap.properties or ()}

@@ -107,3 +107,5 @@ def test_a_worker_with_an_address_of_its_own_is_named():
     machines |= {f"w-{number}": {"runs": ["kubelet"]} for number in (1, 2, 3)}
     machines["w-3"]["uses"] = {"kubelet": ["cp-2"]}
     assert "the separate address of the API on w-3" in explore({"zones": {}, "machines": machines}, fault="machine").text
+    with pytest.raises(kubeproof.InvalidInput, match="--set workload"):
+        explore({"zones": {}, "machines": machines}, make_workload(), workload="wbe")
