@@ -253,6 +253,8 @@ def find_remaining_dependent(observed: Observation) -> str | None:
 def find_stranded_pod(observed: Observation) -> str | None:
     """Find an owner that lacks a pod on the nodes that are not tainted as lost."""
     healthy = {fields.name(node) for node in observed.select("Node") if not node["spec"].get("taints")}
+    if all(fields.name(node) in healthy for node in observed.select("Node")):
+        return None
     for owner in (*observed.select("StatefulSet"), *observed.select("ReplicaSet"), *observed.select("Job")):
         pods = observed.select_dependents("Pod", owner)
         placed = [pod for pod in pods if pod["spec"].get("nodeName") in healthy and fields.is_active(pod)]

@@ -145,3 +145,8 @@ def test_a_check_tells_its_hazard_from_a_clean_run(hazard):
     hazardous, clean = CASES[hazard]
     assert CHECKS[hazard](hazardous)
     assert CHECKS[hazard](clean) is None
+
+
+def test_a_pending_pod_is_not_stranded_without_a_lost_node():
+    changes = create(make("Node", "n", spec={}), make_stateful_set(1), make_pod("a", ""))
+    assert CHECKS["stranded_pod"](changes) is None
