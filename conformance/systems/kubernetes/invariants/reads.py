@@ -1,0 +1,178 @@
+"""Works out which fields of which kinds an invariant may read, without evaluating it.
+
+A search needs this to know whether one of its simplifications could change the invariant's value. A field is written as a path
+that starts with the resource and has no indices, such as `pods.status.conditions.type`.
+
+The analysis follows the objects through loops, lists and optional values. It errs on one side only: if a value is used in any
+other way, as in `a.status == b.status`, then all fields below it count as read.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.invariants.expressions import (
+    OBJECT,
+    PODS,
+    READY_PODS,
+    name_operation,
+    name_variable,
+)
+from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant
+from kubeproof.impl.apiserver import schema
+from kubeproof.impl.apiserver.cel.syntax import Node
+from kubeproof.impl.apiserver.strategy import Kind
+
+ANY_RESOURCE = "*"
+OF_READY_PODS = ("pods.metadata.deletionTimestamp", "pods.status.conditions.type", "pods.status.conditions.status")
+"""The fields that decide whether a pod is among the `readyPods`."""
+
+
+@dataclass(frozen=True, slots=True)
+class Reads:
+    """The fields on which the value of an invariant may depend."""
+
+    named: frozenset[str]
+    """The fields that it names, and the resources that it lists."""
+    whole: frozenset[str]
+    """The fields of which it may read any part."""
+
+    def includes(self, field: str) -> bool:
+        """Whether it may read a field, or a part of that. The resource `*` stands for every kind."""
+        resource, dot, rest = field.partition(".")
+        if resource == ANY_RESOURCE:
+            return any(self.includes(path + dot + rest) for path in self.named if "." not in path)
+        return any(_is_within(path, field) for path in self.named) or any(_is_within(field, path) for path in self.whole)
+
+
+@lru_cache(1024)
+def find_reads(invariant: Invariant) -> Reads:
+    """Return the fields that a resolved invariant may read, also through its selectors and through `readyPods`."""
+    tree = invariant.program.tree
+    variables = {
+        name_variable(name): frozenset({_make_origin(kind, nesting=1)})
+        for name, kind in zip(invariant.names, invariant.kinds, strict=True)
+    }
+    analysis = _Analysis()
+    if invariant.subjects:
+        variables[OBJECT] = frozenset(_make_origin(kind, nesting=0) for kind in invariant.subjects)
+        variables[PODS] = variables[READY_PODS] = frozenset({_Origin("pods", schema.type_of("v1", "Pod"), 1)})
+        if READY_PODS in invariant.program.variables:
+            analysis.named.update(OF_READY_PODS)
+    for kind in invariant.subjects or invariant.kinds:
+        analysis.named.add(kind.plural)
+        if invariant.selector:
+            analysis.named.update(f"{kind.plural}.metadata.labels.{each.key}" for each in invariant.selector.requirements)
+    analysis.read_whole(analysis.follow(tree, variables))
+    return Reads(frozenset(analysis.named), frozenset(analysis.whole))
+
+
+def _is_within(path: str, field: str) -> bool:
+    return path == field or path.startswith(f"{field}.")
+
+
+class _Origin(NamedTuple):
+    """A field from which the value of an expression may come."""
+
+    path: str
+    type: schema.Type | None
+    """The type of the field, or of its items if it is a list. It is None without a schema."""
+    nesting: int
+    """How many lists enclose the values of that type: 1 for `objects("pods")`, and 0 for one pod."""
+
+
+_Origins = frozenset[_Origin]
+_NONE: _Origins = frozenset()
+
+
+def _make_origin(kind: Kind, nesting: int) -> _Origin:
+    return _Origin(kind.plural, schema.type_of(kind.api_version, kind.name), nesting)
+
+
+def _select_field(origin: _Origin, name: str) -> _Origin:
+    type_ = None
+    if origin.type is not None and name in origin.type.fields:
+        type_ = origin.type.fields[name].type
+    if type_ is not None and type_.is_list:
+        return _Origin(f"{origin.path}.{name}", type_.element, 1)
+    return _Origin(f"{origin.path}.{name}", type_, 0)
+
+
+class _Analysis:
+    """Collects the fields that an expression reads."""
+
+    def __init__(self) -> None:
+        self.named: set[str] = set()
+        self.whole: set[str] = set()
+
+    def read_whole(self, origins: Iterable[_Origin]) -> None:
+        """Count all parts of a value as read, so that it need not be followed further."""
+        self.whole.update(origin.path for origin in origins)
+
+    def follow(self, node: Node, variables: Mapping[str, _Origins]) -> _Origins:
+        """Record what a node reads, and return the fields that its value may contain."""
+        if node.kind == "variable":
+            origins = variables.get(node.name, _NONE)
+            self.named.update(origin.path for origin in origins)
+            return origins
+        if node.kind == "loop":
+            return self._follow_loop(node, variables)
+        parts = [self.follow(part, variables) for part in node.parts]
+        if node.kind == "select":
+            return self._select(parts[0], node.name)
+        if node.kind == "has":
+            self._select(parts[0], node.name)
+            return _NONE
+        if node.kind == "list":
+            return frozenset(origin._replace(nesting=origin.nesting + 1) for part in parts for origin in part)
+        return self._follow_call(node, parts)
+
+    def _follow_call(self, node: Node, parts: list[_Origins]) -> _Origins:
+        match name_operation(node):
+            case "_?._" | "_[_]" | "_[?_]" if isinstance(node.parts[1].value, str):
+                return self._select(parts[0], node.parts[1].value)
+            case "@in" if isinstance(node.parts[0].value, str):
+                self.read_whole(origin for origin in parts[1] if origin.nesting)
+                self._select(parts[1], node.parts[0].value)
+                return _NONE
+            case "_[_]" | "_[?_]" | "first" | "last":
+                self._read_arguments(parts[1:])
+                return self._take_items(parts[0])
+            case "size":
+                self._take_items(parts[0])
+                return _NONE
+            case "hasValue":
+                return _NONE
+            case "_+_" | "or" | "orValue" | "_?_:_":
+                self._read_arguments(parts[:-2])
+                return parts[-2] | parts[-1]
+            case "value" | "optional.of" | "dyn" | "reverse" | "slice" | "@sortByAssociatedKeys":
+                self._read_arguments(parts[1:])
+                return parts[0]
+        self._read_arguments(parts)
+        return _NONE
+
+    def _follow_loop(self, node: Node, variables: Mapping[str, _Origins]) -> _Origins:
+        over, first, _, step, result = node.parts
+        inner = {**variables, **dict.fromkeys(node.names, _NONE)}
+        inner[node.names[-1]] = self._take_items(self.follow(over, variables))
+        inner[node.name] = self.follow(first, variables)
+        # A macro only adds to its accumulator, so one round shows all that this can contain.
+        return self.follow(result, {**variables, node.name: inner[node.name] | self.follow(step, inner)})
+
+    def _read_arguments(self, arguments: Iterable[_Origins]) -> None:
+        for origins in arguments:
+            self.read_whole(origins)
+
+    def _select(self, origins: _Origins, name: str) -> _Origins:
+        selected = frozenset(_select_field(origin, name) for origin in origins if not origin.nesting)
+        self.named.update(origin.path for origin in selected)
+        return selected
+
+    def _take_items(self, origins: _Origins) -> _Origins:
+        """Return the items of a list. The size and the keys of anything else depend on all its fields."""
+        self.read_whole(origin for origin in origins if not origin.nesting)
+        return frozenset(origin._replace(nesting=origin.nesting - 1) for origin in origins if origin.nesting)
