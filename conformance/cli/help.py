@@ -101,7 +101,7 @@ def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_
         root.command.main([*words, "--help"], root.info_name, standalone_mode=False, obj=WHOLE_HELP if is_whole else None)
         if entries:  # `failover` is also a scenario, and `replay` a property.
             click.echo(f"\n{topic} is also {'a key' if entries[0].kind == 'key' else 'an id in results'}:\n")
-    elif (page := topic.removeprefix("docs/").partition("#")[0]) in manual.list_pages():
+    elif page := manual.find_page(topic):
         text = _format_page(page)
         click.echo(json.dumps({"page": page, "text": text}) if as_json else text.rstrip())
     elif not entries:

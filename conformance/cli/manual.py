@@ -14,6 +14,8 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
+from kubeproof.conformance.cli.former_pages import FORMER_PAGES
+
 FOLDER = Path(__file__).parents[2] / "docs"
 GLOSSARY = Path(__file__).with_name("glossary.ndjson")
 SCENARIOS = "reference/scenarios.md"
@@ -65,6 +67,13 @@ class Entry(NamedTuple):
 def list_pages() -> list[str]:
     """Return the names of all pages, such as reference/bugs.md."""
     return sorted(str(path.relative_to(FOLDER)) for path in FOLDER.rglob("*.md"))
+
+
+def find_page(link: str) -> str | None:
+    """Return the page that a link such as docs/ci.md#reports means, or None if the manual has none."""
+    name = link.removeprefix("docs/").partition("#")[0]
+    page = FORMER_PAGES.get(name, name)
+    return page if page in list_pages() else None
 
 
 def read_page(page: str) -> str:
