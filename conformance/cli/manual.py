@@ -14,8 +14,6 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-from kubeproof.conformance.cli.former_pages import FORMER_PAGES
-
 FOLDER = Path(__file__).parents[2] / "docs"
 GLOSSARY = Path(__file__).with_name("glossary.ndjson")
 SCENARIOS = "reference/scenarios.md"
@@ -24,6 +22,7 @@ HAZARDS = "reference/hazards.md"
 BUGS = "reference/bugs.md"
 SIMULATIONS = "reference/simulations.md"
 SPECIFICATIONS = "specifications/README.md"
+COMPATIBILITY = "reference/compatibility.md"
 KINDS = {
     "property": ("property", "guarantee", "need", "theorem"),
     "hazard": ("hazard",),
@@ -50,6 +49,7 @@ KINDS = {
 KIND_OF_HEADING = {heading: kind for kind, headings in KINDS.items() for heading in headings}
 SECTION_OR_TABLE = re.compile(r"\n(?:##+ (.*)|(\|.*)\n\| ?-.*((?:\n\|.*)+))")
 LINK = re.compile(r"\[([^\[\]]+)\]\(([^ )]+)\)")
+FORMER_PAGE = re.compile(r"^\| `(\S+\.md)` \| `(\S+\.md)` \|$", re.MULTILINE)
 ID = re.compile(r"[`\[]([\w.-]+)[`\]]")
 
 
@@ -69,10 +69,15 @@ def list_pages() -> list[str]:
     return sorted(str(path.relative_to(FOLDER)) for path in FOLDER.rglob("*.md"))
 
 
+def read_former_pages() -> dict[str, str]:
+    """Return the names of pages that were merged into others, each with the page that has its content now."""
+    return dict(FORMER_PAGE.findall(read_page(COMPATIBILITY)))
+
+
 def find_page(link: str) -> str | None:
     """Return the page that a link such as docs/ci.md#reports means, or None if the manual has none."""
     name = link.removeprefix("docs/").partition("#")[0]
-    page = FORMER_PAGES.get(name, name)
+    page = read_former_pages().get(name, name)
     return page if page in list_pages() else None
 
 

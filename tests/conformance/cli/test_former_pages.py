@@ -2,14 +2,17 @@
 
 import pytest
 
-from kubeproof.conformance.cli.former_pages import FORMER_PAGES
-from kubeproof.conformance.cli.manual import find_page, list_pages
+from kubeproof.conformance.cli.manual import find_page, list_pages, read_former_pages
 
 
-@pytest.mark.parametrize(("name", "page"), FORMER_PAGES.items())
+@pytest.mark.parametrize(("name", "page"), read_former_pages().items())
 def test_a_former_name_leads_to_the_page_with_its_content(name, page):
     assert name not in list_pages()
     assert find_page(f"docs/{name}#a-section") == page
+
+
+def test_a_merged_page_is_found():
+    assert find_page("bundles.md") == "checking-kubernetes.md"
 
 
 def test_an_unknown_name_is_no_page():
