@@ -79,6 +79,7 @@ from kubeproof.conformance.run.details.failover import (
     Outage,
     OutageTimes,
 )
+from kubeproof.conformance.run.failures import OUTAGES, name_failure
 from kubeproof.conformance.run.findings import Finding, accept
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -133,7 +134,8 @@ def check_failover(
         results = _add_hazards(results, spec, failures, paths, limits)
     for kind in spec.kinds:
         if kind.is_requested and not any(kind.name in failure.kinds for failure in failures):
-            gap = Gap(GapKind.UNCHECKED, f"this cluster can have no failure `{kind.name}`: remove it from `failures`")
+            name = name_failure(OUTAGES, kind.name)
+            gap = Gap(GapKind.UNCHECKED, f"this cluster can have no failure `{name}`: remove it from `failures`")
             results.append(report_gap(subject, KIND, gap))
     return results
 

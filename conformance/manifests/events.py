@@ -9,10 +9,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
-from difflib import get_close_matches
 from typing import NamedTuple
 
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.failures import MANIFESTS, explain_unknown_failure, find_id, name_failure
+from kubeproof.conformance.run.verdict import InvalidInput
 
 EVENTS = {
     "install": "The workloads are created in an empty cluster; the pods of a dump start in their recorded state.",
@@ -27,8 +27,6 @@ EVENTS = {
     "scale": "Every autoscaler scales its workload to maxReplicas, and at any later time to any lower number that it allows.",
     "failover": "The leader of the scheduler or controller manager is lost after any write, and its successor is late or stale.",
 }
-ALIASES = {"crash": "failover", "node": "node_loss"}
-"""The names that all commands have for these faults. Results keep the names of the events."""
 DEFAULT_EVENTS = ("install", "rollout", "drain", "upgrade", "node_loss", "zone_loss")
 DEFAULT_EVENTS_OF_CHANGE = tuple(dict.fromkeys(["rollout", *DEFAULT_EVENTS, "next_rollout"]))
 """The default events with `--from`. The rollout, which applies the change, comes first."""
@@ -64,6 +62,7 @@ class Stage(NamedTuple):
 
 INSTALL = Stage("install")
 PARTS_MAX = 100
+PART = re.compile(r"[^+,\s]+")
 
 
 def parse_event(text: str) -> tuple[Stage, ...]:
@@ -103,8 +102,13 @@ def generalize_event(event: str) -> str:
 
 
 def resolve_aliases(event: str) -> str:
-    """Return an event with the names that results have for its parts."""
-    return re.sub(r"[^+,\s]+", lambda name: ALIASES.get(name[0], name[0]), event)
+    """Return an event with the ids that results have for its parts."""
+    return PART.sub(lambda part: find_id(MANIFESTS, part[0]), event)
+
+
+def name_event(event: str) -> str:
+    """Return the event of a result with the names that all commands have for its failures."""
+    return PART.sub(lambda part: name_failure(MANIFESTS, part[0]), event)
 
 
 def includes_any(stages: Sequence[Stage], events: Iterable[str]) -> bool:
@@ -126,5 +130,4 @@ def _require_known(name: str) -> None:
     if name == "install":
         raise InvalidInput("--event", None, "expected install alone or first, as in install,drain")
     if name not in EVENTS:
-        hint = "".join(f"; did you mean {similar}?" for similar in get_close_matches(name, EVENTS, 1))
-        raise InvalidInput("--event", None, f"expected one of {', '.join(EVENTS)}, got {shortened(name)!r}{hint}")
+        raise InvalidInput("--event", None, explain_unknown_failure(MANIFESTS, name, [*EVENTS]))

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import tempfile
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import nullcontext
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
@@ -19,6 +19,7 @@ import msgspec
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.evidence import RejectionDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.failures import SIMULATION, explain_unknown_failure, find_id
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
@@ -26,6 +27,7 @@ from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
 Plan = TypeVar("Plan", bound=NamedTuple)
+ALL_FAULTS = "all"
 
 
 class Outcome(NamedTuple):
@@ -93,3 +95,11 @@ def require_between(where: str, value: int, least: int, most: int) -> None:
     """Raise InvalidInput for a number outside these bounds."""
     if not least <= value <= most:
         raise InvalidInput(where, None, f"expected {least} to {most}, got {value}")
+
+
+def choose_faults(given: Collection[str], ids: Sequence[str], only_by_name: Collection[str]) -> tuple[str, ...]:
+    """Return those of a system's faults that the user has named, or means by `all`, in its order. Raises InvalidInput."""
+    chosen = {find_id(SIMULATION, name) for name in given}
+    if unknown := sorted(chosen - {*ids, ALL_FAULTS}):
+        raise InvalidInput("--faults", None, explain_unknown_failure(SIMULATION, unknown[0], ids))
+    return tuple(id_ for id_ in ids if id_ in chosen or (ALL_FAULTS in chosen and id_ not in only_by_name))

@@ -15,6 +15,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import takewhile
 from pathlib import Path
 from typing import Any
@@ -24,6 +25,7 @@ import msgspec
 from kubeproof.conformance.catalogue import MAPS, MODELS, OF_KUBERNETES, find_system_of_bug, load_model_factory, locate_model_file
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.configuration import convert
+from kubeproof.conformance.run.failures import SEARCH, explain_unknown_failure, find_id
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.names import UnknownName, explain_unknown_key, explain_unknown_value, suggest_similar
 from kubeproof.conformance.run.releases import GivenRelease, read_release
@@ -496,11 +498,14 @@ def _require_known(field: str, given: Iterable[str], known: Iterable[str], hint:
 
 
 def _resolve_aliases(scenario: Scenario, key: str, value: bool | str) -> bool | str:
-    """Return the value of an option with the main name of each choice."""
-    aliases = getattr(scenario.maker(), "aliases", {}).get(key)
-    if not aliases or not isinstance(value, str):
+    """Return the value of an option with the model's id for each failure that it names."""
+    if not (_names_failures(scenario, key) and isinstance(value, str)):
         return value
-    return ",".join(aliases.get(part, part) for part in value.split(","))
+    return ",".join(find_id(SEARCH, part) for part in value.split(","))
+
+
+def _names_failures(scenario: Scenario, key: str) -> bool:
+    return key in getattr(scenario.maker(), "names_failures", ())
 
 
 def _require_fits(scenario: Scenario, prefix: str, key: str, value: object, default: object) -> None:
@@ -520,7 +525,8 @@ def _require_fits(scenario: Scenario, prefix: str, key: str, value: object, defa
     parts = str(value).split(",") if key in getattr(maker, "may_be_mixed", ()) else [value]
     for part in parts:
         if choices and part not in choices:
-            raise InvalidInput(field, None, explain_unknown_value(str(part), named))
+            explain = partial(explain_unknown_failure, SEARCH) if _names_failures(scenario, key) else explain_unknown_value
+            raise InvalidInput(field, None, explain(str(part), named))
 
 
 def _set(scenario: Scenario, text: str, options: Mapping[str, bool | str], ranges: Mapping[str, tuple[int, int]]) -> None:

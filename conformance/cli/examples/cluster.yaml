@@ -10,5 +10,5 @@ endpoint:
 flags:
   kube-controller-manager: {node-monitor-grace-period: 40s}
 workloads: [chart.yaml]
-failures: [silent-machine, node, zone]  # without this key: all kinds
+failures: [silent_machine, node_loss, zone_loss]  # without this key: all kinds
 require: {api-writes: 30s, leader: 45s, pods-replaced: 8m}

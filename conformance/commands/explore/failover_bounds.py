@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, pluralize
 
@@ -28,12 +29,12 @@ FAULT_NOUNS = {
     "pause": "leader pause",
     "partition": "leader partition",
     "apiserver": "apiserver loss",
-    "etcd-leader": "etcd-leader change",
+    "etcd-leader": "etcd leader change",
     "machine": "control-plane machine loss",
     "restore": "etcd restore",
-    "node": "worker node outage",
+    "node": "worker node loss",
 }
-"""Each noun contains the value of `--set fault`, so that it explains that value."""
+"""Each noun contains the words of the name for `--set fault`, so that it explains that name."""
 
 
 def is_failover(details: ExplorationDetails) -> bool:
@@ -55,7 +56,7 @@ def summarize_bounds(texts: Sequence[str], *, has_sizes: bool = True) -> str:
     tried = _list_tried(searches)
     amounts = [format_count(most[name], noun) for name, noun in MAIN_BOUNDS.items() if most[name]]
     if tried:
-        kinds = f"{len(tried)} kinds" if len(tried) == len(FAULT_NOUNS) else f"only {' or '.join(tried)}"
+        kinds = f"{len(tried)} kinds" if len(tried) == len(FAULT_NOUNS) else f"only {' or '.join(map(name_faults, tried))}"
         amounts.insert(0, f"{format_count(most['faults'], 'fault')} ({kinds})")
     clauses = []
     if has_sizes:
@@ -90,7 +91,7 @@ def advise_on_limit(details: ExplorationDetails) -> str:
     faults = read_settings(first).get("fault", "").split(",")
     if details.complete or len(faults) == 1:
         return ""
-    example = "pause" if "pause" in faults else faults[0]
+    example = "pause" if "pause" in faults else name_faults(faults[0])
     advice = f"search fewer kinds of fault at a time, as with --set fault={example}"
     if len(texts) > 1:
         return f"{advice}; the searches share a --time-limit, and --set workload=NAME selects those of one workload"

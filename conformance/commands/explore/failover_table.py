@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.commands.explore.hazards import list_reachable_hazards
+from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import NONE
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
@@ -24,7 +25,7 @@ def make_rows(cells: Cells) -> list[Sequence[str]]:
     causes = defaultdict[tuple[str, str], list[str]](list)
     for (workload, fault), result in cells.items():
         for hazard in _list_ids(result):
-            causes[hazard, workload].append(join_with_and(fault.split(",")))
+            causes[hazard, workload].append(join_with_and(name_faults(fault).split(",")))
     return _merge_workloads({key: ["no fault is needed"] if NONE in faults else faults for key, faults in causes.items()})
 
 
@@ -44,7 +45,8 @@ def make_pair_rows(cells: Cells) -> list[Sequence[str]]:
         parts = {*kinds, *[f"{kind},{kind}" for kind in kinds]} - {fault}
         for hazard in _list_ids(result):
             if len(kinds) == 2 and not any(may_have(workload, part, hazard) for part in parts):
-                needed[hazard, workload].append(f"{kinds[0]} twice" if kinds[0] == kinds[1] else " and ".join(kinds))
+                first, second = map(name_faults, kinds)
+                needed[hazard, workload].append(f"{first} twice" if first == second else f"{first} and {second}")
     return _merge_workloads(needed)
 
 

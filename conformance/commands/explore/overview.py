@@ -22,6 +22,7 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import NONE
@@ -110,4 +111,5 @@ def _note_search(search: Presenter[ExplorationDetails]) -> Diagnosis:
 
 
 def _name_cell(details: ExplorationDetails) -> str:
-    return f"{details.workload} {'without a fault' if details.fault == NONE else f'with fault={details.fault}'}"
+    faults = "without a fault" if details.fault == NONE else f"with fault={name_faults(details.fault or '')}"
+    return f"{details.workload} {faults}"

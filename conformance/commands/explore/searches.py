@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from kubeproof.conformance.commands.explore.failover_bounds import read_settings
 from kubeproof.conformance.report.diagnosis import Note, make_table
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, WorkloadSearch
+from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.verdict import Verdict
 
 Group = list[WorkloadSearch]
@@ -74,7 +75,7 @@ def _format_replicas(group: Group) -> str:
     """Return the largest size, and the faults that were searched at a smaller one."""
     faults: dict[int, list[str]] = {}
     for search in group:
-        faults.setdefault(search.replicas, []).append(read_settings(search.settings).get("fault", ""))
+        faults.setdefault(search.replicas, []).append(name_faults(read_settings(search.settings).get("fault", "")))
     largest, *smaller = sorted(faults, reverse=True)
     exceptions = [f"{size} for {','.join(faults[size])}" for size in smaller]
     return "; ".join([_format_size(largest, group[0].real_replicas), *exceptions])

@@ -11,6 +11,7 @@ from msgspec import structs
 
 from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom
 from kubeproof.conformance.commands.manifests.wording import name_applications, name_few, name_occasions
+from kubeproof.conformance.manifests.events import name_event
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
@@ -198,7 +199,8 @@ def _list_details(cause: Cause) -> Iterator[str]:
     told = {*_list_passages(first)}
     for symptom in (symptom for symptoms in cause.workloads for symptom in symptoms):
         violation = symptom.violation
-        for passage in [(f"{symptom.event} violates {violation.property}: {violation.message}",), *_list_passages(violation)]:
+        verdict = f"{name_event(symptom.event)} violates {violation.property}: {violation.message}"
+        for passage in [(verdict,), *_list_passages(violation)]:
             if passage not in told:
                 told.add(passage)
                 yield from passage

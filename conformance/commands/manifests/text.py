@@ -10,6 +10,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from kubeproof.conformance.commands.manifests.wording import CLAIMS, join_claims, name_applications, name_claims, name_few
+from kubeproof.conformance.manifests.events import name_event
 from kubeproof.conformance.report.diagnosis import Note, make_table
 from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, Repairs
@@ -34,7 +35,7 @@ def list_passed(results: Sequence[Result], *, is_named: bool, is_brief: bool) ->
         own.setdefault((result.subject, _has_searched(result)), []).append(result)
     alike: dict[tuple[str, ...], list[Result]] = {}
     for (_, has_searched), passed in own.items():
-        events = [result.get_details(ManifestsDetails).event for result in passed if has_searched]
+        events = [name_event(result.get_details(ManifestsDetails).event) for result in passed if has_searched]
         alike.setdefault(tuple(dict.fromkeys(events)), []).extend(passed)
     for names, passed in alike.items():
         yield _state_pass(names, passed, is_named=is_named, is_brief=is_brief)
@@ -137,7 +138,8 @@ def _list_rows(results: Sequence[Result]) -> Iterator[tuple[str, ...]]:
     has_several = len({result.subject for result in results}) > 1
     for result in results:
         event = result.get_details(ManifestsDetails)
-        title = f"{name_application(result.subject)}: {event.event}" if has_several else event.event
+        name = name_event(event.event)
+        title = f"{name_application(result.subject)}: {name}" if has_several else name
         held = [name for name, verdict in list_checked(result).items() if verdict == Verdict.HOLDS]
         yield title, result.verdict.value, f"{event.distinct:,}", ", ".join(held)
 
@@ -184,7 +186,7 @@ def _name_unchecked(events: Events) -> list[str]:
     """Return which properties have no verdict in which events."""
     alike: dict[tuple[str, ...], list[str]] = {}
     for event in events:
-        alike.setdefault(tuple(_select_unchecked(event)), []).append(event.event)
+        alike.setdefault(tuple(_select_unchecked(event)), []).append(name_event(event.event))
     return [f"that {join_claims(names)} in {join_with_and(own)}" for names, own in alike.items() if names]
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
+from kubeproof.conformance.manifests.events import name_event
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, name_application
 
 CLAIMS = {
@@ -49,7 +50,7 @@ def name_claims(properties: Collection[str]) -> str:
 
 def name_occasions(events: Iterable[str]) -> str:
     """Return some events as words that can follow "during"."""
-    return join_with_and(OCCASIONS.get(event, event) for event in events)
+    return join_with_and(OCCASIONS.get(event) or name_event(event) for event in events)
 
 
 def name_few(names: Iterable[str]) -> str:

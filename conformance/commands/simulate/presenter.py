@@ -17,6 +17,7 @@ from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.failures import SIMULATION, name_failure
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
@@ -57,7 +58,8 @@ class SimulationPresenter(Presenter[SimulationDetails]):
         if details.bugs:
             yield f"injected bug {' and '.join(details.bugs)}"
         if details.faults is not UNSET:
-            yield f"faults {','.join(details.faults)}" if details.faults else "no faults"
+            names = ",".join(name_failure(SIMULATION, id_) for id_ in details.faults)
+            yield f"faults {names}" if names else "no faults"
         if details.nodes is not UNSET:
             yield "1 node" if details.nodes == 1 else f"{details.nodes:,} nodes"
         if self.requested_events and (details.events or 0) > self.requested_events:

@@ -19,7 +19,7 @@ from kubeproof.conformance.failover.inputs.records import ETCD, KUBELET, SERVING
 from kubeproof.conformance.failover.inputs.revisions import add_first
 from kubeproof.conformance.failover.inputs.steps import Action
 from kubeproof.conformance.run.configuration import Keys, reject_key
-from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.failures import OUTAGES, explain_unknown_failure, find_id
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 KINDS = (
@@ -27,8 +27,7 @@ KINDS = (
     *("slow-disk", "slow-link", "returning-member", "cut-peers"),
     *("rolling-restart", "rolling-upgrade", "member-replacement", "cold-start"),
 )
-ALIASES = {"crash": "process", "node": "worker", "upgrade": "rolling-upgrade", "replace-member": "member-replacement"}
-"""`crash` and `node` are the names that all commands have for these faults."""
+"""The ids of the kinds, in the order of the rows. run/failures.py has the names that users write."""
 PLANNED = ("rolling-restart", "rolling-upgrade", "member-replacement")
 """An administrator does only one of these at a time."""
 OF_ZONES = ("zone", "partition", "cold-start")
@@ -113,16 +112,16 @@ class _Instance(NamedTuple):
 
 
 def read_kind(text: str, keys: Keys) -> Kind:
-    """Read an entry of `failures`, such as `zone` or `disk-stall 12s`. Raises InvalidKey."""
-    name, _, length = text.strip().partition(" ")
-    name = ALIASES.get(name, name)
+    """Read an entry of `failures`, such as `zone_loss` or `disk_stall 12s`. Raises InvalidKey."""
+    written, _, length = text.strip().partition(" ")
+    name = find_id(OUTAGES, written)
     if name not in KINDS:
-        raise reject_key(keys, explain_unknown_value(name, KINDS))
+        raise reject_key(keys, explain_unknown_failure(OUTAGES, written, KINDS))
     if name in SLOW:
         seconds, statistic = read_latency(length, keys)
         return Kind(name, seconds, statistic=statistic)
     if length and name not in ("disk-stall", "returning-member"):
-        raise reject_key(keys, f"expected {name} without a time: a step in `stories` can end a failure, with `for`")
+        raise reject_key(keys, f"expected {written} without a time: a step in `stories` can end a failure, with `for`")
     return Kind(name, read_seconds(length, keys)) if length else Kind(name)
 
 

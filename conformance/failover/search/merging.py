@@ -13,6 +13,7 @@ from kubeproof.conformance.failover.search.running import SearchResult
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SearchBound, WorkloadSearch
+from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.verdict import Verdict
@@ -60,7 +61,8 @@ def list_size_gaps(done: Sequence[SearchResult]) -> Iterable[Gap]:
         hazards = tuple([hazard for hazard in searched.list_unsettled() if hazard not in violated])
         if hazards and search.owner:
             size = f"{searched.scenario.size['replicas']} of {search.owner.replicas} replicas"
-            reason = f"{search.title}: fault={search.faults} was searched only with {size}; choose a size with --set replicas=N"
+            names = name_faults(search.faults)
+            reason = f"{search.title}: fault={names} was searched only with {size}; choose a size with --set replicas=N"
             yield Gap(GapKind.LIMIT, reason, hazards, limit=Limit.SIZE)
 
 
@@ -130,14 +132,15 @@ def _locate(search: Search, cluster: ClusterFiles) -> Place | None:
 def _list_omitted_delays(done: Sequence[SearchResult]) -> Iterable[str]:
     for search, scenario, *_ in done:
         if scenario.size.get("delays") != search.scenarios[0].size.get("delays"):
-            yield f"delays in the {search.title} under fault={search.faults}: they need a --time-limit"
+            yield f"delays in the {search.title} under fault={name_faults(search.faults)}: they need a --time-limit"
 
 
 def _list_reductions(done: Sequence[SearchResult]) -> Iterable[str]:
     for searched in done:
         if searched.stopped_at and not searched.same_as:
             larger = f"the {searched.search.title} with {searched.stopped_at} replicas"
-            yield f"{larger} was too large under fault={searched.search.faults}; the hazards that it has reached are included"
+            names = name_faults(searched.search.faults)
+            yield f"{larger} was too large under fault={names}; the hazards that it has reached are included"
     idle = [search for search, scenario, *_ in done if search.owner and scenario.given["kind"] != search.owner.ref.kind]
     if idle:
         yield "a Deployment changes nothing during evictions, so their steps have only its ReplicaSet"

@@ -9,6 +9,7 @@ from kubeproof.conformance.commands.explore.failover_claims import CAUSES, GUARA
 from kubeproof.conformance.failover.search.result import ALL_HAZARDS
 from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
+from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.story import Remark, join_remarks, number_steps
 from kubeproof.conformance.systems.coordinated.properties import LEADER_RETURNS, ONE_LEADER
 from kubeproof.conformance.systems.election.takeover import TAKEN_OVER
@@ -17,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import faults, prop
 
 def test_each_fault_hazard_and_guarantee_has_its_words():
     assert (*FAULT_NOUNS,) == (*CAUSES,) == faults.KINDS
-    assert all(kind in noun.split() for kind, noun in FAULT_NOUNS.items())
+    assert all(name_faults(kind).replace("_", " ") in noun for kind, noun in FAULT_NOUNS.items())
     assert (*HARMS,) == ALL_HAZARDS
     assert {*GUARANTEES} == {*properties.GUARANTEES, ONE_LEADER.id, LEADER_RETURNS, TAKEN_OVER}
 
@@ -31,7 +32,7 @@ def test_each_fault_hazard_and_guarantee_has_its_words():
             "at most 1 late write or stale cache (delays=1); a cache lags by up to 2 objects (lag=2)",
         ),
         (["fault=none delays=0 lag=2"], "no late write or stale cache (delays=0)"),
-        (["fault=node faults=1 outages=0"], "at most 1 worker node outage (faults=1); no further worker outage (outages=0)"),
+        (["fault=node faults=1 outages=0"], "at most 1 worker node loss (faults=1); no further worker outage (outages=0)"),
         (["fault=none lag=2", "fault=none lag=3"], "a cache lags by up to 3 objects (lag=3; only 2 in some searches)"),
         (["fault=none outages=0", "fault=none outages=1"], "at most 1 worker outage (outages=1; none in some searches)"),
     ],
@@ -48,7 +49,7 @@ def test_several_kinds_of_fault_are_listed():
 def test_a_fault_counts_as_tried_only_if_a_run_can_have_it():
     [line] = format_untried(ExplorationDetails(settings="fault=crash faults=0 outages=1"))
     assert line.startswith("faults not tried: leader crash, ")
-    assert "worker node outage" not in line
+    assert "worker node loss" not in line
 
 
 @pytest.mark.parametrize(

@@ -10,13 +10,12 @@ from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.simulation import read_plan, require_between
+from kubeproof.conformance.run.simulation import choose_faults, read_plan, require_between
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS as ETCD_BUGS
 from kubeproof.impl.raft.bugs import KNOWN_BUGS as RAFT_BUGS
 from kubeproof.impl.sim.world import SEED_MAX
 from kubeproof.impl.store import KNOWN_BUGS as STORE_BUGS
 
-ALL = "all"
 LEADER_PAUSE = "leader_pause"
 OPT_IN_FAULTS = "late_messages", LEADER_PAUSE
 """These faults are not included in `all`. They help to find some bugs sooner."""
@@ -54,12 +53,9 @@ def make_plan(nodes: int = 3, seed: int = 1, faults: Collection[str] = (), bugs:
     """Validate the parameters, and return them as a plan. Raises InvalidInput."""
     require_between("--nodes", nodes, 1, MEMBERS_MAX)
     require_between("--seed", seed, 0, SEED_MAX)
-    names = faults
-    if ALL in faults:
-        names = ({*FAULTS} - {*OPT_IN_FAULTS}) | ({*faults} - {ALL})
-    require_known("--faults", names, FAULTS)
+    chosen = choose_faults(faults, FAULTS, OPT_IN_FAULTS)
     require_known("--bug", bugs, sorted({**STORE_BUGS, **ETCD_BUGS, **RAFT_BUGS}))
-    return Plan(nodes, seed, tuple(name for name in FAULTS if name in names), tuple(sorted(bugs)))
+    return Plan(nodes, seed, chosen, tuple(sorted(bugs)))
 
 
 def parse_plan(options: Mapping[str, Any]) -> Plan:

@@ -10,6 +10,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
+from kubeproof.conformance.run.failures import SIMULATION, name_failure
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -33,7 +34,8 @@ def describe_cluster_event(event: Event) -> str | None:
             case "watch":
                 return f"{event.actor} {_describe_watch_line(args)}"
             case "fault":
-                return f"the fault {args['name']} hits {args['where'] or 'the cluster'} for {args['seconds']} s"
+                name = name_failure(SIMULATION, args["name"])
+                return f"the fault {name} hits {args['where'] or 'the cluster'} for {args['seconds']} s"
             case "heal":
                 return "all faults end"
     except (LookupError, TypeError, AttributeError, ValueError):  # the file has been edited

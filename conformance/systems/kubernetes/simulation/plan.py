@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.releases import GivenRelease, read_release
-from kubeproof.conformance.run.simulation import read_plan, require_between
+from kubeproof.conformance.run.simulation import choose_faults, read_plan, require_between
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.control_plane.bugs import NAMES
 from kubeproof.impl.control_plane.faults import FAULTS, LEFT_OUT
@@ -19,7 +19,6 @@ from kubeproof.impl.control_plane.workloads import WORKLOADS
 from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
 from kubeproof.impl.sim.world import SEED_MAX
 
-ALL = "all"
 TOPOLOGIES = "stacked", "external"
 MASTERS_MAX = 9
 NODES_MAX = 250
@@ -64,13 +63,10 @@ def make_cluster_plan(
         require_between(name, value, least, most)
     if topology not in TOPOLOGIES:
         raise InvalidInput("--topology", None, f"expected {' or '.join(TOPOLOGIES)}, got {topology!r}")
-    names = faults
-    if ALL in faults:  # The faults of LEFT_OUT must still be named explicitly.
-        names = ({*FAULTS} - {*LEFT_OUT}) | ({*faults} - {ALL})
-    for where, given, known in (("--faults", names, FAULTS), ("--bug", bugs, NAMES), ("--workload", workload, WORKLOADS)):
+    chosen = choose_faults(faults, [*FAULTS], LEFT_OUT)
+    for where, given, known in (("--bug", bugs, NAMES), ("--workload", workload, WORKLOADS)):
         if unknown := sorted({*given} - {*known}):
             raise InvalidInput(where, None, explain_unknown_value(unknown[0], known))
-    chosen = tuple(name for name in FAULTS if name in names)
     # Bugs are injected into the fenced mix, since many of them cause only what a former leader can cause anyway.
     if release is None and bugs:
         release = MIXED

@@ -18,6 +18,7 @@ from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.failures import SIMULATION, name_failure
 from kubeproof.conformance.run.findings import Finding, apply_excuses
 from kubeproof.conformance.run.format import cite_finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -187,7 +188,7 @@ class _Simulation:
 
     def _take_fault(self, name: str, where: str, seconds: int) -> None:
         now_s = self._world.now_ms / 1000
-        self._injected.append(_InjectedFault(name, where, now_s, now_s + seconds))
+        self._injected.append(_InjectedFault(name_failure(SIMULATION, name), where, now_s, now_s + seconds))
         self._recording.fault(name, where, seconds)
 
     def _describe_outage(self, start_s: float, gap_s: float) -> str:

@@ -19,6 +19,7 @@ from typing import Any, NamedTuple, cast
 
 from msgspec.structs import replace
 
+from kubeproof.conformance.run.failures import SEARCH, find_id
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane, Loss
@@ -71,8 +72,6 @@ KINDS = CRASH, PAUSE, PARTITION, API_SERVER, ETCD_LEADER, MACHINE, RESTORE, NODE
 NAMES = *KINDS, NONE
 OF_CONTROL_PLANE = CRASH, PAUSE, PARTITION, API_SERVER, ETCD_LEADER
 """The faults of single components of the control plane, which users' workloads get by default."""
-ALIASES = {"process": CRASH, "failover": CRASH, "silent-machine": MACHINE, "worker": NODE, "node_loss": NODE}
-"""The other names that `kubeproof failover` and `kubeproof manifests` have for these faults."""
 STACKED, EXTERNAL = TOPOLOGIES = "stacked", "external"
 LEADERS = {MANAGER: Task("replicasets", NAME), SCHEDULER: Task(SCHEDULER)}
 """A task for each kind of process that needs a Lease."""
@@ -84,7 +83,7 @@ STOP = "stop the cluster"
 
 def read_faults(text: str) -> tuple[str, ...]:
     """Return the kinds of fault in a list with commas, in the order of NAMES and without NONE. Raises InvalidInput."""
-    given = text.split(",")
+    given = [find_id(SEARCH, name) for name in text.split(",")]
     require_known("options.fault", given, NAMES)
     return tuple([kind for kind in NAMES if kind in given and kind != NONE])
 

@@ -301,7 +301,7 @@ vars(model)["choices"] = {
     "when_scaled": RETENTION_POLICIES,
 }
 vars(model)["may_be_mixed"] = ("fault",)
-vars(model)["aliases"] = {"fault": of_faults.ALIASES}
+vars(model)["names_failures"] = ("fault",)
 vars(model)["may_be_zero"] = (DELAYS,)
 
 

@@ -89,7 +89,7 @@ def test_the_result_says_how_long_the_api_was_down() -> None:
     assert outcome.details["release"] == "1.36"
     assert outcome.verdict is Verdict.HOLDS
     assert outcome.message.startswith("the API accepted no write for ")
-    assert "of the run, under these faults: machine_crash (" in outcome.message
+    assert "of the run, under these faults: machine_loss (" in outcome.message
     assert outcome.details["without_writes_s"] > 30
 
 
