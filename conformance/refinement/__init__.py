@@ -6,6 +6,7 @@ states and steps of an explored model into their terms. Each step must then be a
 
 - maps.py defines mappings, which each system supplies. conformance/scenarios applies them to explorations.
 - judge.py checks one step of one component. scope.py and once.py serve its caches.
+- guards.py finds the guards that the checked steps have put to the test.
 - whole.py handles mappings of whole global states.
 - goals.py and mapped_graph.py check the liveness theorems, which refinement does not carry over.
 """

@@ -282,11 +282,16 @@ class StepChecker:
 
     def trace(self, step: Abstract) -> Iterator[tuple[Call, Structure]]:
         """Yield each action of a step with the state before it. Guards are not checked."""
+        return zip(step.calls, self.list_states(step), strict=False)
+
+    def list_states(self, step: Abstract) -> Iterator[Structure]:
+        """Yield the state before a step, and the state after each of its actions. Guards are not checked."""
         state = self.build_structure(step)
+        yield state
         for call in step.calls:
-            yield call, state
             action = self._actions[call.action]
             state = after(action, state, _bind(action, call))
+            yield state
 
     def _build_initial_structure(self, first: Known) -> Structure:
         return self.build_structure(Abstract(first, frozenset(), (), first, frozenset()))

@@ -8,13 +8,14 @@ taken.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Set
+from collections.abc import Collection, Iterable, Iterator, Set
 from dataclasses import dataclass, field
 
 from msgspec import UNSET
 
 from kubeproof.conformance.catalogue import MAPS, load_mappings
 from kubeproof.conformance.explore.system import Event, Model, Transition
+from kubeproof.conformance.refinement.guards import find_reached_guards
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
 from kubeproof.conformance.refinement.maps import OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.run.collector import pause_collector
@@ -43,11 +44,19 @@ class Refinement:
     actions: Counter[str] = field(default_factory=Counter)
     refused: list[Refused] = field(default_factory=list)
     without: list[str] = field(default_factory=list)
+    reached_guards: list[str] = field(default_factory=list)
 
     def make_details(self) -> RefinementCounts:
         """Return the numbers of steps checked and rejected, of steps by action, and of rejections by reason."""
         refused_by = Counter(step.why.reason for step in self.refused)
-        return RefinementCounts(self.judged, len(self.refused), dict(self.actions), dict(refused_by), self.without or UNSET)
+        return RefinementCounts(
+            self.judged,
+            len(self.refused),
+            dict(self.actions),
+            dict(refused_by),
+            self.without or UNSET,
+            self.reached_guards or UNSET,
+        )
 
     def describe_rejection(self, model: Model) -> list[str]:
         """Describe the first rejected step, line by line."""
@@ -87,20 +96,25 @@ def refine(
     taken: Iterable[Transition],
     limits: Limits = UNLIMITED,
     ignoring: Set[Symbol] = frozenset(),
+    guards: Collection[str] = (),
 ) -> Refinement:
     """Check the initial states, the prepared steps to the first state of the search, and all steps of the search.
+
+    If all are allowed, it also finds out which of the `guards` they reach. These are named "specification.action.guard".
 
     Raises LimitReached, and InvalidInput if an axiom of the specification does not hold or there are no steps to check.
     """
     with pause_collector():
-        result = _check_steps(mapping.adapt_to(model), mapping.read(model, taken), limits, ignoring)
+        result = _check_steps(mapping.adapt_to(model), mapping.read(model, taken), limits, ignoring, guards)
     taken_actions = (action for name, action in mapping.specification.actions.items() if result.actions[name])
     broken = *mapping.breaks(model), *(hypothesis for action in taken_actions for hypothesis in action.violates)
     result.without = [*dict.fromkeys(hypothesis.name for hypothesis in broken)]
     return result
 
 
-def _check_steps(mapping: RefinementMap, reading: Reading, limits: Limits, ignoring: Set[Symbol]) -> Refinement:
+def _check_steps(
+    mapping: RefinementMap, reading: Reading, limits: Limits, ignoring: Set[Symbol], guards: Collection[str]
+) -> Refinement:
     name = mapping.specification.name
     checker = StepChecker(mapping.specification, reading.world, ignoring)
     if (unmet := checker.find_unmet_axiom()) is not None:
@@ -121,4 +135,7 @@ def _check_steps(mapping: RefinementMap, reading: Reading, limits: Limits, ignor
             result.refused.append(Refused(step, why.with_traceback(None)))
     for actions, times in sequences.items():
         result.actions.update(dict.fromkeys(actions, times))
+    if not result.refused:
+        sought = {guard.removeprefix(f"{name}.") for guard in guards}
+        result.reached_guards = find_reached_guards(mapping.specification, checker, map(reading.abstract, steps), sought, limits)
     return result

@@ -8,7 +8,7 @@ finds it. A name without its last part is that of a *family* of similar checks.
 from __future__ import annotations
 
 import shutil
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -82,21 +82,22 @@ def list_validations(*, is_quick: bool) -> Checks:
     return {f"validate/{name}": partial(check_coverage, name, sample=sample) for name in list_recorded()}
 
 
-def list_explorations(scenarios: Iterable[str] | None = None) -> Checks:
-    """Return the explorations of these shipped scenarios, or of all quick ones."""
+def list_explorations(scenarios: Iterable[str] | None = None, guards: Mapping[str, Sequence[str]] | None = None) -> Checks:
+    """Return the explorations of these shipped scenarios, or of all quick ones. Each looks for the `guards` under its name."""
     if scenarios is None:
         scenarios = [path.stem for path in list_shipped()]
-    return {f"explore/{name.partition('-')[0]}/{name}": partial(_verify_scenario, name) for name in scenarios}
+    names = {f"explore/{scenario.partition('-')[0]}/{scenario}": scenario for scenario in scenarios}
+    return {name: partial(_verify_scenario, scenario, (guards or {}).get(name, ())) for name, scenario in names.items()}
 
 
-def explore_smallest(name: str, limits: Limits) -> Result:
+def explore_smallest(name: str, limits: Limits, guards: Sequence[str] = ()) -> Result:
     """Explore a shipped scenario at its smallest pinned size, and check the specifications that it refines."""
     scenario = load_in_default_release(name).shrink_to_smallest()
-    return explore_scenario(name, scenario, limits, How(refines=tuple(scenario.refines)))
+    return explore_scenario(name, scenario, limits, How(refines=tuple(scenario.refines), guards=tuple(guards)))
 
 
-def _verify_scenario(name: str, limits: Limits) -> Result:
-    result = explore_smallest(name, limits)
+def _verify_scenario(name: str, guards: Sequence[str], limits: Limits) -> Result:
+    result = explore_smallest(name, limits, guards)
     if result.verdict is Verdict.UNKNOWN:
         return result
     details = result.get_details(ExplorationDetails)

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from kubeproof.conformance.commands.verify import parts
+from kubeproof.conformance.commands.verify import guards, parts
 from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, make_table, merge, name_input
 from kubeproof.conformance.report.fields import get_kept_time
 from kubeproof.conformance.report.headings import Heading
@@ -60,8 +60,13 @@ class Overview:
             problems=(_describe_stopped(stopped),) if stopped else (),
             tables=(parts.tabulate_parts(results),),
             passed=tuple(parts.list_totals(results)),
-            scope=(*parts.list_conditions(results), *self.skipped, _state_kept(results)),
-            notes=(parts.note_topics(), groups, Note("checks", tuple(map(_state_check, presenters)))),
+            scope=(*guards.state_reached_guards(results), *parts.list_conditions(results), *self.skipped, _state_kept(results)),
+            notes=(
+                parts.note_topics(),
+                *guards.note_unreached_guards(results),
+                groups,
+                Note("checks", tuple(map(_state_check, presenters))),
+            ),
             counts=(self._count_checks(presenters),),
         )
         return merge([_diagnose_failures(failed), overview])

@@ -1,8 +1,8 @@
 """`kubeproof verify` for kubeproof itself: runs the evidence that ships with it, in groups.
 
 That is the proofs of the specifications (proofs.py), and the checks of checks.py. `--quick` runs those that quick.tsv lists,
-which `python -m benchmarks.mutants.selection` chooses by the mistakes that they notice in a second. A group that holds is kept in
-the cache until a file of kubeproof changes. job.py covers `verify` in a user's repository.
+which `python -m benchmarks.mutants.selection` chooses by the guards that they reach and the mistakes that they notice in a
+second. A group that holds is kept in the cache until a file of kubeproof changes. job.py covers `verify` in a user's repository.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ from kubeproof.conformance.workers.executor import Executor
 from kubeproof.conformance.workers.processes import make_local_executor
 
 QUICK = Path(__file__).with_name("quick.tsv")
-"""After its header, each row starts with the name of a check."""
+"""After its header, each row starts with the name of a check. Its fourth column has the guards that the check looks for."""
 NODE_SCENARIOS = ("hashicorp-raft-restart", "tikv-raft-restart")
 """Small scenarios of the nodes that need a compiler. They are explored where these are built."""
 _StoredGroup = list[tuple[Result, dict[str, object]]]
@@ -68,7 +68,7 @@ def run_groups(
         yield keep("traces of real components", groups.replay(checks.list_replays()))
         yield keep("traces of specifications", groups.run("check", checks.list_validations(is_quick=is_quick)))
         if is_quick:
-            yield keep("explorations", groups.run("exploration", checks.list_explorations()))
+            yield keep("explorations", groups.run("exploration", checks.list_explorations(guards=read_sought_guards())))
         else:
             yield "explorations", _add_action_coverage(recall_or_run("all explorations", groups.explore_all()))
             # These are not kept: they depend on programs outside kubeproof.
@@ -85,6 +85,12 @@ def read_selection(file: Path = QUICK) -> frozenset[str]:
         if name not in known:
             raise InvalidInput(str(file), line, f"check: expected one that ships, got {name}; rename or delete this row")
     return frozenset(names)
+
+
+def read_sought_guards(file: Path = QUICK) -> dict[str, list[str]]:
+    """Return the guards that each check looks for."""
+    rows = [row.split("\t") for row in file.read_text().splitlines()[1:]]
+    return {row[0]: " ".join(row[3:]).split() for row in rows}
 
 
 def describe_skipped(*, is_quick: bool = False) -> str | None:
@@ -144,7 +150,7 @@ class Groups:
 
     def explore_all(self) -> Iterator[Result]:
         """Explore every quick scenario that an interrupted run has not finished."""
-        group = checks.list_explorations()
+        group = checks.list_explorations(guards=read_sought_guards())
         unfinished = UnfinishedResults("verify")
         explored = self._start("exploration", group, unfinished.list_remaining(group))
         for name in group:

@@ -34,6 +34,8 @@ class RefinementCounts(Struct):
     """The number of rejected steps for each reason, such as a guard."""
     without: list[str] | UnsetType = UNSET
     """The hypotheses that the explored system breaks. The properties that need one of them do not carry over to it."""
+    reached_guards: list[str] | UnsetType = UNSET
+    """Of the guards that `verify --shipped` has looked for here, those that alone stop a step in some state, as action.guard."""
 
 
 class LastStep(Struct):

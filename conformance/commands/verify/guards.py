@@ -1,0 +1,52 @@
+"""Counts the guards that the refinements of `kubeproof verify --shipped` reach (conformance/refinement/guards.py).
+
+Looking for each guard in each exploration would add half to their time. So quick.tsv says which exploration looks for which
+guards. That only directs the work: a guard counts if this run has found it, and is listed as unreached otherwise.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.refinement.guards import list_guards
+from kubeproof.conformance.report.diagnosis import Note
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.verdict import Result
+from kubeproof.models.catalogue import load
+
+MEASURED = (
+    *("election", "coordinated_election", "control_plane"),
+    *("scheduling", "filters", "conditional_binding"),
+    *("replica_set", "surge", "rolling_update", "availability", "stateful_set", "job"),
+    *("disruption", "volume_binding", "ownership", "endpoints", "accounts"),
+    *("nodes", "taint_eviction", "cloud", "load_balancers", "routes"),
+)
+"""The specifications of the elector, the scheduler and the controllers, including those of nodes and of the cloud."""
+
+
+def list_measured_guards() -> list[str]:
+    """Return the guards of these specifications, as "specification.action.guard"."""
+    return [f"{name}.{guard}" for name in MEASURED for guard in list_guards(load(name))]
+
+
+def collect_reached_guards(results: Sequence[Result]) -> set[str]:
+    """Return the guards that the results which hold have reached."""
+    reached = set[str]()
+    for result in filter(None, results):
+        if isinstance(result.details, ExplorationDetails):
+            for name, counts in (result.details.refines or {}).items():
+                reached.update(f"{name}.{guard}" for guard in counts.reached_guards or ())
+    return reached
+
+
+def state_reached_guards(results: Sequence[Result]) -> Iterator[str]:
+    """Yield how many guards were reached, if any were."""
+    if reached := collect_reached_guards(results):
+        share = f"{len(reached)} of {len(list_measured_guards())} guards"
+        yield f"refinements test {share} of the elector, the scheduler and the controllers"
+
+
+def note_unreached_guards(results: Sequence[Result]) -> Iterator[Note]:
+    """Yield the guards that never alone stop a step in these results, unless none was reached."""
+    if reached := collect_reached_guards(results):
+        yield Note("untested guards", tuple([guard for guard in list_measured_guards() if guard not in reached]))
