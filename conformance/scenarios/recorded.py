@@ -26,7 +26,15 @@ from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.own_model import OwnModel, is_own
 from kubeproof.conformance.scenarios.own_system import CheckedSystem
 from kubeproof.conformance.scenarios.reading import locate_errors
-from kubeproof.conformance.scenarios.scenario import Scenario, forbid_hazards, require_no_program, validate_scenario
+from kubeproof.conformance.scenarios.scenario import (
+    FIRST_REVISION,
+    LATEST_REVISION,
+    Revision,
+    Scenario,
+    forbid_hazards,
+    require_no_program,
+    validate_scenario,
+)
 from kubeproof.impl.release import MIXED
 
 WAY = "way"
@@ -60,6 +68,8 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     """The user's workload, as the model of failover takes it."""
     invariants: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
     plane: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
+    revision: Revision | msgspec.UnsetType = msgspec.UNSET
+    """That of the model of failover. A Run without one is of the first."""
 
 
 def write(
@@ -81,6 +91,8 @@ def write(
     options.given = scenario.given or msgspec.UNSET
     options.plane = scenario.plane or msgspec.UNSET
     options.invariants = scenario.invariants or msgspec.UNSET
+    if scenario.system == "failover":
+        options.revision = scenario.revision or LATEST_REVISION
     header = Header(system=scenario.system, source=source, options=msgspec.to_builtins(options))
     write_run(file, header, _make_events(model, way))
 
@@ -118,6 +130,7 @@ def read_header(header: Header, node: str | None = None, own: OwnModel | None = 
         given=options.given or {},
         plane=options.plane or {},
         invariants=options.invariants or {},
+        revision=options.revision or (FIRST_REVISION if header.system == "failover" else None),
     )
     return validate_scenario("options", scenario), options.way
 
@@ -167,7 +180,7 @@ def list_step_events(model: Model, way: Way) -> list[Event]:
     events = [_make_event(model, action, state) for action, state in way]
     for event, step in zip(events, narrate_path(model, way), strict=False):
         event.actor = step.actor
-        event.args = {**(event.args or {}), **(step.args or {}), SENTENCE: step.sentence}
+        event.args = {**(event.args or {}), SENTENCE: step.sentence, **(step.args or {})}
     return events
 
 

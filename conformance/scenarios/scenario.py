@@ -18,7 +18,7 @@ from dataclasses import replace
 from functools import partial
 from itertools import takewhile
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
 import msgspec
 
@@ -45,6 +45,10 @@ RELEASE = "release="
 """The setting for which `--release` stands."""
 OF_NODE = "node."
 """In `--set` and in a control, this prefix marks an option of the node."""
+FIRST_REVISION = 1
+LATEST_REVISION = 2
+Revision = Annotated[int, msgspec.Meta(ge=FIRST_REVISION, le=LATEST_REVISION)]
+"""A revision of the model of failover. A Run names its steps by their positions, so it replays only in its own."""
 
 
 class Pinned(msgspec.Struct, forbid_unknown_fields=True):
@@ -107,6 +111,8 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     """One workload of the `files`, as the model takes it. kubeproof writes this itself."""
     plane: dict[str, Any] = {}
     """The control plane of the `files`, likewise."""
+    revision: Revision | None = None
+    """The revision of the model of `failover` that has made a Run, likewise. Without one, it is the latest."""
 
     def format_settings(self) -> str:
         """Return the options and sizes that are in effect, as `--set` takes them."""
@@ -166,6 +172,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
             "given": self.given,
             "plane": self.plane,
             "invariants": self.invariants,
+            "revision": self.revision,
             "bugs": self.bugs,
             "node": self.node,
             "leaves_out": _omit_goals(self.leaves_out),
@@ -187,7 +194,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
             from kubeproof.conformance.nodes.catalogue import digest_program
 
             programs = digest_program(self.node)
-        inputs = self.given, self.plane, self.invariants
+        inputs = self.given, self.plane, self.invariants, self.revision
         release = self.find_release()
         return (self.system, self.size, self.options, self.bugs, self.node, self.node_options, programs, release, inputs)
 
@@ -407,7 +414,7 @@ def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     for field, given in (("bugs", scenario.bugs), ("node", scenario.node), ("leaves_out", _omit_goals(scenario.leaves_out))):
         if given and field not in known:
             raise InvalidInput(field, None, f"expected none for the system {scenario.system}")
-    for field in ("files", "invariants", "given", "plane"):
+    for field in ("files", "invariants", "given", "plane", "revision"):
         if getattr(scenario, field) and "given" not in known:
             raise InvalidInput(field, None, f"expected none for the system {scenario.system}")
     if scenario.node_options and "node" not in known and scenario.system != "raft":  # `compare` gives that one a node

@@ -7,10 +7,9 @@ transition goes through here, so each stage is memoized by the little that it de
 
 from __future__ import annotations
 
-from functools import cache, partial
-from itertools import takewhile
+from functools import cache
 
-from kubeproof.conformance.systems.kubernetes.model.failover import reductions, scopes
+from kubeproof.conformance.systems.kubernetes.model.failover import batches, reductions, scopes
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Outcome
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
@@ -70,14 +69,24 @@ class DelayCarrier:
             elif holder == BACKUP:
                 current = states.select_stored(items)
             else:
-                # A sync stops at its first failure, so the requests after a futile one are never sent.
-                if requests := tuple(takewhile(partial(self._may_succeed, items), copies)):
+                if requests := self._select_useful(items, copies):
                     live.append(Delay(holder, task, collection, requests))
                 continue
             if states.count_missed(copies, current) > self._lag:
                 beyond = LAG
             live.append(delay)
         return intern_value((delays if tuple(live) == delays else intern_tuple(live), beyond))
+
+    def _select_useful(self, items: Items, requests: Items) -> Items:
+        """Return the batches that can still have an effect. A sync stops after the first in which a request is futile."""
+        useful: Items = ()
+        for batch in batches.split_batches(requests):
+            chances = [self._may_succeed(items, request) for request in batch]
+            if any(chances):
+                useful += batch
+            if not all(chances):
+                break
+        return useful
 
     def _may_succeed(self, items: Items, request: Item) -> bool:
         if OUTDATED not in request.text and not reductions.has_generated_name(request):

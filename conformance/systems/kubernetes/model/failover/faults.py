@@ -21,6 +21,7 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.run.failures import SEARCH, find_id
 from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.systems.kubernetes.model.failover.batches import split_batches
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane, Loss
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Items, intern_value
@@ -251,8 +252,8 @@ class Fault:
         bindings = [sync for sync in self._steps.list_enabled_syncs(state) if sync.task.process == SCHEDULER]
         for last, stale in permutations(bindings, 2):
             if last.task.name != stale.task.name:
-                _, requests = split_at_writes(stale.effect)[0]
-                delay = Delay(CURRENT, stale.task, "", requests)
+                _, unsent = split_at_writes(stale.effect)[0]
+                delay = Delay(CURRENT, stale.task, "", self._steps.postpone_requests(stale)[unsent])
                 yield self._steps.complete_move(Move(self._kind, deposed, last.task, last.effect, begun=delay, costs=FAULTS))
 
     def _plan_lost_response(self, name: str, after: State) -> Strike:
@@ -261,24 +262,31 @@ class Fault:
         return Strike(Plan(name, A_USER, NO_EFFECT, costs=FAULTS), after, after.delays, interrupt)
 
     def _withhold_responses(self, name: str, items: Items, sync: Sync, *, may_delay: bool) -> list[Plan]:
-        """Return the ways in which one write of a sync gets no response: it was applied, or is lost, or will be applied."""
+        """Return the ways in which a write or a batch gets no response: it was applied, or is lost, or will be applied."""
         plans = []
-        for number, exchange in enumerate(sync.effect.exchanges):
-            if not exchange.has_changed:
-                continue
+        for number, requests in self._generate_unanswered(sync):
             for is_applied in (True, False):
-                failed = self._steps.syncs.failed(items, sync, Lost(number, is_applied))
+                failed = self._steps.syncs.failed(items, sync, Lost(number, is_applied, len(requests)))
                 if RESOLVES_TIMEOUTS in self._steps.settings.fixes:
                     plans.append(Plan(name, sync.task, failed.effect, sync.awaited, costs=FAULTS))
                     continue
                 plans.append(Plan(name, sync.task, failed.effect, failed.awaited, costs=FAULTS))
                 if not is_applied and may_delay:
-                    request = postpone(exchange)
-                    if request.key in _find_later_changes(failed.effect, number):
-                        request = request.outdated
-                    delay = Delay(NETWORK, sync.task, "", (request,))
-                    plans.append(Plan(name, sync.task, failed.effect, begun=delay, costs=FAULTS))
+                    changed = _find_later_changes(failed.effect, number)
+                    late = tuple([request.outdated if request.key in changed else request for request in requests])
+                    plans.append(Plan(name, sync.task, failed.effect, begun=Delay(NETWORK, sync.task, "", late), costs=FAULTS))
         return plans
+
+    def _generate_unanswered(self, sync: Sync) -> Iterator[tuple[int, Items]]:
+        """Yield each write of a sync, and then each batch of several requests, with the index at which it starts."""
+        for number, exchange in enumerate(sync.effect.exchanges):
+            if exchange.has_changed:
+                yield number, (postpone(exchange),)
+        number = 0
+        for batch in split_batches(self._steps.postpone_requests(sync)):
+            if len(batch) > 1:
+                yield number, batch
+            number += len(batch)
 
     def _lose_machine(self, state: State, after: State) -> Iterator[Move]:
         """Yield the losses of a control-plane node, with its API server, its member of etcd, and perhaps a leader."""
@@ -317,8 +325,8 @@ class Fault:
         if self._kind == PAUSE:
             return delay._replace(holder=FORMER)
         if self._kind != CRASH and delay.is_in_flight:
-            # The first request is already on the network. The others are never sent.
-            return delay._replace(holder=NETWORK, items=delay.items[:1])
+            # The first batch is already on the network. The others are never sent.
+            return delay._replace(holder=NETWORK, items=split_batches(delay.items)[0])
         return None
 
     def _reconnect(self, delay: Delay) -> Delay:

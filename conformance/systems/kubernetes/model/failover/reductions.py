@@ -72,7 +72,10 @@ def depends_only_on_cache(collection: str, owner: Item) -> bool:
 
 @cache
 def drop_availability(item: Item) -> Item:
-    """Zero the status of a ReplicaSet that its Deployment has scaled to 0. It can grow again only if a user scales."""
+    """Zero the status of a ReplicaSet that its Deployment has scaled to 0.
+
+    That loses states, since a former leader can scale it up again. So only the first revision of the model does it.
+    """
     return Item.intern(item.value | {"status": dict.fromkeys(item.value["status"], 0)}) if _is_scaled_to_zero(item) else item
 
 

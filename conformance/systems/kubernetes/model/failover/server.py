@@ -18,6 +18,7 @@ from typing import NamedTuple
 import msgspec
 
 from kubeproof.conformance.systems.kubernetes.model.failover import reductions
+from kubeproof.conformance.systems.kubernetes.model.failover.fidelity import Fidelity
 from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, NOW, Item, normalize_stored
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT
 from kubeproof.impl.apiserver.alone import Alone
@@ -87,8 +88,9 @@ def _to_stored(value: Object) -> Object:
 class Api(Alone):
     """Serves requests about single objects. The entry points are `serve`, `evict` and `admit`, which are memoized."""
 
-    def __init__(self, bugs: Bugs, *, has_scalings: bool, release: Release = DEFAULT_RELEASE) -> None:
-        self._has_scalings = has_scalings
+    def __init__(self, bugs: Bugs, fidelity: Fidelity, *, has_scalings: bool, release: Release = DEFAULT_RELEASE) -> None:
+        self._fidelity = fidelity
+        self._drops_availability = fidelity.is_first_revision and not has_scalings
         self._events: list[Event] = []
         super().__init__(lambda: timestamp(NOW), Random(0), bugs=bugs, settings=Settings(release=release))
         self.handle(ACCOUNT.to_request())
@@ -163,4 +165,4 @@ class Api(Alone):
         if "templateGeneration" in value.get("spec", ()):
             value = DAEMON_SET.strategy.served(value)
         item = normalize_stored(value, token)
-        return item if self._has_scalings else reductions.drop_availability(item)
+        return reductions.drop_availability(item) if self._drops_availability else item

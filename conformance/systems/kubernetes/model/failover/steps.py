@@ -3,7 +3,8 @@
 Normally a component syncs one key atomically, with an up-to-date cache. Users act, and kubelets lose their connection, within
 budgets. Asynchrony is bounded too, by the budget `delays`. Each unit of it allows one of two things:
 
-- A sync pauses before one of its writes (BEGIN). The remaining requests arrive one by one after other steps (ARRIVE).
+- A sync pauses before one of its writes (BEGIN). The remaining requests arrive one by one after other steps (ARRIVE),
+  those of one of the `batches` in any order.
 - A controller's cache misses a change. Later it syncs on that stale cache (STALE), or catches up (CATCH_UP). After
   that sync the cache is up to date, unless it only advances as far as the `expectations` need.
 
@@ -23,13 +24,14 @@ from msgspec.structs import replace
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import Sent
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
-from kubeproof.conformance.systems.kubernetes.model.failover import scopes, shortcuts
+from kubeproof.conformance.systems.kubernetes.model.failover import batches, scopes, shortcuts
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.components import CAPACITY
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import COLLECTORS, OWNERS, name_collector
 from kubeproof.conformance.systems.kubernetes.model.failover.delays import DelayCarrier
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, Outcome, Outcomes, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.expectations import Expectations, has_backlog
+from kubeproof.conformance.systems.kubernetes.model.failover.fidelity import Fidelity
 from kubeproof.conformance.systems.kubernetes.model.failover.given import DEADLINE
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import Loss
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
@@ -185,6 +187,7 @@ class Settings(NamedTuple):
     has_node_faults: bool = False
     removes_pods: bool = False
     """Whether kubelets remove leaving pods immediately. That shortcut can apply without the others."""
+    fidelity: Fidelity = Fidelity()
 
 
 class Steps:
@@ -194,7 +197,8 @@ class Steps:
         self.settings = settings
         # As after a scaling, a ReplicaSet without replicas still matters to the strategy Recreate, which waits for its status.
         has_scalings = SCALINGS in settings.allowed or settings.workload.recreates
-        self.syncs = share(Syncs, bugs, has_scalings=has_scalings, is_revised=settings.workload.given.is_revised)
+        fidelity = settings.fidelity
+        self.syncs = share(Syncs, bugs, fidelity, has_scalings=has_scalings, is_revised=settings.workload.given.is_revised)
         outcomes = partial(share, Outcomes, has_symmetry=settings.has_symmetry)
         self._after_faults = outcomes(self.syncs.find_removals if settings.removes_pods else None, keeps_counted=False)
         # A restore brings back pods, and then it matters what their kubelets still know of them.
@@ -315,10 +319,16 @@ class Steps:
         if not left.delays:
             return plans
         has_shortcuts = self.settings.has_shortcuts and self.choose_outcomes(left) is self._after_faults
+        requests = self.postpone_requests(sync)
         for effect, rest in split_at_writes(sync.effect):
-            if not (has_shortcuts and shortcuts.is_never_delayed(rest[0])):
-                plans.append(Plan(BEGIN, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
+            if not (has_shortcuts and shortcuts.is_never_delayed(requests[rest][0])):
+                plans.append(Plan(BEGIN, sync.task, effect, begun=Delay(CURRENT, sync.task, "", requests[rest])))
         return plans
+
+    def postpone_requests(self, sync: Sync) -> Items:
+        """Return all requests of a sync for later delivery."""
+        requests = tuple(map(states.postpone, sync.effect.exchanges))
+        return requests if self.settings.fidelity.is_first_revision else batches.mark_batches(sync.task.kind, requests)
 
     def _list_unblocked(self, state: State) -> Sequence[tuple[Sync, Outcome]]:
         return self._unblocked(state.items, self.choose_outcomes(state.left), find_blocked(state.delays, state.past.idle))
@@ -411,10 +421,11 @@ class Steps:
         return Delay(holder, task, collection, copies)
 
     def list_uses(self, items: Items, delay: Delay) -> tuple[Sync, ...]:
-        """Return what a delay can do to these objects: the arrival of its next request, or the syncs on its stale cache."""
+        """Return what a delay can do to these objects: the arrival of a request, or the syncs on its stale cache."""
         holder, task, collection, copies, _ = delay
         if delay.is_in_flight:
-            return (Sync(task, self.syncs.send(items, copies[0]), self._awaited(task.kind)),)
+            effects = [self.syncs.send(items, request) for request in batches.list_next_requests(copies)]
+            return tuple([Sync(task, effect, self._awaited(task.kind)) for effect in effects])
         return self.syncs.list_stale(items, task, collection, copies) if holder in (CURRENT, FORMER) else ()
 
     def _charge_all_operations(self, items: Items, left: Left) -> tuple[tuple[tuple[Plan, Left], ...], tuple[Move, ...]]:
@@ -487,9 +498,9 @@ def plan_delay_moves(delay: Delay, uses: Sequence[Sync]) -> list[Plan]:
     plans = []
     for _, effect, awaited in uses:
         if is_in_flight:
-            rest = None
-            if copies[1:] and effect.exchanges[0].served.code < 400:
-                rest = Delay(holder, task, collection, copies[1:])
+            (exchange,) = effect.exchanges
+            requests = batches.remove_request(copies, exchange.request, has_failed=exchange.served.code >= 400)
+            rest = Delay(holder, task, collection, requests) if requests else None
             plans.append(Plan(ARRIVE, task, effect, awaited, holder, ended=delay, kept=rest))
         else:
             # A delay is good for one sync, unless the controller fails to wait for its own writes.
@@ -516,11 +527,10 @@ def _make_outage(node: str) -> Item:
 
 
 @cache
-def split_at_writes(effect: Effect) -> list[tuple[Effect, Items]]:
-    """Return for each write of a sync the effect of the requests before it, and the requests from there on."""
+def split_at_writes(effect: Effect) -> list[tuple[Effect, slice]]:
+    """Return for each write of a sync the effect of the requests before it, and the positions from there to the last write."""
     writes = [number for number, exchange in enumerate(effect.exchanges) if exchange.has_changed]
-    requests = [states.postpone(exchange) for exchange in effect.exchanges]
-    return [(compute_effect(effect.exchanges[:at], effect.outside), tuple(requests[at : writes[-1] + 1])) for at in writes]
+    return [(compute_effect(effect.exchanges[:at], effect.outside), slice(at, writes[-1] + 1)) for at in writes]
 
 
 @cache

@@ -43,6 +43,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.effects import (
     apply_difference,
     compute_effect,
 )
+from kubeproof.conformance.systems.kubernetes.model.failover.fidelity import Fidelity
 from kubeproof.conformance.systems.kubernetes.model.failover.given import DEADLINE
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     BUDGETS,
@@ -120,19 +121,24 @@ class Sync(NamedTuple):
 
 
 class Lost(NamedTuple):
-    """A lost response: the index of the request within its sync, and whether that request was applied nevertheless."""
+    """A lost response: the index of the request within its sync, and whether that request was applied nevertheless.
+
+    With a `size`, so many requests from there on share that fate.
+    """
 
     number: int
     is_applied: bool
+    size: int = 1
 
 
 class Syncs:
     """Runs the components on the objects of states."""
 
-    def __init__(self, bugs: Bugs, *, has_scalings: bool, is_revised: bool) -> None:
+    def __init__(self, bugs: Bugs, fidelity: Fidelity, *, has_scalings: bool, is_revised: bool) -> None:
+        self._fidelity = fidelity
         self._is_revised = is_revised
         self._node_tasks = partial(_generate_node_tasks, evicts_after_return=not is_revised)
-        self._api = Api(bugs.apply_to(ServerBugs()), has_scalings=has_scalings, release=bugs.release)
+        self._api = Api(bugs.apply_to(ServerBugs()), fidelity, has_scalings=has_scalings, release=bugs.release)
         self.release = bugs.release
         self.fixes = bugs.fixes
         self.client_bugs = bugs.apply_to(ClientBugs())
@@ -316,7 +322,7 @@ class Syncs:
             if _creates_pod(exchange):
                 for quota in read(_ALL_QUOTAS):
                     exchange, reply = self._charge(exchange, reply, _find_charged(exchanges, quota))
-            if lost is not None and lost.number == len(exchanges):
+            if lost is not None and lost.number <= len(exchanges) < lost.number + lost.size:
                 served = NO_RESPONSE._replace(after=exchange.served.after if lost.is_applied else before)
                 exchange = exchange._replace(served=served)
                 reply = Reply(NO_RESPONSE, lost.is_applied)

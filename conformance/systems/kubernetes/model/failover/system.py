@@ -18,6 +18,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import faults as of_faults
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import Faults
+from kubeproof.conformance.systems.kubernetes.model.failover.fidelity import Fidelity
 from kubeproof.conformance.systems.kubernetes.model.failover.forgetting import Forgetting
 from kubeproof.conformance.systems.kubernetes.model.failover.gates import apply_gates
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
@@ -174,11 +175,12 @@ def model(
     invariants: Mapping[str, Any] | None = None,
     prefers_informers: bool = False,
     plane: Mapping[str, Any] | None = None,
+    revision: int | None = None,
 ) -> Model:
     """Build the model. docs/reference/failover.md explains the settings.
 
     A workload that is `given` takes the place of a built-in one. `invariants` have the form of the configuration. `plane` is
-    a `GivenPlane`.
+    a `GivenPlane`. Only a stored Run needs a `revision` other than the latest.
     """
     from kubeproof.conformance.systems.kubernetes.model.model import KNOWN_BUGS  # It loads all other models of Kubernetes.
 
@@ -239,8 +241,20 @@ def model(
     removes_pods = has_shortcuts or (allows_shortcuts and ignores_leaving_pods(chosen.given) and not outages)
     # Alone, the kind `node` has all its faults in the budget of outages.
     has_node_faults = of_faults.NODE in kinds and not is_node_fault
+    fidelity = Fidelity(is_first_revision=revision == 1)
     settings = Settings(
-        chosen, nodes, replicas, lag, symmetry, keepers, allowed, has_shortcuts, own_fixes, has_node_faults, removes_pods
+        chosen,
+        nodes,
+        replicas,
+        lag,
+        symmetry,
+        keepers,
+        allowed,
+        has_shortcuts,
+        own_fixes,
+        has_node_faults,
+        removes_pods,
+        fidelity,
     )
     steps = share(Steps, settings, injected)
     has_priorities = is_node_fault and chosen is WORKLOADS["disruption-budget"] and not invariants

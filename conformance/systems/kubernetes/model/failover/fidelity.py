@@ -1,0 +1,30 @@
+"""Says which of its `simplifications` one search of the failover model goes without.
+
+The built-in properties need little of the objects, and a user's invariant may need more. Each further detail multiplies the
+states, so a search keeps only those that its invariants read.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+
+class Fidelity(NamedTuple):
+    """What a search has beyond the needs of the built-in properties."""
+
+    is_first_revision: bool = False
+    """That revision forgets the status of an emptied ReplicaSet, has no `batches`, and computes statuses for invariants."""
+    is_observed: bool = False
+    """Whether invariants read its states. They must also see those between two writes of a sync."""
+    fields: frozenset[str] = frozenset()
+    """The further fields that states keep, such as `deployments.status.readyReplicas`."""
+    keeps_ended_pods: bool = False
+    """Whether the pods stay that a Job has counted, or that a kubelet has rejected."""
+    has_phases: bool = False
+    """Whether a pod can run before it is ready, and can end in either phase once it is deleted."""
+    has_pod_details: bool = False
+    """Whether a pod has all its conditions and the status of its container, and can wait for that to be created."""
+
+    def list_kept(self, parent: str) -> list[str]:
+        """Return the names of the further fields in a parent such as `deployments.status`."""
+        return sorted(field.rpartition(".")[2] for field in self.fields if field.rpartition(".")[0] == parent)
