@@ -140,6 +140,8 @@ def test_session(session: list[Example], tmp_path: Path) -> None:
     if session[0].page == "docs/failover.md":
         shutil.copytree(ROOT / "conformance" / "cli" / "examples", tmp_path, dirs_exist_ok=True)
         (tmp_path / "fixed.yaml").write_text(read_block("docs/failover.md", "closes-connections: true"))
+    if session[0].page == "docs/start.md":
+        (tmp_path / "web.yaml").write_text(read_block("docs/start.md", "kind: Deployment"))
     with ExitStack() as at_the_end:
         for example in session:
             if not example.command.endswith("&"):
@@ -165,5 +167,6 @@ def test_excerpts_are_in_their_files(page: str, file: str, text: str) -> None:
 
 
 def test_there_are_examples() -> None:
-    assert {"docs/start.md"} <= {example.page for example in examples()}
+    assert "docs/verdicts.md" in {example.page for example in examples()}
+    assert "docs/start.md" in {session[0].page for session in sessions()}
     assert {"CONTRIBUTING.md"} <= {page for page, _, _ in excerpts()}

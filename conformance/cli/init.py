@@ -166,7 +166,7 @@ def _find_inputs(root: Path) -> dict[str, list[str]]:
         else:
             found.setdefault(keys[kind], []).append(glob.escape(path))
     if parts:  # Nothing tells which of these files belong to one cluster.
-        advice = "describe the cluster in a YAML file that lists them under `from` (`kubeproof help control-plane-files.md`)"
+        advice = "describe the cluster in a YAML file that lists them under `from` (`kubeproof help failover.md`)"
         print_text([make_printable(f"found settings of a control plane in {join_with_and(parts)}; to check them, {advice}")])
     if traces := _find_traces(root):
         found["check"] = traces

@@ -42,15 +42,15 @@ def test_a_scenario(terminal):
 
 
 @pytest.mark.slow
-def test_a_scenario_of_a_failover(terminal):
-    terminal.write("mine/scenario.yaml", read_block("docs/failover.md", "system: failover"))
-    terminal.write("mine/cluster.yaml", "zones: {a: {control-plane: 3, workers: 3}}")
-    terminal.copy(EXAMPLES / "chart.yaml", "mine/app.yaml")
-    assert "broken_anti_affinity" in terminal.run("kubeproof explore mine/scenario.yaml --jobs 1", 1)
+def test_the_search_of_a_failover_in_ci(terminal):
+    terminal.write("kubeproof.toml", read_block("docs/failover.md", "search = true"))
+    terminal.write("cluster.yaml", "{zones: {a: {control-plane: 3, workers: 3}}, failures: [machine_loss]}")
+    terminal.copy(EXAMPLES / "chart.yaml", "app.yaml")
+    assert "broken_anti_affinity" in terminal.run("kubeproof verify --jobs 1", 1)
 
 
 def test_single_machines(terminal):
-    terminal.write("cluster.yaml", read_block("docs/control-plane-files.md", "machines:"))
+    terminal.write("cluster.yaml", read_block("docs/failover.md", "machines:"))
     assert "CrashLoopBackOff" in terminal.run("kubeproof failover cluster.yaml --describe")
 
 
@@ -179,7 +179,7 @@ def test_the_printed_audit_policy_logs_no_content_of_secrets(terminal):
 def test_the_command_that_measures_the_checkers_selects_tests(terminal):
     """The tiers run those tests themselves."""
     terminal.folder = ROOT
-    assert "tests collected" in terminal.run(read_block("docs/verdicts.md", "python -m pytest").strip() + " --collect-only -q")
+    assert "tests collected" in terminal.run(read_block("tests/README.md", "test_*_mutations.py").strip() + " --collect-only -q")
 
 
 def test_a_trace_against_the_specification_of_raft(terminal):
@@ -190,7 +190,7 @@ def test_a_trace_against_the_specification_of_raft(terminal):
     assert terminal.run(read_block("docs/real-traces.md", "--spec raft")).count("HOLDS") == 2
 
 
-def test_the_configuration_with_every_key_is_accepted(terminal):
+def test_the_configuration_of_the_guide_is_accepted(terminal):
     """Its checks would take many minutes. The tests of each command run such entries."""
     terminal.write("pyproject.toml", read_block("docs/ci.md", "[tool.kubeproof]"))
     assert [*read_project(terminal.folder).require] == ["election_safety"]

@@ -46,7 +46,7 @@ def test_collecting_the_logs_of_pods(terminal):
     """The reference stands for the kubelet. A container that has never restarted has no previous log."""
     start = "kubectl run -n kube-system kube-scheduler-a --image scheduler -l tier=control-plane\n"
     wait = "kubectl wait -n kube-system --for condition=Ready --timeout 5m pod/kube-scheduler-a\n"
-    terminal.write("collect.sh", start + wait + read_block("docs/after-a-failover.md", "kubectl logs") + "ls logs\n")
+    terminal.write("collect.sh", start + wait + read_block("docs/checking-kubernetes.md", "kubectl logs") + "ls logs\n")
     output = terminal.run("kubeproof serve --image scheduler=logs=elected -- sh collect.sh")
     assert "kube-scheduler-a.1.log" in output
     assert "elected" in terminal.read("logs/kube-scheduler-a.log")

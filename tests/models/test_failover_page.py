@@ -1,4 +1,4 @@
-"""Each cell of docs/during-a-failover.md names a theorem that needs no unmet hypothesis, or says no and has a counterexample."""
+"""docs/during-a-failover.md cites only theorems that need no unmet hypothesis, and a counterexample where nothing heals."""
 
 import re
 
@@ -13,27 +13,32 @@ from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.models import catalogue
 from kubeproof.models.environment.processes import is_on_environment
 
-ROWS = dict(re.findall(r"^\| \[[\w ]+\]\(specifications/(\w+)\.md\) \|(.*)", read_page("during-a-failover.md"), re.MULTILINE))
+SECTION = re.compile(
+    r"\*\*Guarantee\.\*\*(.*?)\*\*Bound\.\*\*(.*?)\*\*Healing\.\*\*(.*?)\*\*What to do\.\*\*.*?\(specifications/(\w+)\.md\)",
+    re.DOTALL,
+)
+SECTIONS = {name: parts for *parts, name in SECTION.findall(read_page("during-a-failover.md"))}
+CITED = re.compile(r" \(`(\w+)`\)")
 
 
-def test_each_specification_on_the_environment_has_a_row():
-    assert ROWS.keys() == {name for name in catalogue.NAMES if is_on_environment(catalogue.load(name))}
+def test_each_specification_on_the_environment_has_a_section():
+    assert SECTIONS.keys() == {name for name in catalogue.NAMES if is_on_environment(catalogue.load(name))}
 
 
-@pytest.mark.parametrize("name", ROWS)
-def test_the_cells_are_guarantees_or_counterexamples(name):
+@pytest.mark.parametrize("name", SECTIONS)
+def test_a_section_cites_guarantees_or_counterexamples(name):
     spec = catalogue.load(name)
-    never, bound, healing = (re.findall(r"`(\w+)`", cell) for cell in ROWS[name].split("|")[:3])
-    assert all((never, bound, healing))
-    if "**No:**" in ROWS[name]:
+    guarantees, bounds, healing = map(CITED.findall, SECTIONS[name])
+    assert all((guarantees, bounds, healing))
+    if SECTIONS[name][2].startswith((" No.", " Not always.")):
         assert spec.mutants[healing.pop(0)].breaks in spec.theorems
     theorems = [spec.theorems[id_] for id_ in healing]
     assert all(theorem.start is not None for theorem in theorems)
-    for claim in (*[spec.properties[id_] for id_ in never + bound], *theorems):
+    for claim in (*[spec.properties[id_] for id_ in guarantees + bounds], *theorems):
         assert [hypothesis.name for hypothesis in list_hypotheses(spec, claim) if hypothesis.unmet] == []
         assert claim.name in {mutant.breaks for mutant in spec.mutants.values()}
 
 
-def test_the_main_job_explores_a_paused_leader_for_each_row():
+def test_the_main_job_explores_a_paused_leader_for_each_section():
     assert checks.list_explorations(PAUSED_LEADERS).keys() <= read_selection()
-    assert ROWS.keys() <= {spec for name in PAUSED_LEADERS for spec in load(name).refines}
+    assert SECTIONS.keys() <= {spec for name in PAUSED_LEADERS for spec in load(name).refines}

@@ -128,7 +128,7 @@ def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: A
     return report.run_all(*make_jobs(fill_options(CheckOptions, values), report.make_execution(jobs, cluster)))
 
 
-@click.command(cls=Command, manual="after-a-failover.md")
+@click.command(cls=Command, manual="checking-kubernetes.md")
 @click.option("--out", cls=Option, stands_for="--report", metavar="FILE")
 @add_check_options
 def report(out: str | None, jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:

@@ -1,4 +1,4 @@
-"""Builds the timeline of an incident: who was leader when, and what went wrong (docs/after-a-failover.md).
+"""Builds the timeline of an incident: who was leader when, and what went wrong (docs/checking-kubernetes.md).
 
 After a failover, an administrator has separate logs of etcd, of the components and of the API servers. These modules put their
 events on one time axis with a lane for each process, for `kubeproof check` and `report` to show. They explain, and decide no
