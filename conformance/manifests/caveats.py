@@ -20,6 +20,7 @@ from kubeproof.conformance.manifests.cluster.webhooks import UNKNOWABLE
 from kubeproof.conformance.manifests.cluster.workloads import ROLLING, Workload
 from kubeproof.conformance.manifests.events import Stage, parse_event
 from kubeproof.conformance.manifests.outcomes import Note, Outcome
+from kubeproof.conformance.manifests.preferences import state_preference
 from kubeproof.conformance.manifests.world.world import Cluster
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -101,7 +102,7 @@ def list_assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tup
 def list_guesses(cluster: Cluster, outcomes: Sequence[Outcome]) -> tuple[str, ...]:
     """Return the assumptions that decide a verdict about this input, and that its user can tell to be wrong."""
     inventory = cluster.inventory
-    guesses = [*inventory.storage.assumptions, *_list_dependency_assumptions(cluster)]
+    guesses = [*state_preference(inventory, outcomes), *inventory.storage.assumptions, *_list_dependency_assumptions(cluster)]
     stages = [stage for outcome in outcomes if "available" in outcome.checked for stage in parse_event(outcome.event)]
     # A busy cluster may put all pods of a Service on the node that fails.
     if inventory.problem.scores == "even" and any(NODE_FAILURES.intersection(stage.events) for stage in stages):
