@@ -31,11 +31,12 @@ from kubeproof.conformance.failover.advice.concerns import (
     list_unread,
 )
 from kubeproof.conformance.failover.advice.election_hazards import list_election_hazards
-from kubeproof.conformance.failover.advice.fixes import Advice, advise, exceeds, find_fix, find_latency_fix
+from kubeproof.conformance.failover.advice.fixes import Advice, advise, find_fix, find_latency_fix
 from kubeproof.conformance.failover.advice.locating import locate_failure
 from kubeproof.conformance.failover.advice.overlaps import list_unsafe_timers
 from kubeproof.conformance.failover.advice.serving import find_stop
 from kubeproof.conformance.failover.advice.walkthrough import find_blockade, list_outliving, unblock, walk_through
+from kubeproof.conformance.failover.advice.worsening import exceeds
 from kubeproof.conformance.failover.bounds.bounds import Bounds
 from kubeproof.conformance.failover.bounds.outages import OutageBound, bound_failure, bound_schedule, find_loss, list_bimodal
 from kubeproof.conformance.failover.bounds.outcomes import list_outcomes, may_fail

@@ -46,9 +46,10 @@ _ACTORS = ("controller-manager", "scheduler", "network", "apiserver", "etcd", MA
 class FailoverPresenter(Presenter):
     """Presents the failover model."""
 
-    def __init__(self, unbounded: UnboundedModel, cluster: UnboundedCluster) -> None:
+    def __init__(self, unbounded: UnboundedModel, cluster: UnboundedCluster, first_number: int) -> None:
         super().__init__(unbounded)
         self._cluster = cluster
+        self._first_names = replace(cluster.names, first_number=first_number)
         plane = convert(unbounded.scenario.plane, GivenPlane)
         self._aftermath = Aftermath(lru_cache(STATES_KEPT)(self._list_moves), cluster.bounded.settings.workload, plane)
 
@@ -66,7 +67,7 @@ class FailoverPresenter(Presenter):
 
     def start(self) -> TrackedState:
         state = plain.make_initial_state(self._model)
-        return TrackedState(state, _get_state(state).left._asdict(), self._cluster.names)
+        return TrackedState(state, _get_state(state).left._asdict(), self._first_names)
 
     def follow(self, tracked: TrackedState, step: EnabledStep) -> TrackedState:
         move = _get_move(step)

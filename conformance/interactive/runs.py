@@ -13,14 +13,14 @@ from kubeproof.conformance.scenarios.own_model import OwnModel
 from kubeproof.conformance.scenarios.replay import Comparison, compare_path
 
 
-def open_run(path: str, own: OwnModel | None = None, node: str | None = None) -> Position:
+def open_run(path: str, own: OwnModel | None = None, node: str | None = None, *, first_number: int = 1) -> Position:
     """Return the position at the end of a counterexample or a saved path. Raises InvalidInput."""
     run = RunReader[Event](path)
     if recorded.WAY not in run.header.options:
         raise InvalidInput(path, 1, "expected a counterexample of `kubeproof explore`, or a path that was saved by hand")
     try:
         scenario, numbers = recorded.read_header(run.header, node, own)
-        stepper = Stepper(scenario, is_exact=True)
+        stepper = Stepper(scenario, is_exact=True, first_number=first_number)
         unbounded = stepper.unbounded
         model = unbounded.model if isinstance(numbers, str) else unbounded.bounded
         way = stepper.open(numbers).list_way() if isinstance(numbers, str) else recorded.take(model, numbers, Limits())

@@ -48,15 +48,17 @@ class Stepper:
     """A scenario in which one can step. It memoizes, and so must not be used by two threads at once. Raises InvalidInput.
 
     A failover without a `workload` gets the default one, since the other model of it has no picture. With `is_exact`, the
-    scenario is taken as it is, as a Run needs it.
+    scenario is taken as it is, as a Run needs it. A failover numbers its nodes and processes from `first_number`.
     """
 
-    def __init__(self, scenario: Scenario, *, is_exact: bool = False) -> None:
+    def __init__(self, scenario: Scenario, *, is_exact: bool = False, first_number: int = 1) -> None:
         self.unbounded = UnboundedModel(scenario if is_exact else _choose_workload(scenario))
         self.scenario = self.unbounded.scenario
         cluster = self.unbounded.cluster
         plain_presenter = ElectionPresenter if isinstance(self.unbounded.model.system, Election) else Presenter
-        self.presenter = plain_presenter(self.unbounded) if cluster is None else FailoverPresenter(self.unbounded, cluster)
+        self.presenter = (
+            plain_presenter(self.unbounded) if cluster is None else FailoverPresenter(self.unbounded, cluster, first_number)
+        )
         self.goals = Goals(self.unbounded.model, self.unbounded.bounded)
         self.start = Position(self, self.presenter.start())
         self.list_enabled = lru_cache(SCREENS_KEPT)(self._list_enabled)

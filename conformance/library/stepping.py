@@ -34,9 +34,9 @@ def step(scenario: Path, *, node: str | None = None, release: GivenRelease = Non
     if release is not None:
         texts.append(f"release={release}".lower())
     if ".ndjson" not in os.path.basename(name):
-        return Stepper(load(name, texts, node)).start
+        return Stepper(load(name, texts, node), first_number=0).start
     _require_no_settings(name, texts)
-    return open_run(name, node=node)
+    return open_run(name, node=node, first_number=0)
 
 
 @contextmanager

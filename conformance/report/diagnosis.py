@@ -30,6 +30,8 @@ class Fix(Struct, frozen=True, omit_defaults=True):
     """Whether the check was repeated with it, and the problem was gone."""
     edits: tuple[Edit, ...] = ()
     """What a program has to change to make it."""
+    drawback: str = ""
+    """What it costs, as a sentence."""
 
 
 class Table(Struct, frozen=True, omit_defaults=True):
@@ -89,6 +91,8 @@ class Problem(Struct, frozen=True, omit_defaults=True):
     """The faults of which each is enough for it, and how long they must last."""
     harm: tuple[str, ...] = ()
     """How bad it gets, and whether it heals."""
+    is_common: bool = False
+    """Whether it is a hazard of Kubernetes itself, and not of this input. Without `-v`, the terminal has one line for all."""
 
 
 class Diagnosis(Struct, frozen=True, omit_defaults=True):

@@ -42,7 +42,9 @@ def format_screen(
     """
     problems = [problem for problem in diagnosis.problems if is_verbose or not problem.is_similar]
     passed = _shorten(diagnosis.passed, is_verbose=is_verbose)
-    blocks = [format_problem(problem, is_verbose=is_verbose) for problem in problems]
+    blocks = [format_problem(problem, is_verbose=is_verbose) for problem in problems if is_verbose or not problem.is_common]
+    if not is_verbose and (common := [problem for problem in problems if problem.is_common]):
+        blocks.append(format_problem(_join_common(common)))
     if passed and not problems and not has_failed:
         blocks.append(_put_after(f"{format_heading(diagnosis.heading)}  ", passed))
         passed = []
@@ -59,6 +61,12 @@ def format_screen(
     else:
         blocks.append([*ending, hang(last, " " * MARGIN)])
     return [line for block in blocks if block for line in ("", *block)][1:]
+
+
+def _join_common(problems: Sequence[Problem]) -> Problem:
+    sentences = "; ".join(dict.fromkeys(problem.sentence for problem in problems))
+    ids = dict.fromkeys(id_ for problem in problems for id_ in problem.ids)
+    return Problem(Heading.HAZARD, f"as in any such cluster, {sentences}", tuple(ids))
 
 
 def format_problem(problem: Problem, *, is_verbose: bool = False) -> list[str]:
@@ -123,12 +131,14 @@ def name_place(place: Place) -> str:
 
 
 def state_fix(fix: Fix) -> str:
-    """Return what to do, whether that was tested, and where."""
+    """Return what to do, whether that was tested, where, and what it costs."""
     text = fix.what
     if fix.is_tested:
         text += " (tested)"
     if fix.place:
         text += f", at {name_place(fix.place)}"
+    if fix.drawback:
+        text += f"; the drawback is that {fix.drawback}"
     return text
 
 
@@ -180,6 +190,8 @@ def _list_omitted(diagnosis: Diagnosis) -> list[str]:
 def _name_omitted(problem: Problem) -> Iterator[str]:
     if problem.is_similar:
         yield "similar problems"
+    if problem.is_common:
+        yield "common hazards"
     if len(problem.all_steps) > len(problem.steps) or len(problem.steps) > STEPS_MAX:
         yield "all steps"
     if len(problem.places) > PLACES_MAX:

@@ -8,8 +8,9 @@ server. Reads, and successful writes that change nothing, are omitted.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from http import HTTPStatus
 from typing import Any, NamedTuple
 
@@ -22,6 +23,8 @@ from kubeproof.impl.client.requests import Object
 API_SERVER = "API server"
 ELECTED = ("controller-manager-", "scheduler-")
 """The prefixes of the names of the processes that take part in a leader election."""
+NUMBERED = re.compile(r"(?<![\w-])(?<!pod )((?:kubelet-)?node|scheduler|controller-manager)-(\d+)\b")
+"""The names that a Run numbers from 0. All else on the page numbers them from 1."""
 LEGEND = {"leader": "holds the Lease", "paused": "paused", "former": "active without the Lease", "down": "down"}
 CAUSES = {"pause": "is paused", "crash": "crashes", "partition": "is cut off, and exits"}
 DETAIL_MAX = 100
@@ -69,9 +72,15 @@ def draw_sequence(history: History) -> Diagram | None:
     drawing = _Drawing()
     for number, event in enumerate(history.events, 1):
         drawing.add_step(number, event, history.sentence(event) or event.action)
-    lanes = {row.lane for row in drawing.rows} - {API_SERVER}
+    rows = [row._replace(lane=_renumber(row.lane), text=_renumber(row.text)) for row in drawing.rows]
+    bands = [replace(band, lane=_renumber(band.lane)) for band in drawing.bands]
+    lanes = {row.lane for row in rows} - {API_SERVER}
     elected = sorted(lane for lane in lanes if lane.startswith(ELECTED))
-    return Diagram([*elected, API_SERVER, *sorted(lanes.difference(elected))], drawing.rows, drawing.bands)
+    return Diagram([*elected, API_SERVER, *sorted(lanes.difference(elected))], rows, bands)
+
+
+def _renumber(text: str) -> str:
+    return NUMBERED.sub(lambda name: f"{name[1]}-{int(name[2]) + 1}", text)
 
 
 class _Drawing:

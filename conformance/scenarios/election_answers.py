@@ -35,7 +35,7 @@ class ElectionAnswers:
         paths = singles or [([action.name for action, _ in shortest if action.name in ALL_FAULTS], shortest)]
         answer = HazardAnswer([HazardCause(faults, self._list_steps(way)) for faults, way in paths], is_complete=is_complete)
         if id_ in PERMANENT or (is_complete and any(self._may_get_stuck(way) for _, way in paths)):
-            answer.recovery = HazardRecovery(False, outcome="permanent", repair="restart the Lease's holder")
+            answer.recovery = HazardRecovery(False, outcome="no leader is ever elected", repair="restart the Lease's holder")
         elif is_complete:
             answer.recovery = HazardRecovery(True, HEALING_S[id_], "heals")
         return answer, shortest

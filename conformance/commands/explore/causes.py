@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from msgspec import structs
+
 from kubeproof.conformance.commands.explore.failover_claims import CAUSES, HARMS, OF_ELECTIONS
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
@@ -14,6 +16,7 @@ from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.exploration import ExploredHazard, HazardAnswer
 from kubeproof.conformance.systems.kubernetes.harm.merging import AnswerRank, rank_answer
+from kubeproof.conformance.systems.kubernetes.harm.recovery import TRANSIENT
 from kubeproof.conformance.systems.kubernetes.harm.wording import list_grounds, state_causes, state_harm
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
@@ -22,9 +25,14 @@ OF_FAULTS = ("two_leaders", OUTAGE)
 """These hazards only restate a pause or a restore."""
 STAGES = (*OF_FAULTS, "lost_write")
 """A fault does its further harm through these, so they share the block of such a harm."""
-LONGER_LEASE = "lengthen its Lease; `kubeproof failover --lease` says by how much"
-TRIALS = {"removed": "the hazard is gone", "remains": "the hazard remains", "unknown": "no search has decided that"}
-TRANSIENT = ("more_pods", "overcommitted_node", "deleted_replacement")
+LONGER_LEASE = "lengthen its Lease, for which each failover then waits; `kubeproof failover --lease` says by how much"
+TRIALS = {"removed": "the hazard is gone", "remains": "that is no fix", "unknown": "no search has decided that"}
+ADDED = {
+    "more_pods": "there can be surplus pods for some seconds",
+    "overcommitted_node": "a kubelet may have to reject a pod, which is then replaced",
+    "deleted_replacement": "a pod may restart once more",
+}
+"""The drawback of a fix that adds one of the transient hazards."""
 OF_RESTORES = (OUTAGE, "lost_write", "duplicate_pod")
 
 
@@ -34,6 +42,8 @@ class Reached(NamedTuple):
     hazard: ExploredHazard
     places: tuple[Place, ...]
     is_built_in: bool
+    real_replicas: int | None = None
+    """The replicas of the user's workload, if the search that has reached it has fewer."""
 
     @property
     def faults(self) -> list[str] | None:
@@ -47,13 +57,27 @@ class Reached(NamedTuple):
         return self.is_built_in and self.hazard.id in HARMS and is_explained
 
 
-def describe_hazards(reached: Sequence[Reached]) -> Iterator[Problem]:
-    """Yield a problem for each cause. Those that last and need little come first."""
+def describe_hazards(reached: Sequence[Reached], *, has_files: bool = False) -> Iterator[Problem]:
+    """Yield a problem for each cause. Those that last and need little come first.
+
+    A user who `has_files` asks what is special about them. Without files, the hazards of Kubernetes itself are the answer.
+    """
     groups: dict[str, list[Reached]] = {}
     for each in reached:
         groups.setdefault(_find_outcome(each, reached).hazard.id, []).append(each)
     for group in sorted(groups.values(), key=_rank_group):
-        yield describe_cause(sorted(group, key=lambda each: each.hazard.id not in STAGES), Heading.HAZARD)
+        problem = describe_cause(sorted(group, key=lambda each: each.hazard.id not in STAGES), Heading.HAZARD)
+        yield structs.replace(problem, is_common=has_files and all(_is_common(each.hazard) for each in group))
+
+
+def _is_common(hazard: ExploredHazard) -> bool:
+    """Whether any cluster has a hazard: it needs the restore of a backup, or no setting causes it and it heals by itself."""
+    answer = hazard.answer
+    if not answer:
+        return False
+    if hazard.id in OF_RESTORES:
+        return all("restore" in cause.faults for cause in answer.causes)
+    return hazard.id in TRANSIENT and bool(answer.recovery and answer.recovery.heals)
 
 
 def _rank_group(group: Sequence[Reached]) -> list[AnswerRank]:
@@ -86,6 +110,8 @@ def describe_cause(group: Sequence[Reached], heading: Heading) -> Problem:
     if main.has_words:
         sentence, fix = _word_harms(group)
     tested = _list_tested_fixes(hazard)
+    if main.real_replicas and hazard.answer and hazard.answer.extent:
+        why.append(f"the search has fewer than your {main.real_replicas} replicas, so your numbers can differ")
     if hazard.summary and hazard.summary.conflict and hazard.summary.conflict not in key_steps:
         why.append(hazard.summary.conflict)
     return Problem(
@@ -110,16 +136,15 @@ def _state_conditions(hazard: str, answer: HazardAnswer) -> tuple[str, ...]:
 
 
 def _list_tested_fixes(hazard: ExploredHazard) -> list[Fix]:
-    """Return each confirmed change with the lasting harm that it adds. It names its workloads unless it is for all."""
-    workloads: dict[str, list[str]] = {}
-    for fix in hazard.fixes or ():
-        if fix.outcome == "removed":
-            risks = [HARMS[id_].effect for id_ in fix.adds if id_ not in TRANSIENT]
-            change = f"{fix.change}, which can {join_with_and(risks)}" if risks else fix.change
-            workloads.setdefault(change, []).append(fix.workload)
+    """Return each confirmed change with its drawback. It names its workloads unless it is for all."""
+    workloads: dict[Fix, list[str]] = {}
+    for tried in hazard.fixes or ():
+        if tried.outcome == "removed":
+            drawback = ", and ".join(filter(None, [tried.drawback, *map(ADDED.get, tried.adds)]))
+            workloads.setdefault(Fix(tried.change, is_tested=True, drawback=drawback), []).append(tried.workload)
     if len(workloads) == 1 and not hazard.remains:
-        return [Fix(change, is_tested=True) for change in workloads]
-    return [Fix(f"{join_with_and(names)}: {change}", is_tested=True) for change, names in workloads.items()]
+        return [*workloads]
+    return [structs.replace(fix, what=f"for {join_with_and(names)}, {fix.what}") for fix, names in workloads.items()]
 
 
 def state_prevention(prevention: str | None) -> str:

@@ -43,24 +43,38 @@ OF_ELECTIONS = {
     "deposed_leader": Harm("make a healthy leader exit", "start no older version unless it is to become leader"),
 }
 HARMS = {
-    "more_pods": Harm("cause surplus pods", "tolerate them; only StatefulSets have none"),
-    "two_leaders": Harm("overlap its successor", "none; a lower --leader-elect-renew-deadline shortens it"),
+    "more_pods": Harm("cause surplus pods", "no setting prevents this, so let the application tolerate an extra pod"),
+    "two_leaders": Harm(
+        "overlap its successor", "no setting prevents this, but a lower --leader-elect-renew-deadline shortens it"
+    ),
     "overcommitted_node": Harm("overcommit a node", "give every pod a controller, which replaces it if the kubelet rejects it"),
-    "miscounted_job": Harm("make a Job count too many successes", "set `completionMode: Indexed`"),
+    "miscounted_job": Harm(
+        "make a Job count too many successes",
+        "set `completionMode: Indexed`, with which a Job records indexes and adds up no pods",
+    ),
     "outage": Harm("stop the cluster"),
-    "lost_write": Harm("lose writes", "recover from an up-to-date member (--force-new-cluster)"),
-    "duplicate_pod": Harm("run a pod twice", "stop all containers before restoring"),
+    "lost_write": Harm("lose writes", "if an up-to-date member of etcd has survived, recover from it with --force-new-cluster"),
+    "duplicate_pod": Harm("run a pod twice", "stop the containers on all nodes before you restore a backup"),
     "deleted_replacement": Harm("delete a pod's replacement", "let the application survive one more restart"),
-    "deleted_claim": Harm("delete a claim without a scale-down", "set `whenScaled: Retain`"),
-    "missing_pod": Harm("leave a StatefulSet a pod short", "set `whenScaled: Retain`"),
+    "deleted_claim": Harm(
+        "delete a PVC without a scale-down", "set `whenScaled: Retain`, with which you must delete unused PVCs yourself"
+    ),
+    "missing_pod": Harm(
+        "leave a StatefulSet a pod short", "set `whenScaled: Retain`, with which you must delete unused PVCs yourself"
+    ),
     "unexpected_job": Harm("hide a Job from its CronJob", "monitor the Jobs, not the CronJob's `status.active`"),
     "concurrent_jobs": Harm("run two Jobs despite `Forbid`", "end each Job before the next is due, with `activeDeadlineSeconds`"),
-    "exceeded_budget": Harm("exceed a disruption budget", "none; check the other pods before each eviction"),
-    "deleted_orphan": Harm("delete an orphaned pod", "none; avoid orphaning pods that are new"),
+    "exceeded_budget": Harm(
+        "exceed a disruption budget", "no setting prevents this, so check the other pods before each eviction"
+    ),
+    "deleted_orphan": Harm("delete an orphaned pod", "no setting prevents this, so avoid orphaning pods that were just created"),
     "remaining_dependent": Harm("end a foreground deletion early", "wait for the pods too, with `kubectl wait --for=delete`"),
     "repeated_work": Harm("start a pod for a complete Job", "make the Job's work idempotent"),
-    "broken_anti_affinity": Harm("break a required anti-affinity", "to keep the pods off one node, give them one `hostPort`"),
-    "stranded_pod": Harm("strand a pod", "shut it down and taint it `out-of-service`; keep a node to spare"),
+    "broken_anti_affinity": Harm(
+        "break a required anti-affinity",
+        "to keep the pods off one node, give them the same `hostPort`, which the Pod Security level `baseline` forbids",
+    ),
+    "stranded_pod": Harm("strand a pod", "keep a node to spare, and shut a lost node down before you taint it `out-of-service`"),
     **OF_ELECTIONS,
 }
 

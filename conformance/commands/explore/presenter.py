@@ -111,7 +111,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         if self.heading is Heading.MISSED:
             sentence = f"expected {self._name_expectation()}, found none"
             yield Problem(Heading.MISSED, sentence, places=locate_expectation(self.result), fixes=make_fixes(AFTER_MISS))
-        yield from describe_hazards(locate_hazards(self.result))
+        yield from describe_hazards(locate_hazards(self.result), has_files=bool(self.details.searches))
 
     def describe_violations(self) -> Iterator[Problem]:
         for problem in violations.describe_violations(self.result):
@@ -169,7 +169,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
     def _state_restated(self) -> Iterator[str]:
         for hazard in self.hazards:
             if hazard.answer and hazard.answer.restates_fault:
-                yield f"{hazard.id} is part of the fault: {state_causes(hazard.answer.causes)}"
+                yield f"no setting prevents the hazard {hazard.id} if {state_causes(hazard.answer.causes)}"
 
     def _name_expectation(self) -> str:
         expected = self.details.expected

@@ -9,21 +9,61 @@ from kubeproof.conformance.report.diagnosis import Note, make_table
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, WorkloadSearch
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 Group = list[WorkloadSearch]
 """The searches of one activity of a workload, which differ in their faults."""
 NOTES_MAX = 3
+ACTIVITIES = {
+    "rollout": "a rollout",
+    "creation": "its creation",
+    "run": "a run",
+    "deletion": "the deletion of a pod",
+    "eviction": "evictions",
+    "scaling": "scaling",
+    "election": "its leader election",
+}
 FEWER_REPLICAS = "the search has fewer replicas than your manifests, and misses what needs more; --set replicas=N changes that"
 
 
 def state_scope(details: ExplorationDetails) -> Iterator[str]:
     """Yield which workloads were searched, and the most important ways in which the searches differ from the files."""
-    by_workload: dict[str, list[str]] = {}
+    by_workload: dict[str, list[Group]] = {}
     for group in _group_searches(details):
-        by_workload.setdefault(group[0].workload, []).append(_name_activity(group))
-    searched = [f"{workload}: {', '.join(activities)}" for workload, activities in by_workload.items()]
-    yield from _keep_first(searched, "workload")
+        by_workload.setdefault(group[0].workload, []).append(group)
+    yield from _keep_first([*map(_state_searches, by_workload.values())], "workload")
+    if details.cluster_release:
+        yield (
+            f"your cluster runs Kubernetes {details.cluster_release}, but the search uses {details.release}, the nearest "
+            "release that it models; your release may have further hazards"
+        )
     yield from _keep_first([f"not modelled: {text}" for text in details.not_modelled or ()], "omission")
+
+
+def _state_searches(groups: list[Group]) -> str:
+    """Return what has happened to one workload, and with how many replicas."""
+    first = groups[0][0]
+    if not first.activity:
+        return f"the search covers the built-in workload {first.workload} with {_state_replicas(groups[0])}"
+    activities: dict[str, list[str]] = {}
+    for group in groups:
+        activities.setdefault(_state_replicas(group), []).append(ACTIVITIES[group[0].activity])
+    clauses = [f"{join_with_and(names)} with {replicas}" for replicas, names in activities.items()]
+    return f"for {first.workload}, the search covers {', and '.join(clauses)}"
+
+
+def _state_replicas(group: Group) -> str:
+    """Return the largest size, and the faults that were searched at a smaller one."""
+    faults: dict[int, list[str]] = {}
+    for search in group:
+        faults.setdefault(search.replicas, []).extend(name_faults(read_settings(search.settings).get("fault", "")).split(","))
+    largest, *smaller = sorted(faults, reverse=True)
+    real = group[0].real_replicas
+    text = format_count(largest, "replica")
+    if real and real != largest:
+        text = f"{largest} of its {real} replicas" if largest < real else f"{text} instead of its {real}"
+    exceptions = [f"only {size} under {join_with_and(faults[size])}" for size in smaller]
+    return f"{text} ({'; '.join(exceptions)})" if exceptions else text
 
 
 def _group_searches(details: ExplorationDetails) -> list[Group]:
@@ -31,10 +71,6 @@ def _group_searches(details: ExplorationDetails) -> list[Group]:
     for search in details.searches or ():
         groups.setdefault((search.workload, search.activity), []).append(search)
     return [*groups.values()]
-
-
-def _name_activity(group: Group) -> str:
-    return f"{group[0].activity or 'a built-in example'} (replicas: {_format_replicas(group)})"
 
 
 def _keep_first(lines: list[str], noun: str) -> list[str]:
@@ -53,9 +89,7 @@ def note_searches(details: ExplorationDetails) -> Iterator[Note]:
         lines.append(FEWER_REPLICAS)
     lines += [f"simplified: {text}" for text in details.reductions or ()]
     lines += [f"not modelled: {text}" for text in details.not_modelled or ()]
-    table = make_table(
-        [("workload", "during", "replicas used", "nodes used", "result"), *map(_format_row, _group_searches(details))]
-    )
+    table = make_table([("workload", "during", "size", "nodes used", "result"), *map(_format_row, _group_searches(details))])
     yield Note("searches", tuple(lines), table if searches else None)
 
 
@@ -65,20 +99,10 @@ def _format_row(group: Group) -> tuple[str, ...]:
     return (
         first.workload,
         first.activity or "a built-in example",
-        _format_replicas(group),
+        _state_replicas(group),
         nodes,
         "; ".join(_list_outcomes(group)),
     )
-
-
-def _format_replicas(group: Group) -> str:
-    """Return the largest size, and the faults that were searched at a smaller one."""
-    faults: dict[int, list[str]] = {}
-    for search in group:
-        faults.setdefault(search.replicas, []).append(name_faults(read_settings(search.settings).get("fault", "")))
-    largest, *smaller = sorted(faults, reverse=True)
-    exceptions = [f"{size} for {','.join(faults[size])}" for size in smaller]
-    return "; ".join([_format_size(largest, group[0].real_replicas), *exceptions])
 
 
 def _format_size(size: int, real: int | None) -> str:

@@ -13,6 +13,7 @@ from kubeproof.conformance.commands.explore.hazards import list_reachable_hazard
 from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_input
 from kubeproof.conformance.commands.explore.searches import state_scope
 from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.screen import state_fix
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -63,5 +64,4 @@ def _state_answer(result: Result, id_: str) -> Iterator[str]:
     if hazard.answer:
         yield f"When: {state_causes(hazard.answer.causes)}"
     yield from (f"Harm: {harm}" for harm in problem.harm)
-    for fix in problem.fixes:
-        yield f"Fix: {fix.what} (tested)" if fix.is_tested else f"Fix: {fix.what}"
+    yield from (f"Fix: {state_fix(fix)}" for fix in problem.fixes)

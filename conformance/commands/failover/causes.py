@@ -10,7 +10,7 @@ from typing import NamedTuple
 from msgspec import structs
 
 from kubeproof.conformance.commands.failover.outages import NAMED_MAX, state_condition
-from kubeproof.conformance.commands.failover.procedures import name_procedure
+from kubeproof.conformance.commands.failover.procedures import state_origin
 from kubeproof.conformance.report.diagnosis import Fix, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
@@ -84,7 +84,7 @@ def _list_concerns(rows: Sequence[FailoverDetails]) -> list[Concern]:
     for by_clause in effects.values():
         first, *further = by_clause
         main = by_clause[first]
-        likewise = [f"likewise {state_condition(further)}"] if further else []
+        likewise = [f"the same happens {state_condition(further)}"] if further else []
         concerns.append(structs.replace(main, sentence=f"{main.sentence} if {first}", reasons=[*main.reasons, *likewise]))
     return concerns
 
@@ -113,7 +113,7 @@ def _describe_cause(cases: Sequence[_Case], owners: dict[str, _Case]) -> Problem
     if procedure and procedure.beside:
         why.append(procedure.risk)
     if procedure and procedure.origin and all(case.row.procedure for case in alike):
-        why.append(f"the steps are those of {name_procedure(procedure)}")
+        why.append(state_origin(procedure))
     first, *further = _list_clauses(alike)
     sentence = f"{main.excess.effect} if {first}"
     if main.excess.property == "pods-replaced" and not main.excess.measures:  # A workload is not timed in any failure.
@@ -122,7 +122,7 @@ def _describe_cause(cases: Sequence[_Case], owners: dict[str, _Case]) -> Problem
         sentence = main.excess.effect
         why[0] = ", ".join(filter(None, (state_condition([first, *further]), why[0])))
     elif further:
-        why.insert(1, f"likewise {state_condition(further)}")
+        why.insert(1, f"the same happens {state_condition(further)}")
     why += [f"also, {own[0].excess.effect} {state_condition(_list_clauses(own))}" for own in others]
     remedies = [remedy for case in cases for remedy in case.excess.remedies if owners[remedy.what] is main]
     places = [place for remedy in remedies for place in remedy.places]
@@ -168,7 +168,12 @@ def _combine_changes(cases: Sequence[_Case], owners: dict[str, _Case]) -> Fix:
     if missed := [case for case in cases if case.excess.shortest]:
         case = max(missed, key=lambda case: case.excess.shortest or 0)
         parts.append(f"{name_case(case)} then takes up to {case.excess.shortest} s, and no change that was tried meets the limit")
-    return Fix("; ".join(parts), is_tested=len(parts) == 1 and all(case.excess.is_tested for case in cases))
+    drawbacks = [remedy.drawback for case in cases for remedy in case.excess.remedies if owners[remedy.what] is main]
+    return Fix(
+        "; ".join(parts),
+        is_tested=len(parts) == 1 and all(case.excess.is_tested for case in cases),
+        drawback=", and ".join(filter(None, dict.fromkeys(drawbacks))),
+    )
 
 
 def _list_last_resorts(cases: Sequence[_Case]) -> Iterator[Fix]:

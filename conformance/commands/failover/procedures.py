@@ -8,7 +8,7 @@ from kubeproof.conformance.commands.failover.outages import state_condition
 from kubeproof.conformance.report.diagnosis import Note, Problem, make_table
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, FailoverDetails, ProcedureLayout, StepLayout
+from kubeproof.conformance.run.details.failover import ASSUMED, STEPS_ACCEPTED, FailoverDetails, ProcedureLayout, StepLayout
 
 
 def list_problems(rows: Sequence[FailoverDetails]) -> Iterator[Problem]:
@@ -21,7 +21,7 @@ def list_problems(rows: Sequence[FailoverDetails]) -> Iterator[Problem]:
         if procedure is None or procedure.beside:
             continue
         places = (procedure.place,) if procedure.place else ()
-        origin = [f"the steps are those of {name_procedure(procedure)}"] if procedure.origin else []
+        origin = [state_origin(procedure)] if procedure.origin else []
         refusals = [f"`{step.step}` fails: {step.refusal}" for step in procedure.steps if step.refusal]
         if refusals and not any(excess.property == STEPS_ACCEPTED for excess in row.excesses):
             yield Problem(Heading.WARNING, f"a step fails if {row.clause}", places=places, why=(*refusals, *origin))
@@ -37,21 +37,22 @@ def _describe_risk(by_clause: dict[str, ProcedureLayout], told: set[str], *, has
     """Return one hazard for a procedure, on whichever machines it runs. Its fix is omitted if that has been `told`."""
     first, *further = by_clause
     main = by_clause[first]
-    remarks = [f"likewise {state_condition(further)}"] if further else []
+    remarks = [f"the same happens {state_condition(further)}"] if further else []
     if main.origin:
-        remarks.append(f"the steps are those of {name_procedure(main)}")
+        remarks.append(state_origin(main))
     if not has_pairs:
-        remarks.append("only --pairs fails on this")
+        remarks.append("this needs a second failure, so it fails the check only with --pairs")
     others = [
         "; ".join(filter(None, (f"if {clause}: {by_clause[clause].risk}", by_clause[clause].proposal))) for clause in further
     ]
     return Problem(
         Heading.HAZARD,
-        f"if {first}, a failure meanwhile can stop the control plane",
+        f"a failure can stop the control plane while {first}",
         places=(main.place,) if main.place else (),
-        why=tuple(filter(None, (main.risk, "; ".join(remarks)))),
+        why=(main.risk, *remarks),
         fixes=() if main.proposal in told else make_fixes(main.proposal),
         notes=(Note("risks", tuple(others)),) if others else (),
+        is_common=main.origin == ASSUMED,
     )
 
 
@@ -71,6 +72,13 @@ def _fails_by_risk(pair: FailoverDetails, single: ProcedureLayout) -> bool:
     if not (pair.procedure and pair.procedure.risk and pair.excesses) or pair.accepted is not None:
         return False
     return [step.step for step in single.steps] == [step.step for step in pair.procedure.steps]
+
+
+def state_origin(procedure: ProcedureLayout) -> str:
+    """Return why the steps of an installer are checked."""
+    if procedure.origin == ASSUMED:
+        return f"your files name no installer, so this assumes the steps of {procedure.name}; the key `replacement` changes that"
+    return f"the steps are those of {name_procedure(procedure)}"
 
 
 def name_procedure(procedure: ProcedureLayout) -> str:

@@ -11,6 +11,10 @@ from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, FailoverD
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 Rows = Sequence[FailoverDetails]
+FULL_SEARCH = "--search tries more faults, and explains each hazard"
+WORST_PLACEMENT = (
+    '"up to" assumes the worst placement that the required rules of the pods allow, as `kubeproof manifests --scores any` does'
+)
 
 
 def list_passed(rows: Rows, passed: Rows) -> Iterator[str]:
@@ -39,13 +43,15 @@ def list_scope(rows: Rows, *, has_passed: bool) -> Iterator[str]:
         if not first.limits:
             yield "any duration passes, as you have set no limit (the key `require`)"
         if any(row.latency for row in rows):
-            yield "assumes that your latency is the longest; if it is not, write it as in `mean 200ms` or `p99 200ms`"
+            yield "the table assumes that your latency is the longest; if it is not, write it as in `mean 200ms` or `p99 200ms`"
         else:
-            yield from dict.fromkeys(f"assumes that {row.main_assumption}" for row in rows if row.main_assumption)
+            yield from dict.fromkeys(f"the table assumes that {row.main_assumption}" for row in rows if row.main_assumption)
+    if any(times.pods and times.pods.most and not times.pods.certain for row in rows for times in row.times.values()):
+        yield WORST_PLACEMENT
     if omitted := _list_omitted(rows):
-        yield f"does not model {name_first(omitted, 1)}"
+        yield f"the table does not model {name_first(omitted, 1)}"
     if any(STEPS_ACCEPTED in (row.properties or {}) for row in rows):
-        yield "does not check the tool that performs the maintenance, whose own checks or bugs can stop it"
+        yield "the table does not check the tool that performs the maintenance, whose own checks or bugs can stop it"
     yield from _summarize_hazards(rows)
 
 
@@ -60,11 +66,11 @@ def _summarize_hazards(rows: Rows) -> Iterator[str]:
     if names := dict.fromkeys(hazard.id for hazard in hazards if hazard.workload in SUBJECTS):
         yield f"coordinated leader election has the hazards {join_with_and(names)}"
     if names := dict.fromkeys(hazard.id for hazard in hazards if hazard.workload not in SUBJECTS):
-        yield f"a quick search found the hazard{'s' if len(names) > 1 else ''} {join_with_and(names)}; --search goes further"
+        yield f"a quick search found the hazard{'s' if len(names) > 1 else ''} {join_with_and(names)}; {FULL_SEARCH}"
     if stop := rows[0].hazards_incomplete:
         yield f"the search for hazards has stopped, so some may be missing: {stop}; raise that limit to finish it"
     elif rows[0].hazards_states_max and not names:
-        yield "a quick search found no hazard for your workloads, such as surplus pods; --search goes further"
+        yield f"a quick search found no hazard for your workloads, such as surplus pods; {FULL_SEARCH}"
 
 
 def list_notes(rows: Rows) -> Iterator[Note]:

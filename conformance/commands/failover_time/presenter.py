@@ -23,6 +23,8 @@ from kubeproof.conformance.run.details.timing import (
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
+LONGER_FAILOVER = "a failover then takes that much longer"
+
 
 class TimingPresenter(Presenter[TimingDetails]):
     """The timers of a leader election."""
@@ -50,7 +52,7 @@ class TimingPresenter(Presenter[TimingDetails]):
             yield Problem(
                 Heading.HAZARD,
                 f"the time without a leader may never end {state_condition(permanent)}",
-                why=("the successor does not retry in time, whatever the lease duration",),
+                why=("the successor that the API server has chosen does not retry in time, and no lease duration changes that",),
                 fixes=(Fix(prevention), Fix("end such an outage by restarting the process that the Lease names")),
             )
 
@@ -63,8 +65,11 @@ class TimingPresenter(Presenter[TimingDetails]):
             Heading.VIOLATED,
             f"{join_with_and(unsafe)} can have two active leaders",
             ids=(ONE_LEADER,),
-            why=tuple(f"{component} outlasts its Lease {state_condition(names)}" for component, names in unsafe.items()),
-            fixes=(Fix(f"raise --leader-elect-lease-duration by {int(overlap) + 1} s; a failover then takes that much longer"),),
+            why=tuple(
+                f"{state_condition(names)}, {component} keeps working after its Lease has expired and its successor has started"
+                for component, names in unsafe.items()
+            ),
+            fixes=(Fix(f"raise --leader-elect-lease-duration by {int(overlap) + 1} s", drawback=LONGER_FAILOVER),),
         )
 
     def list_tables(self) -> Iterator[Table]:
@@ -74,13 +79,13 @@ class TimingPresenter(Presenter[TimingDetails]):
 
     def list_passed(self) -> Iterator[str]:
         if safe := [component for component, failures in self.details.components.items() if not list_unsafe(failures)]:
-            yield f"unless it is paused, a leader of {' or '.join(safe)} is the only active one"
+            yield f"{join_with_and(safe)} can have two active leaders only if one of them is paused"
         if survived := self.details.outage_survived:
             yield f"the leader keeps its Lease if the API server is down for less than {survived:g} s"
 
     def list_scope(self) -> Iterator[str]:
         unavoidable = state_condition(name for name in UNAVOIDABLE if name in self.details.failures)
-        yield f"{unavoidable}, two leaders are possible with any timers, so that fails no check"
+        yield f"{unavoidable}, no timers can prevent two leaders, so the check does not fail for that"
 
     def list_notes(self) -> Iterator[Note]:
         yield Note("fencing", tuple(_describe_fencing(name, margin) for name, margin in self.details.fencing_margins.items()))
@@ -101,6 +106,9 @@ class TimingPresenter(Presenter[TimingDetails]):
 def _describe_fencing(component: str, margin: float) -> str:
     """Say what a Lease does against the late writes of a former leader."""
     if margin > 0:
-        return f"the Lease fences the requests of {component} that take less than {margin:g} s, except after a pause or a release"
+        return (
+            f"a request of {component} that takes less than {margin:g} s is applied before a successor takes over, "
+            "unless the leader is paused or releases its Lease"
+        )
     late = f"a write can be sent {abs(margin):g} s after the takeover, and is applied later still"
     return f"the Lease does not fence {component}: even without a pause, {late}"

@@ -54,6 +54,7 @@ WATCH_GRACE_SINCE = 27
 RETRY_AFTER_SINCE = 23
 FENCING_S = 60.0
 TOLERATION_S = 30.0
+FENCING_DRAWBACK = "a pod can run twice if you taint a node that is still running"
 
 
 def list_changes(limit: str, faults: int) -> Iterator[Change]:
@@ -91,6 +92,11 @@ def list_longer_timeouts() -> Iterator[tuple[Change, ...]]:
     for timeout_ms in ELECTION_TIMEOUTS_MS:
         for changes in ((), *others):
             yield partial(_elect_later, timeout_ms), *changes
+
+
+def find_drawback(change: Change) -> str:
+    """Return what a change costs, as a sentence. One that only corrects a mistake costs nothing."""
+    return _DRAWBACKS.get(change.func if isinstance(change, partial) else change, "")
 
 
 def _change_plane(spec: ClusterSpec, sentence: str, **changes: Any) -> Changed:
@@ -446,7 +452,7 @@ def _stack_etcd(spec: ClusterSpec) -> Changed:
 
 
 def _elect_sooner(spec: ClusterSpec) -> Changed:
-    sentence = "give etcd --election-timeout=1000 and --heartbeat-interval=100, if its network allows that"
+    sentence = "give etcd --election-timeout=1000 and --heartbeat-interval=100"
     if all(member.timers.etcd_election <= 1 for member in spec.plane.list_processes(ETCD)):
         return None
     return _change_timers(spec, sentence, ETCD, etcd_election=1.0, etcd_heartbeat=0.1)
@@ -524,7 +530,7 @@ def _shorten_leases(components: Collection[str], renew: int, retry: int, spec: C
         flags = f"vip_leaseduration={lease}, vip_renewdeadline={renew} and vip_retryperiod={retry} of kube-vip"
     elif components != ELECTED:
         flags = f"its lease duration to {lease} s, renew deadline to {renew} s and retry period to {retry} s"
-    return _change_elections(spec, f"set {flags}, with which a leader exits after shorter outages", components, shorten)
+    return _change_elections(spec, f"set {flags}", components, shorten)
 
 
 def lengthen_lease(component: str, seconds: int, spec: ClusterSpec) -> Changed:
@@ -533,7 +539,7 @@ def lengthen_lease(component: str, seconds: int, spec: ClusterSpec) -> Changed:
     def lengthen(timing: Timing) -> Timing:
         return replace(timing, lease_duration=max(timing.lease_duration, Fraction(seconds)))
 
-    sentence = f"give {component} a lease duration of {seconds} s, for which a failover then waits"
+    sentence = f"give {component} a lease duration of {seconds} s"
     return _change_elections(spec, sentence, (component,), lengthen)
 
 
@@ -624,3 +630,38 @@ def _add_workers(spec: ClusterSpec) -> Changed:
     for host in added:
         spec = replace(spec, plane=_add_host(spec.plane, host, (KUBELET,)))
     return _change_objects(spec, "add a worker to each zone", [*objects, *copies])
+
+
+_MORE_MACHINES = "you then pay for more machines"
+_EVICTS_SOONER = "a short network problem then evicts healthy pods"
+_DRAWBACKS: dict[Callable[..., Changed], str] = {
+    _add_balancer: "you then have to run that load balancer",
+    _close_connections: "clients also lose their connections to a server that only fails its check briefly",
+    _keep_connections: "clients then wait for their own timeouts if a server is unreachable",
+    _check_readiness: "the endpoint then removes all API servers while etcd is unavailable",
+    _delay_shutdown: "each restart of an API server takes that much longer",
+    _end_watches: "a restart of an API server can take longer",
+    _check_sooner: "the endpoint then removes a server that is only slow",
+    _check_longer: "the endpoint then needs longer to notice an unreachable server",
+    _use_local_server: "a leader then loses its Lease when the API server of its node fails",
+    _stack_etcd: "an API server then fails together with its member of etcd",
+    _add_members: _MORE_MACHINES,
+    _add_tiebreaker: _MORE_MACHINES,
+    _add_servers: _MORE_MACHINES,
+    _add_workers: _MORE_MACHINES,
+    _spread_members: "each write then waits for a round trip to another zone",
+    _elect_sooner: "a slow disk or network then causes needless elections",
+    _elect_later: "etcd then needs longer to replace a lost leader",
+    _restore_leases: "each failover then waits for the longer Lease",
+    lengthen_lease: "each failover then waits for the longer Lease",
+    _shorten_leases: "a healthy leader then exits after a shorter outage of the API",
+    _stop_coordinating: "an upgrade then no longer prefers the oldest version as leader",
+    _release_lease: "the operator must then stop all its work before it releases the Lease",
+    make_standbys_ready: "the standbys must then be able to serve requests",
+    _tolerate_less: _EVICTS_SOONER,
+    _notice_sooner: "a short network problem then makes healthy nodes NotReady",
+    _keep_evicting: "a partition of most nodes then evicts their healthy pods",
+    _taint_faster: "a partition then evicts the healthy pods of many nodes at once",
+    _fence: FENCING_DRAWBACK,
+    _relax_spread: "the pods stay unevenly spread after the lost nodes return",
+}

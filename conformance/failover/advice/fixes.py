@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.failover.advice.changes import (
     Change,
+    find_drawback,
     lengthen_lease,
     list_changes,
     list_longer_timeouts,
@@ -18,6 +19,7 @@ from kubeproof.conformance.failover.advice.changes import (
 )
 from kubeproof.conformance.failover.advice.locating import locate_change, locate_failure
 from kubeproof.conformance.failover.advice.walkthrough import find_blockade
+from kubeproof.conformance.failover.advice.worsening import exceeds, find_worsening
 from kubeproof.conformance.failover.bounds.outages import OutageBound, bound_failure
 from kubeproof.conformance.failover.inputs.failures import Failure, read_scripted, revise
 from kubeproof.conformance.failover.inputs.faults import list_steps
@@ -71,6 +73,8 @@ def find_fix(
     names = {outage.name for outage in outages}
     limit = outages[0].limit
     pauses = [story for story in spec.scripted if any(fault.manner.pauses_processes for fault in story.schedule)]
+    all_kinds = spec.kinds
+    stories = spec.scripted
     spec = replace(spec, kinds=tuple(kind for kind in spec.kinds if kind.name in failure.kinds), scripted=())
     endpoint = ENDPOINT
     of_users = spec.plane.endpoint
@@ -140,7 +144,11 @@ def find_fix(
         if not exceeds(bound_outage(fewer), target):
             needed = fewer
     workloads = [outage.profile.ref for outage in outages if outage.profile]
-    return Advice(_describe_changes(spec, needed, endpoint, workloads), shortest=shortest, applied=needed)
+    changes = _describe_changes(spec, needed, endpoint, workloads)
+    before, after = (replace(each, kinds=all_kinds, scripted=stories) for each in (spec, apply(*needed)[1]))
+    if worsening := find_worsening(before, after, limits):
+        changes[-1].drawback = worsening
+    return Advice(changes, not worsening, shortest, needed)
 
 
 def _adds_leader(before: ClusterSpec, after: ClusterSpec, story: Failure) -> bool:
@@ -158,7 +166,7 @@ def find_longer_lease(spec: ClusterSpec, failure: Failure, component: str, limit
         change = partial(lengthen_lease, component, ceil(work_s + factor * paused_s) + 1)
         changed = _apply_all(spec, [change])
         if changed and bound_failure(changed, failure)[component].overlap.length <= spec.limits[TWO_LEADERS]:
-            return None if _breaks_limits(spec, changed, limits) else Advice(_describe_changes(spec, [change], ENDPOINT, ()))
+            return None if find_worsening(spec, changed, limits) else Advice(_describe_changes(spec, [change], ENDPOINT, ()))
     return None
 
 
@@ -171,7 +179,7 @@ def _describe_changes(
     for change in changes:
         if changed := change(spec):
             sentence, after = changed
-            described = ClusterChange(sentence, locate_change(spec, after, endpoint, workloads))
+            described = ClusterChange(sentence, locate_change(spec, after, endpoint, workloads), find_drawback(change))
             if _list_members(after.plane) == _list_members(spec.plane):
                 others.append(described)
             else:
@@ -193,7 +201,7 @@ def find_latency_fix(spec: ClusterSpec, failure: Failure, limit: str, limits: Li
         return advise(request, locate_failure(spec, failure), is_tested=False)
     for changes in list_longer_timeouts():
         changed = _apply_all(spec, changes)
-        if changed and _keeps_limits(changed, failure, spec.limits) and not _breaks_limits(spec, changed, limits):
+        if changed and _keeps_limits(changed, failure, spec.limits) and not find_worsening(spec, changed, limits):
             return Advice(_describe_changes(spec, changes, ENDPOINT, ()))
     sentence = _find_latency(spec, failure, spec.limits) or _find_latency(spec, failure, [limit])
     return advise(sentence, locate_failure(spec, failure))
@@ -217,16 +225,6 @@ def find_missed_limits(spec: ClusterSpec, failure: Failure) -> set[str]:
     """Return the limits that the bounds of a failure do not prove."""
     outages = [outage for outage in bound_failure(spec, failure).values() if outage.limit in spec.limits]
     return {outage.limit for outage in outages if exceeds(outage.proven_s, spec.limits[outage.limit])}
-
-
-def _breaks_limits(before: ClusterSpec, after: ClusterSpec, limits: Limits) -> bool:
-    """Whether a change makes a single failure exceed a limit that it has kept, as a longer timeout may."""
-    for failure in before.list_failures(1):
-        limits.check()
-        missed = find_missed_limits(after, failure)
-        if missed and not missed <= find_missed_limits(before, failure):
-            return True
-    return False
 
 
 def _find_latency(spec: ClusterSpec, failure: Failure, limits: Collection[str]) -> str | None:
@@ -267,11 +265,6 @@ def _bound_longest(spec: ClusterSpec, failures: Sequence[Failure], names: Collec
         if longest == inf:
             break
     return longest
-
-
-def exceeds(seconds: float, limit: float) -> bool:
-    """Whether an outage is too long. One that never ends always is."""
-    return seconds > limit or seconds == inf
 
 
 def _list_alike(before: ClusterSpec, after: ClusterSpec, failure: Failure) -> list[Failure]:

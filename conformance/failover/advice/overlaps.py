@@ -37,7 +37,7 @@ def list_unsafe_timers(spec: ClusterSpec) -> Iterator[Concern]:
                     command += " --step-down" if timing.release_on_cancel else " --component kube-controller-manager"
                 yield Concern(
                     f"the timers of {component} allow two leaders {_format_overlap(worse[failure])}",
-                    [f"that happens {state_condition([failure])} (default timers: {_format_overlap(usual.get(failure))})"],
+                    [f"that happens {state_condition([failure])}; {_state_usual(usual.get(failure))}"],
                     [place],
                     f"lengthen the lease of {component}; `{command}` says by how much",
                 )
@@ -54,7 +54,9 @@ def _find_overlaps(processes: Iterable[Process]) -> dict[str, Fraction]:
     return overlaps
 
 
-def _format_overlap(seconds: Fraction | None) -> str:
-    if seconds is None:
-        return "never"
+def _state_usual(seconds: Fraction | None) -> str:
+    return "the default timers never allow it" if seconds is None else f"the default timers allow it {_format_overlap(seconds)}"
+
+
+def _format_overlap(seconds: Fraction) -> str:
     return f"for up to {format_seconds(float(seconds))}" if seconds else "for an instant"

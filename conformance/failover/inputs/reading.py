@@ -44,6 +44,7 @@ from kubeproof.conformance.manifests.reading import Inputs, NoWorkload, OnlyLeft
 from kubeproof.conformance.manifests.world.topology import iter_strings
 from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import is_regular_file
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import find_applications
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Origin, Printed
@@ -88,7 +89,7 @@ def read_spec(paths: Sequence[str], limits: Limits, release: str | None = None) 
             "a description of your cluster (YAML with the key `zones`), the output of `kubectl get -o yaml`, "
             "or the configuration of an installer or a load balancer"
         )
-        raise reject(facts.unrecognised[0], f"expected {expected} (`kubeproof help control-plane-files.md`)")
+        raise reject(facts.unrecognised[0], f"expected {expected} (`kubeproof help failover.md`)")
     workloads = load_workloads(files.workload_paths, limits)
     clients.read_workloads(facts, [*facts.objects, *[manifest for file in workloads for manifest in file.manifests]])
     return merge_files(files, release, lambda tree: _read(tree, files, workloads, limits))
@@ -110,11 +111,21 @@ def open_files(paths: Sequence[str], limits: Limits, *, name: str) -> Files:
     try:
         reject_unsupported(written)
         given = convert(written.value, Description)
+        _require_files(given, os.path.dirname(written.origin.file))
         for path in given.sources:
             texts += open_texts(os.path.join(os.path.dirname(written.origin.file), path), limits)
         return Files(written, given, discover(texts, limits), [written.within, *texts])
     except InvalidKey as error:
         raise written.origin.make_error(error.describe(), *error.keys) from None
+
+
+def _require_files(given: Description, folder: str) -> None:
+    """Raise InvalidKey for a missing file. Its reader would not know which line names it."""
+    for key, names in (("from", given.sources), ("workloads", given.workloads)):
+        for position, name in enumerate(names):
+            path = os.path.join(folder, name)
+            if not (path == "-" or os.path.exists(path) or is_regular_file(path)):
+                raise reject_key((key, position), f"{path}: cannot be read: No such file or directory")
 
 
 def merge_files(files: Files, release: str | None, build: Callable[[Tree], Built]) -> Built:
@@ -187,7 +198,7 @@ def _list_harmless(given: Description, plane: Plane) -> Iterator[str]:
     if (
         is_healthy
         and not (given.stories or given.procedures)
-        and all(kind.name in OF_MACHINES for kind in _read_kinds(given, plane))
+        and all(kind.name in OF_MACHINES for kind in read_kinds(given, plane))
     ):
         yield TRACK_SCRIPT
 
@@ -257,7 +268,7 @@ def _read(tree: Tree, opened: Files, files: Sequence[Loaded], limits: Limits) ->
     profiles = workloads.profiles if workloads else ()
     spec = ClusterSpec(
         plane,
-        _read_kinds(given, plane),
+        read_kinds(given, plane),
         tuple(read_scripted(plane, name, steps) for name, steps in given.stories.items()),
         read_limits(given, plane, has_workloads=bool(profiles or omitted)),
         workloads,
@@ -300,7 +311,8 @@ def _list_newer_fields(objects: Sequence[Json], plane: Plane) -> list[str]:
     return [f"workloads with {name}, which Kubernetes {plane.version.label} lacks" for name in newer]
 
 
-def _read_kinds(given: Description, plane: Plane) -> tuple[Kind, ...]:
+def read_kinds(given: Description, plane: Plane) -> tuple[Kind, ...]:
+    """Return the kinds of failure that a description selects, or else the usual ones. Raises InvalidKey."""
     if given.failures is None:
         return tuple(Kind(name, is_requested=False) for name in KINDS if is_usual(plane, name))
     if not (given.failures or given.stories or given.procedures):

@@ -24,7 +24,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME
 
 ASSUMED = (
     "users delete pods only in the searches that need it (--set deletions=1 adds that to all)",
-    "containers never fail; the steps call the old and the new image app:1 and app:2",
+    "containers never fail, and a rollout changes only the image of the first container",
+    "the scheduler may put a pod without affinity or topology spread on any node, since other pods can make any node the best",
     "no toleration ends in the seconds for which a node that is ready again keeps its taint NoExecute",
 )
 
@@ -68,6 +69,7 @@ def list_size_gaps(done: Sequence[SearchResult]) -> Iterable[Gap]:
 
 def merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[SearchResult]) -> ExplorationDetails:
     """Return the details of the first violation or else of the first search, with the sums and the hazards of all."""
+    cluster_release = cluster.plane.version.label if cluster.plane else cluster.release.label
     merged = ExplorationDetails(
         control_plane=plan.control_plane.summary,
         searches=[_describe(searched, cluster) for searched in done],
@@ -76,6 +78,7 @@ def merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Search
         not_modelled=[*_list_omitted_delays(done), *plan.not_modelled],
         invariants={each.name: Place("", each.file, each.line) for each in cluster.invariants if each.line} or UNSET,
         release=cluster.release.label,
+        cluster_release=cluster_release if cluster_release != cluster.release.label else UNSET,
     )
     if not done:
         return merged

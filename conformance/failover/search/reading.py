@@ -71,6 +71,8 @@ class ClusterFiles:
     """Whether something gives a dead node the taint `out-of-service`."""
     lines: Lines | None = None
     """Where the settings of the control plane are written."""
+    description: Description = field(default_factory=Description)
+    """It has the failures and limits of the table of outages, which a fix must not make worse."""
 
 
 def read_cluster(
@@ -105,6 +107,7 @@ def read_cluster(
         )
         lines = Lines(files.written, tree, {text.file: text for text in files.texts})
         cluster.lines = lines
+        cluster.description = given
         cluster.fences_nodes = plane.fencing is not None
         for name in plane.operators:
             cluster.operators[name] = structs.replace(lines.locate_key("operators", name, "election"), what=f"operator {name}")
@@ -117,6 +120,14 @@ def read_cluster(
         return cluster
 
     return merge_files(files, None if release is None else str(release), build)
+
+
+def lacks_only_plane(paths: Sequence[str], limits: Limits) -> bool:
+    """Return whether some files have workloads, and nothing about a control plane. Raises InvalidInput and LimitReached."""
+    others = [path for path in paths if not _needs_rendering(path)]
+    files = open_files(others, limits, name="FILE")
+    has_workloads = len(others) < len(paths) or any(manifest.value["kind"] in KINDS for manifest in files.facts.objects)
+    return has_workloads and not _describes_plane(files)
 
 
 def _needs_rendering(path: str) -> bool:

@@ -13,6 +13,7 @@ from msgspec import structs
 
 from kubeproof.conformance.failover.search.fixes.advice import add_fixes
 from kubeproof.conformance.failover.search.merging import list_size_gaps, merge_accounts, merge_details
+from kubeproof.conformance.failover.search.naming import use_own_names
 from kubeproof.conformance.failover.search.planning import Search, SearchPlan, plan_searches
 from kubeproof.conformance.failover.search.reading import ClusterFiles, read_cluster
 from kubeproof.conformance.failover.search.running import Searcher, SearchResult
@@ -113,6 +114,7 @@ def explore_files(
             done = Schedule(searcher, may_omit_delays="delays" not in stated).run_all(plan.searches, most)
         except WorkerLost as loss:
             return report_gap(subject, "exploration", make_gap(loss))
+        done = [use_own_names(searched, cluster) for searched in done]
         details = merge_details(cluster, plan, done)
         add_fixes(details, cluster, done, searcher, scenario, stated)
     account = merge_accounts(plan, done)

@@ -264,7 +264,7 @@ function drawReached(goals, earlierIds = [], drawMore = () => null) {
     const line = [element("b", {}, `${label}: ${goal.id}`), " ", goal.kind === "invariant" && "Expected: ", formatCode(goal.sentence)];
     const notes = [
       goal.detail,
-      goal.when && `This path: ${goal.when}. Harm: ${goal.harm}.`,
+      goal.when && `On this path, ${goal.when}. Harm: ${goal.harm}.`,
       goal.prevention && `Prevention: ${goal.prevention}`,
     ].filter(Boolean);
     if (!notes.length) return element("div", { class: `reached is-${tone}` }, line);

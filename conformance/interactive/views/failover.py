@@ -77,10 +77,10 @@ def make_failover_view(names: Names, state: State, capacity: int | None) -> Fail
 
 def _show_machines(names: Names, roster: Roster | None) -> list[Machine]:
     if roster is None or not roster.is_stacked:
-        return [Machine(name=f"cp-{number}", is_lost=number in names.lost) for number in range(names.masters)]
+        return [Machine(name=names.name_replica("cp", number), is_lost=number in names.lost) for number in range(names.masters)]
     machines = [
         Machine(
-            name=f"cp-{names.number_machine(position)}",
+            name=names.name_replica("cp", names.number_machine(position)),
             is_lost=machine.status == "lost",
             is_stopped=machine.status == "stopped",
             is_backend=machine.is_backend,
@@ -92,11 +92,13 @@ def _show_machines(names: Names, roster: Roster | None) -> list[Machine]:
 
 
 def _show_roster(names: Names, roster: Roster) -> Etcd:
-    machines = {f"etcd-{names.number_machine(position)}": machine for position, machine in enumerate(roster.machines)}
+    machines = {
+        names.name_replica("etcd", names.number_machine(position)): machine for position, machine in enumerate(roster.machines)
+    }
     members = {name: machine for name, machine in machines.items() if machine.role}
     return replace(
         _show_etcd(names),
-        members=[f"etcd-{number}" for number in range(len(machines))],
+        members=[names.name_replica("etcd", number) for number in range(len(machines))],
         lost=[name for name, member in members.items() if member.status == "lost"],
         leader="" if roster.leader is None else [*machines][roster.leader],
         learners=tuple(name for name, member in members.items() if member.role == "learner"),
@@ -110,9 +112,9 @@ def _show_etcd(names: Names) -> Etcd:
     return Etcd(
         name="etcd",
         topology=names.etcd,
-        members=[f"etcd-{number}" for number in range(names.masters)],
-        lost=[f"etcd-{number}" for number in lost],
-        leader=f"etcd-{names.etcd_leader}",
+        members=[names.name_replica("etcd", number) for number in range(names.masters)],
+        lost=[names.name_replica("etcd", number) for number in lost],
+        leader=names.name_replica("etcd", names.etcd_leader),
         elections=names.elections,
         restores=names.restores,
     )
@@ -127,7 +129,7 @@ def _show_lease(names: Names, task: Task) -> Lease:
     believers = [holder, *sorted(former)]
     processes = []
     for number in range(names.masters):
-        name = f"{kind}-{number}"
+        name = names.name_replica(kind, number)
         if name == holder:
             processes.append(Process(name=name, role="leader"))
         elif name in believers:

@@ -134,7 +134,7 @@ class TriedFix(Struct):
     change: str
     """What to do, in a few words that start with a verb."""
     outcome: Literal["removed", "remains", "unknown"]
-    """Whether the second search still reaches the hazard; `unknown` if it did not end."""
+    """`removed` if the hazard is gone, and neither the search nor the table of outages got worse; `unknown` if undecided."""
     patch: list[str] = []
     """The lines of YAML to add."""
     caveat: str = ""
@@ -143,6 +143,8 @@ class TriedFix(Struct):
     """The line to change, or the closest one that exists."""
     adds: list[str] = []
     """The hazards that only the searches with the change have reached."""
+    drawback: str = ""
+    """The part of `caveat` that says what the change costs."""
 
 
 class ExploredViolation(Struct):
@@ -357,6 +359,8 @@ class ExplorationDetails(EvidenceDetails):
     """Whether the outcome is the expected one; null if it is not, but options have changed the scenario."""
     release: str | UnsetType = UNSET
     """The release of Kubernetes that the reference has stood in for."""
+    cluster_release: str | UnsetType = UNSET
+    """With files, the release that the cluster runs, if the reference lacks it and has used `release` instead."""
     kept: str | UnsetType = UNSET
     """The time of the search in UTC, if the result comes from the cache."""
 

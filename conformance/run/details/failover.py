@@ -7,6 +7,8 @@ from msgspec import Struct, field
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.verdict import Details, Verdict
 
+ASSUMED = "assumed"
+"""The origin of a procedure that nothing in the files has selected."""
 STEPS_ACCEPTED = "steps-accepted"
 """The property that etcd and the API accept each step of a procedure in the end, if nothing else fails."""
 TWO_LEADERS = "two-leaders"
@@ -74,6 +76,8 @@ class ClusterChange(Struct):
     """What to do."""
     places: list[Place]
     """The lines to edit, or the parents of absent keys."""
+    drawback: str = ""
+    """What the change costs, as a sentence."""
 
 
 class Concern(Struct):

@@ -1,7 +1,8 @@
 """Gives each hazard of a result the fixes that were tried for its workloads, and says what remains.
 
 A fix is confirmed if each search of the workload holds with it, and does not reach the hazard. Those that have reached it are
-repeated at their size, and the others at their smallest one.
+repeated at their size, and the others at their smallest one. It must also add no hazard that lasts, and must not make the table
+of outages worse.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from kubeproof.conformance.failover.advice.caveats import name_some
 from kubeproof.conformance.failover.inputs.records import ELECTED
 from kubeproof.conformance.failover.search.fixes import control_plane, workloads
 from kubeproof.conformance.failover.search.fixes.remedy import Remedy
+from kubeproof.conformance.failover.search.fixes.table import compare_tables
 from kubeproof.conformance.failover.search.fixes.trials import Repetition, Trials, list_faults
 from kubeproof.conformance.failover.search.leases import allows_overlap
 from kubeproof.conformance.failover.search.planning import Search
@@ -25,30 +27,31 @@ from kubeproof.conformance.failover.search.running import Searcher, SearchResult
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation, TriedFix
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.run import RunReader
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.recorded import read_header
 from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.kubernetes.harm.recovery import TRANSIENT
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import CRASH, MACHINE, NODE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.release import Behaviour
 
 STATES_MIN = 20_000
 """The trials get as many states as the searches had, but at least these, since a forbidden hazard ends a search early."""
-AFTER_RESTORE = "restore the latest data, with all containers stopped"
+AFTER_RESTORE = "restore the latest data that you have, and stop the containers on all nodes first"
 REMAINS = {
     "outage": "keep backups, and rehearse the repair",
     "lost_write": AFTER_RESTORE,
     "duplicate_pod": AFTER_RESTORE,
-    "two_leaders": "a lower renew deadline shortens it",
+    "two_leaders": "shorten the overlap with a lower renew deadline",
     "deleted_claim": "keep the volume with the reclaim policy `Retain`",
-    "missing_pod": "any change of the StatefulSet repairs it",
-    "broken_anti_affinity": "delete one of the two pods",
-    "miscounted_job": "check the results, not `status.succeeded`",
-    "stranded_pod": "it needs its node back, or fencing and a spare node",
+    "missing_pod": "repair it with any change of the StatefulSet",
+    "broken_anti_affinity": "watch for two such pods, and delete one of them",
+    "miscounted_job": "check the Job's results instead of `status.succeeded`",
+    "stranded_pod": "bring the node back, or fence it and keep a node to spare",
     "concurrent_jobs": "take a lock in the application",
-    "unexpected_job": "monitor the Jobs, not `status.active`",
+    "unexpected_job": "monitor the Jobs instead of the CronJob's `status.active`",
     "more_pods": "let the application tolerate an extra pod",
-    "overcommitted_node": "the kubelet rejects the second pod",
+    "overcommitted_node": "give every pod a controller, which replaces it if the kubelet rejects it",
     "deleted_replacement": "let the application survive one more restart",
     "exceeded_budget": "check the other pods before each eviction",
     "repeated_work": "make the Job's work idempotent",
@@ -58,7 +61,6 @@ OF_OUTAGES = ("outage", "lost_write", "duplicate_pod")
 OF_CONTROL_PLANE = (*OF_OUTAGES, "two_leaders")
 """Whether a fault stops the cluster or overlaps two leaders does not depend on the size of a workload."""
 OF_MANIFESTS = {
-    "more_pods": workloads.name_pods,
     "broken_anti_affinity": workloads.add_host_port,
     "miscounted_job": workloads.index_completions,
     "deleted_claim": workloads.retain_claims,
@@ -140,7 +142,7 @@ def _fill_record(record: ExploredHazard | ExploredViolation, hazard: str, advice
     names: dict[str, list[str]] = {}
     for name, own in advice.items():
         names.setdefault(own.remains, []).append(name)
-    remains = [text if len(names) == 1 else f"{name_some(own)}: {text}" for text, own in names.items() if text]
+    remains = [text if len(names) == 1 else f"for {name_some(own)}, {text}" for text, own in names.items() if text]
     record.remains = "; ".join(remains) or UNSET
     confirmed = [f"a change for {fix.workload}: {fix.change}" for fix in record.fixes if fix.outcome == "removed"]
     if hazard != "outage":  # The prevention of an outage is about this cluster already.
@@ -161,18 +163,18 @@ class _Adviser:
         try:
             remedies = [*filter(None, self._propose(hazard, own, kinds))]
         except LimitReached:
-            return Advice(remains=f"none was tried within the limit; {REMAINS[hazard]}")
+            return Advice(remains=f"no change was tried within the limit; meanwhile, {REMAINS[hazard]}")
         for remedy in remedies:
             fix = self._try(hazard, remedy, own)
             advice.fixes.append(fix)
             if fix.outcome == "removed" and remedy.unaffected in kinds:
                 fix.outcome = "remains"
-                return Advice(advice.fixes, f"{fix.change} (tested, except for a {remedy.unaffected})")
+                return Advice(advice.fixes, _state_fix(fix, f"tested, but it does not help against a {remedy.unaffected}"))
             if fix.outcome == "removed":
                 return Advice(advice.fixes)
             if fix.outcome == "unknown" and not advice.remains:
-                advice.remains = f"{fix.change} (not tested)"
-        advice.remains = advice.remains or f"none; {REMAINS[hazard]}"
+                advice.remains = _state_fix(fix, "not tested")
+        advice.remains = advice.remains or f"no tested change prevents this, so {REMAINS[hazard]}"
         return advice
 
     def _propose(self, hazard: str, own: Sequence[SearchResult], kinds: Collection[str]) -> Iterator[Remedy | None]:
@@ -195,11 +197,17 @@ class _Adviser:
     def _try(self, hazard: str, remedy: Remedy, own: Sequence[SearchResult]) -> TriedFix:
         try:
             outcome, finding, adds = self._repeat_searches(hazard, remedy, own)
-        except LimitReached as limit:
-            outcome, finding, adds = Conclusion("unknown", f"not tested: {limit}")
+            if outcome == "removed" and (worsening := self._compare_tables(remedy, own[0].search)):
+                outcome, finding = "remains", f"it makes the table of outages worse, as {worsening}"
+        except (LimitReached, InvalidInput) as obstacle:
+            outcome, finding, adds = Conclusion("unknown", f"not tested: {obstacle}")
         patch = yaml.safe_dump(remedy.patch, sort_keys=False).splitlines() if remedy.patch else []
-        caveat = "; ".join(filter(None, [finding, remedy.caveat]))
-        return TriedFix(own[0].search.workload, remedy.change, outcome, patch, caveat, remedy.place, [*adds])
+        caveat = "; ".join(filter(None, [finding, remedy.drawback]))
+        return TriedFix(own[0].search.workload, remedy.change, outcome, patch, caveat, remedy.place, [*adds], remedy.drawback)
+
+    def _compare_tables(self, remedy: Remedy, search: Search) -> str:
+        workload = search.owner.ref if search.owner else None
+        return compare_tables(self.cluster, remedy.cluster, workload, self.trials.searcher.limits)
 
     def _repeat_searches(self, hazard: str, remedy: Remedy, own: Sequence[SearchResult]) -> Conclusion:
         """Repeat the searches of a workload with a remedy, until one refutes it. Raises LimitReached."""
@@ -223,8 +231,15 @@ class _Adviser:
                 return Conclusion("unknown", "its search has reached a limit: apply it, and search again")
             if searched.result.verdict is Verdict.HOLDS:
                 added |= {other for other in trial.hazards if not any(_has_reached(first, other) for first in own)}
+        if lasting := sorted(added.difference(TRANSIENT)):
+            return Conclusion("remains", f"it makes the search worse, as it adds {join_with_and(lasting)}", sorted(added))
         findings = [_state_size(searches), f"it adds {join_with_and(sorted(added))}" if added else ""]
         return Conclusion("removed", "; ".join(filter(None, findings)), sorted(added))
+
+
+def _state_fix(fix: TriedFix, status: str) -> str:
+    text = f"{fix.change} ({status})"
+    return f"{text}; the drawback is that {fix.drawback}" if fix.drawback else text
 
 
 def _state_size(searches: Sequence[Search]) -> str:

@@ -7,7 +7,14 @@ from dataclasses import replace
 from fractions import Fraction
 from math import floor
 
-from kubeproof.conformance.failover.advice.changes import FENCING_S, Change, list_changes, list_redirections
+from kubeproof.conformance.failover.advice.changes import (
+    FENCING_DRAWBACK,
+    FENCING_S,
+    Change,
+    find_drawback,
+    list_changes,
+    list_redirections,
+)
 from kubeproof.conformance.failover.advice.locating import ELECTION_FLAGS
 from kubeproof.conformance.failover.inputs.description import Description
 from kubeproof.conformance.failover.inputs.layout import build_plane
@@ -57,7 +64,8 @@ def add_redundancy(cluster: ClusterFiles, faults: int, limits: Limits, *, loses_
             needed = fewer
     sentences, changed = _apply_changes(spec, needed)
     place = _locate(cluster, _choose_key(plane, changed))
-    return Remedy(", and ".join(sentences), replace(cluster, plane=changed), place, unaffected=RESTORE)
+    drawback = ", and ".join(dict.fromkeys(filter(None, map(find_drawback, needed))))
+    return Remedy(", and ".join(sentences), replace(cluster, plane=changed), place, None, drawback, unaffected=RESTORE)
 
 
 def _choose_key(plane: Plane, changed: Plane) -> str:
@@ -96,26 +104,27 @@ def lengthen_leases(cluster: ClusterFiles, components: Sequence[str]) -> Remedy 
     processes = tuple(lengthen(process) if process.component in unsafe else process for process in plane.processes)
     changed = replace(cluster, plane=replace(plane, processes=processes))
     first = next(iter(unsafe.values()))
-    caveat = "a failover then takes longer, and a slow API server may need more: see `kubeproof failover --lease`"
+    drawback = "each failover then waits for the longer Lease"
     if first.component in plane.operators:
         change = f"give {first.component} a lease duration of {seconds} s"
-        return Remedy(change, changed, cluster.operators.get(first.component), None, caveat, unaffected=PAUSE)
+        return Remedy(change, changed, cluster.operators.get(first.component), None, drawback, unaffected=PAUSE)
     change = f"give {join_with_and(unsafe)} --leader-elect-lease-duration={seconds}s"
     patch = {"flags": {component: {"leader-elect-lease-duration": f"{seconds}s"} for component in unsafe}}
     place = cluster.lines.locate_flag(first, *ELECTION_FLAGS) if cluster.lines else None
-    return Remedy(change, changed, place, patch, caveat, unaffected=PAUSE)
+    return Remedy(change, changed, place, patch, drawback, unaffected=PAUSE)
 
 
 def fence_nodes(cluster: ClusterFiles) -> Remedy | None:
     """Let something outside Kubernetes declare a lost node dead, so that its pods are deleted."""
     if cluster.fences_nodes:
         return None
+    plane = cluster.plane and replace(cluster.plane, fencing=FENCING_S)
     return Remedy(
         "power a lost node off, and taint it `node.kubernetes.io/out-of-service`",
-        replace(cluster, fences_nodes=True),
+        replace(cluster, fences_nodes=True, plane=plane),
         _locate(cluster, "fencing"),
         {"fencing": f"{FENCING_S:g}s"},
-        "on a node that still runs, the taint lets a pod run twice",
+        FENCING_DRAWBACK,
     )
 
 

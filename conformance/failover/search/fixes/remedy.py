@@ -17,8 +17,7 @@ class Remedy(NamedTuple):
     place: Place | None = None
     patch: Json | None = None
     """What to merge into the manifest or the description."""
-    caveat: str = ""
-    kind: str = ""
-    """The kind that the workload has afterwards, if that is another."""
+    drawback: str = ""
+    """What the change costs, as a sentence."""
     unaffected: str = ""
     """A kind of fault that causes the hazard by definition, whatever the cluster is."""

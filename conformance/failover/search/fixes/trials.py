@@ -78,7 +78,7 @@ class Trials:
         if original.owner is None:
             searches = plan_searches(cluster, self.scenario, self.stated, limits).searches
             return [search for search in searches if search.workload == original.workload]
-        ref = original.owner.ref._replace(kind=remedy.kind or original.owner.ref.kind)
+        ref = original.owner.ref
         if not (cluster.invariants or original.owner.cluster.select("ResourceQuota", ref.namespace)):
             # The other workloads make no difference, and planning them for each fix would take quadratic time.
             objects = [value for value in cluster.objects if value["kind"] not in KINDS or make_ref(value) == ref]
@@ -133,4 +133,4 @@ def _keep_activity(before: Scenario, remedy: Remedy) -> Scenario:
     """Patch a search that the changed workload would not get, such as the scaling of a StatefulSet that keeps its claims."""
     spec = before.given.get("spec", {}) | (remedy.patch or {}).get("spec", {})
     settings = {name: value for name, value in spec.items() if value is not None and name not in ("template", "jobTemplate")}
-    return structs.replace(before, given=before.given | {"kind": remedy.kind or before.given["kind"], "spec": settings})
+    return structs.replace(before, given=before.given | {"spec": settings})

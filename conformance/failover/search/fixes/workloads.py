@@ -10,39 +10,16 @@ from kubeproof.conformance.failover.search.fixes.remedy import Remedy
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.model.failover.given import DEADLINE
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import DELETE, RETAIN
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.conformance.systems.kubernetes.shrinking.deadlines import choose_deadline
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS, NAME_MAX, UserWorkload, get_job_spec
+from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS, UserWorkload, get_job_spec
 from kubeproof.impl.apiserver.patches.merge import merged
 
 PORTS = range(20_000, 30_000)
 """These are below the ports of NodePort Services, and below those that Linux gives to clients."""
-
-
-def name_pods(cluster: ClusterFiles, owner: UserWorkload) -> Remedy | None:
-    """Turn a Deployment or ReplicaSet into a StatefulSet. The API server rejects a second pod with the same name."""
-    ref = owner.ref
-    kind = "StatefulSet"
-    if ref.kind not in ("Deployment", "ReplicaSet") or owner.value["spec"].get("paused") or fields.controller(owner.value):
-        return None
-    if len(ref.name) > NAME_MAX or "." in ref.name or ref.name in map(fields.name, owner.cluster.select(kind, ref.namespace)):
-        return None
-    dropped = [name for name in ("strategy", "progressDeadlineSeconds", "paused") if name in owner.value["spec"]]
-    patch = {"kind": kind, "spec": {"serviceName": ref.name, "podManagementPolicy": "Parallel", **dict.fromkeys(dropped)}}
-    defaults = {"spec": {"updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"partition": 0}}}}
-    replacements = {ref: merged(merged(deepcopy(owner.value), patch), defaults)}
-    change = "make it a StatefulSet"
-    for autoscaler in owner.cluster.select("HorizontalPodAutoscaler", ref.namespace):
-        if find_scale_target(autoscaler) == ref:
-            replacements[make_ref(autoscaler)] = merged(deepcopy(autoscaler), {"spec": {"scaleTargetRef": {"kind": kind}}})
-            change = "make it a StatefulSet, also in its autoscaler"
-    changed = replace(cluster, objects=[replacements.get(make_ref(value), value) for value in cluster.objects])
-    caveat = "a rollout then stops each pod before it starts the next, and a pod on a lost node is not replaced"
-    return Remedy(change, changed, _locate(cluster, owner, ["kind"]), patch, caveat, kind)
 
 
 def add_host_port(cluster: ClusterFiles, owner: UserWorkload) -> Remedy | None:
@@ -57,11 +34,11 @@ def add_host_port(cluster: ClusterFiles, owner: UserWorkload) -> Remedy | None:
     container.setdefault("ports", []).append(port)
     path = _make_path(owner, "template", "spec", "containers")
     return Remedy(
-        f"give its pods `hostPort: {number}`",
+        f"give the pods `hostPort: {number}`",
         _replace_workload(cluster, owner, value),
         _locate(cluster, owner, path),
         _nest(path, [{"name": container["name"], "ports": [port]}]),
-        "the kubelet rejects a second pod, which is then replaced; the Pod Security level `baseline` forbids host ports",
+        "the Pod Security level `baseline` forbids a `hostPort`",
     )
 
 
@@ -73,7 +50,7 @@ def index_completions(cluster: ClusterFiles, owner: UserWorkload) -> Remedy | No
     settings: Json = {"completionMode": "Indexed"}
     if "completions" not in spec:
         settings["completions"] = 1
-    return _set_fields(cluster, owner, _make_path(owner), settings)
+    return _set_fields(cluster, owner, _make_path(owner), settings, "you must create the Job anew, since that field is immutable")
 
 
 def retain_claims(cluster: ClusterFiles, owner: UserWorkload) -> Remedy | None:
@@ -81,7 +58,7 @@ def retain_claims(cluster: ClusterFiles, owner: UserWorkload) -> Remedy | None:
     path = ["spec", "persistentVolumeClaimRetentionPolicy"]
     if fields.at(owner.value, *path, "whenScaled") != DELETE:
         return None
-    return _set_fields(cluster, owner, path, {"whenScaled": RETAIN}, "you then delete unused claims yourself")
+    return _set_fields(cluster, owner, path, {"whenScaled": RETAIN}, "you must then delete unused PVCs yourself")
 
 
 def add_deadline(cluster: ClusterFiles, owner: UserWorkload) -> Remedy | None:
@@ -89,17 +66,17 @@ def add_deadline(cluster: ClusterFiles, owner: UserWorkload) -> Remedy | None:
     deadline = choose_deadline(owner.value, owner.timings)
     if owner.slack_s or deadline is None:
         return None
-    caveat = "a Job that needs longer then fails, and one that a long outage has delayed can still overlap the next"
-    return _set_fields(cluster, owner, _make_path(owner), {DEADLINE: deadline}, caveat)
+    drawback = "a Job that needs longer then fails, and one that a long outage has delayed can still overlap the next"
+    return _set_fields(cluster, owner, _make_path(owner), {DEADLINE: deadline}, drawback)
 
 
-def _set_fields(cluster: ClusterFiles, owner: UserWorkload, path: Sequence[str], settings: Json, caveat: str = "") -> Remedy:
+def _set_fields(cluster: ClusterFiles, owner: UserWorkload, path: Sequence[str], settings: Json, drawback: str) -> Remedy:
     patch = _nest(path, settings)
     change = "set " + " and ".join(f"`{name}: {value}`" for name, value in settings.items())
     if owner.ref.kind == "CronJob":
         change += " in `jobTemplate.spec`"
     changed = _replace_workload(cluster, owner, merged(deepcopy(owner.value), patch))
-    return Remedy(change, changed, _locate(cluster, owner, [*path, next(iter(settings))]), patch, caveat)
+    return Remedy(change, changed, _locate(cluster, owner, [*path, next(iter(settings))]), patch, drawback)
 
 
 def _choose_port(cluster: ClusterFiles, owner: UserWorkload) -> int:

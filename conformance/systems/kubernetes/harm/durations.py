@@ -54,9 +54,9 @@ def compute_duration(hazard: str, path: Sequence[Move], plane: GivenPlane) -> Du
     if timed := [duration for duration in durations if duration]:
         return max(timed)
     if stale := next((move for move in path if move.name == STALE), None):
-        return Duration(None, f"no timer protects: {_state_lag(stale, path)}")
+        return Duration(None, f"no timer prevents this, since {_state_lag(stale, path)}")
     if any(move.name == ARRIVE for move in path):
-        return Duration(None, "no timer protects: a request need only be overtaken by the other steps")
+        return Duration(None, "no timer prevents this, since a request need only be overtaken by the other steps")
     return Duration()
 
 

@@ -21,13 +21,13 @@ from kubeproof.impl.controllers.pods import has_ended, is_active
 Counts = Iterable[tuple[int, int]]
 """Numbers in a state, each with the largest one that would be no hazard."""
 _LAPSES = (
-    "for each leader, and a pod for each lapse: a lost response, an expired expectation, a pod that a stale list sets back, "
-    "or the end of another leader's pod while a controller waits for its own"
+    "where L counts the creations that a leader has lost track of, through a lost response, an expired expectation, "
+    "a stale list, or the end of another leader's pod while it waits for its own"
 )
 BOUNDS = {
-    "replica_set.pods_are_bounded": f"a ReplicaSet has at most its highest replicas {_LAPSES}",
-    "job.active_pods_are_bounded": f"a Job has at most its parallelism {_LAPSES}",
-    "scheduling.overcommitment_is_bounded": "a node gets at most its capacity from each leader, and a pod for each lost response",
+    "replica_set.pods_are_bounded": f"a ReplicaSet has at most leaders * max(replicas) + L active pods, {_LAPSES}",
+    "job.active_pods_are_bounded": f"a Job has at most leaders * parallelism + L active pods, {_LAPSES}",
+    "scheduling.overcommitment_is_bounded": "each leader fills a node at most to its capacity, plus one pod per lost response",
 }
 _OF_SURPLUS = {
     "replicasets": "replica_set.pods_are_bounded",

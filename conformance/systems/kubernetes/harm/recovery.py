@@ -27,33 +27,38 @@ SYNCS_S = 1.0
 
 
 class Damage(NamedTuple):
-    """What stays of a hazard, and how to repair it."""
+    """What stays of a hazard, as a sentence, and how to repair it, as an imperative."""
 
     outcome: str
     repair: str
 
 
+NEVER_REPAIRED = "Kubernetes never repairs this"
 IRREVERSIBLE = {
-    "outage": Damage("permanent outage", "replace what is lost"),
-    "lost_write": Damage("writes stay lost", "reapply them"),
-    "deleted_claim": Damage("permanent", "restore the claim's data from a backup"),
-    "deleted_orphan": Damage("permanent", "create the pod again"),
-    "repeated_work": Damage("permanent", "undo the extra pod's work"),
-    "stranded_pod": Damage("stays without its node", "shut that down, taint it `out-of-service`"),
+    "outage": Damage("the control plane does not recover by itself", "replace what is lost"),
+    "lost_write": Damage("the writes since the backup stay lost", "apply them again"),
+    "deleted_claim": Damage("a new PVC of that name is empty", "restore its data from a backup"),
+    "deleted_orphan": Damage("no controller replaces the deleted pod", "create it again"),
+    "repeated_work": Damage("the Job's work is done once too often", "undo what the extra pod has done"),
+    "stranded_pod": Damage(
+        "the pod stays missing while its node is lost", "shut that node down and taint it `node.kubernetes.io/out-of-service`"
+    ),
 }
 """No component undoes these, even if a later state looks healthy: a new claim of the same name is empty."""
 LASTING = {
-    "broken_anti_affinity": Damage("permanent", "delete one"),
-    "miscounted_job": Damage("permanent", "run the missing work in a new Job"),
-    "missing_pod": Damage("it stays for up to 24 hours", "annotate the StatefulSet"),
-    "more_pods": Damage("permanent", "delete the surplus"),
-    "overcommitted_node": Damage("permanent", "delete a pod of that node"),
-    "duplicate_pod": Damage("permanent", "stop the old containers"),
+    "broken_anti_affinity": Damage(NEVER_REPAIRED, "delete one of them"),
+    "miscounted_job": Damage(NEVER_REPAIRED, "run the missing work in a new Job"),
+    "missing_pod": Damage("the pod stays missing for up to 24 hours", "annotate the StatefulSet to wake its controller"),
+    "more_pods": Damage(NEVER_REPAIRED, "delete the surplus pods"),
+    "overcommitted_node": Damage(NEVER_REPAIRED, "delete a pod of that node"),
+    "duplicate_pod": Damage(NEVER_REPAIRED, "stop the old containers"),
 }
 """The words for a hazard that is still there when the components rest."""
-WITHOUT_CAPACITY = Damage("stays without its node", "add one")
-UNKNOWN = "whether it heals is unknown"
+WITHOUT_CAPACITY = Damage("the pod stays missing because no other node can take it", "add a node")
+UNKNOWN = "it is unknown whether this heals"
 UNFINISHED = Damage("the workload does not recover", "delete its stuck pods")
+TRANSIENT = ("more_pods", "overcommitted_node", "deleted_replacement")
+"""No setting of a cluster causes these, and the components normally repair them within seconds."""
 OF_ONE_STEP = ("deleted_replacement", "exceeded_budget", "remaining_dependent")
 """These are events, whose harm ends when the workload has converged."""
 RECOVERIES = {
@@ -107,11 +112,11 @@ class Aftermath(NamedTuple):
             return HazardRecovery(False, None, *LASTING.get(hazard.id, otherwise))
         needed = max((number for number, each in enumerate(states, 1) if not self.is_healed(hazard, each)), default=0)
         if any(map(_ends_work, moves[:needed])):
-            return HazardRecovery(True, outcome="heals when a Job's pods finish")
+            return HazardRecovery(True, outcome="this heals when the Job's pods finish")
         running = [len(list_running_containers(each.items)) for each in states[: needed + 1]]
         is_terminating = any(pod.node and is_deleted(pod.value) for pod in select_collection(first.items, "pods"))
         if running != sorted(running) or (is_terminating and hazard.id in OF_ONE_STEP):
-            return HazardRecovery(True, outcome="heals after `terminationGracePeriodSeconds`")
+            return HazardRecovery(True, outcome="this heals after the pod's `terminationGracePeriodSeconds`")
         seconds = SYNCS_S if needed else 0.0
         if running[-1] > running[0]:
             seconds += self.plane.pod_start

@@ -2,52 +2,72 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
+from kubeproof.conformance.run.failures import name_faults
 
 COPIES = "pod copies"
 NEIGHBOURS = "pods together"
-"""Of these two units, only one is ever allowed."""
-FAULT_NAMES = {
-    "apiserver": "apiserver loss",
-    "etcd-leader": "etcd-leader change",
-    "machine": "machine loss",
-    "node": "node outage",
+EXTENTS = {
+    "pods": "the workload has {reached} pods where it should have at most {allowed}",
+    "pods on a node": "{reached} pods are bound to a node that has capacity for {allowed}",
+    NEIGHBOURS: "{reached} pods share a node or zone despite their anti-affinity",
+    "successes": "the Job's count of successes is {reached} where it should be {allowed}",
+    COPIES: "{reached} copies of one pod run at the same time",
+    "Jobs": "{reached} Jobs run at the same time",
+    "pods down": "{reached} pods are unavailable where the PodDisruptionBudget allows {allowed}",
 }
-"""Each contains the value of `--set fault`. The other values are nouns already."""
+"""The sentence for each unit in which a harm is measured."""
+FAULTS = {
+    "crash": "a leader crashes",
+    "pause": "a leader is paused",
+    "partition": "a leader is cut off",
+    "apiserver": "an API server is lost",
+    "etcd-leader": "etcd elects a new leader",
+    "machine": "a control-plane machine is lost",
+    "restore": "etcd is restored from a backup",
+    "node": "a worker node is unreachable",
+    # Only a coordinated election has the following ones.
+    "stop": "a candidate is stopped",
+    "start": "a candidate starts",
+    "rollback": "a candidate starts with an older version",
+    "lose_write": "a candidate's update of the Lease is lost",
+    "lose_response": "the response to a candidate's update of the Lease is lost",
+    "lose_grant": "the API server's update of the Lease is lost",
+    "lag": "a candidate responds late",
+    "skew": "a clock is behind",
+    "controller_failover": "another API server takes over the election",
+}
 
 
 def state_causes(causes: Sequence[HazardCause]) -> str:
-    """Return the faults of which each is enough, grouped by how long they must last."""
-    groups: dict[str, list[str]] = {}
-    for cause in causes:
-        groups.setdefault(_state_duration(cause), []).append(_name_faults(cause))
-    clauses = [f"{' or '.join(names)} {duration}" if duration else ", ".join(names) for duration, names in groups.items()]
-    return "; ".join(clauses)
+    """Return the faults of which each is enough, how long they must last, and their names for `--set fault`."""
+    return ", or ".join(map(_state_cause, causes))
 
 
 def state_harm(answer: HazardAnswer) -> str:
     """Return how large the harm is, and how it ends."""
     clauses = []
     if extent := answer.extent:
-        size = f"{extent.reached} {extent.unit}"
-        if extent.unit not in (COPIES, NEIGHBOURS):
-            size += f", not {extent.allowed}"
-        clauses.append(size if answer.is_complete else f"at least {size}")
+        reached = str(extent.reached) if answer.is_complete else f"{extent.reached} or more"
+        clauses.append(EXTENTS[extent.unit].format(reached=reached, allowed=extent.allowed))
     if answer.recovery:
         end = state_recovery(answer.recovery)
-        clauses.append(f"this run {end}" if answer.recovery.heals and not answer.is_complete else end)
+        clauses.append(f"in this run, {end}" if answer.recovery.heals and not answer.is_complete else end)
     return "; ".join(clauses)
 
 
 def state_recovery(recovery: HazardRecovery) -> str:
     """Return when a harm heals, or what stays and how to repair it."""
     if recovery.repair:
-        return f"{recovery.outcome}: {recovery.repair}"
+        return f"{recovery.outcome}, so {recovery.repair}"
     if recovery.seconds is None:
         return recovery.outcome
-    return f"{recovery.outcome} in about {_format_seconds(recovery.seconds)}"
+    if not recovery.seconds:
+        return "this heals as soon as the fault ends"
+    return f"this heals by itself in about {_format_seconds(recovery.seconds)}"
 
 
 def list_grounds(answer: HazardAnswer) -> Iterator[str]:
@@ -59,22 +79,21 @@ def list_grounds(answer: HazardAnswer) -> Iterator[str]:
         if cause.timing:
             reasons.setdefault(cause.timing, []).append(cause)
     for reason, causes in reasons.items():
-        yield f"{state_causes(causes)}: {reason}"
+        yield f"if {state_causes(causes)}: {reason}"
     if answer.extent and answer.extent.theorem:
-        yield f"proven bound, without a restore: {answer.extent.bound} [{answer.extent.theorem}]"
+        yield f"unless etcd is restored, it is proven that {answer.extent.bound} [{answer.extent.theorem}]"
     if answer.recovery and answer.recovery.theorem:
-        yield f"proven recovery: {answer.recovery.proven} [{answer.recovery.theorem}]"
+        yield f"it is proven that {answer.recovery.proven} [{answer.recovery.theorem}]"
 
 
-def _state_duration(cause: HazardCause) -> str:
-    if not cause.seconds:
-        return ""
-    duration = f"over {_format_seconds(cause.seconds)}"
-    return f"with a lag {duration}" if cause.is_lag else duration
-
-
-def _name_faults(cause: HazardCause) -> str:
-    return " + ".join(FAULT_NAMES.get(kind, kind) for kind in cause.faults) or "no fault is needed"
+def _state_cause(cause: HazardCause) -> str:
+    if not cause.faults:
+        return "this happens without any fault"
+    counts = Counter(cause.faults)
+    text = " and ".join(FAULTS[kind] + (f" {count} times" if count > 1 else "") for kind, count in counts.items())
+    if cause.seconds:
+        text += f"{' while a cache lags' if cause.is_lag else ''} for more than {_format_seconds(cause.seconds)}"
+    return f"{text} ({' and '.join(map(name_faults, counts))})"
 
 
 def _format_seconds(seconds: float) -> str:

@@ -26,7 +26,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.narration import (
 from kubeproof.conformance.systems.kubernetes.model.failover.server import rebuild_request
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, FORMER, NETWORK, REPLICA, Delay, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import NO_RESPONSE, SCHEDULER, Task
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import KUBELET, NO_RESPONSE, SCHEDULER, Task
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.sentences import (
     Clause,
@@ -88,7 +88,8 @@ def _word_step(names: Names, move: Move) -> Label | None:
             return Label(process, f"{subject} {writes}", f"but is delayed after write {written}, before it can {unsent}")
         return Label(process, f"{subject} decides to {unsent}", "but is delayed before it writes")
     if move.name == steps.ARRIVE and move.holder == NETWORK:
-        return Label("network", f"a late request of {process} {writes}")
+        sender = subject if move.task.process == KUBELET else process  # A headline names nodes by their tokens.
+        return Label("network", f"a late request of {sender} {writes}")
     if move.name == steps.ARRIVE:
         return Label(process, f"{subject} resumes and {writes}")
     if move.name == steps.STALE:

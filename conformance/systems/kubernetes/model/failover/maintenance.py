@@ -75,8 +75,8 @@ def describe_change(names: Names, state: State, move: Move) -> tuple[str, str]:
     assert change
     assert after
     number = names.number_machine(change.position)
-    member = f"etcd-{number}"
-    machine = f"cp-{number}" if after.is_stacked else member
+    member = names.name_replica("etcd", number)
+    machine = names.name_replica("cp", number) if after.is_stacked else member
     before = state.past.roster or after
     if change.action is Action.LOSE:
         return MACHINES, f"{machine} is lost"
@@ -94,13 +94,13 @@ def list_consequences(names: Names, state: State, move: Move) -> Iterator[str]:
     assert after
     before = state.past.roster or after
     if after.leader is not None and after.leader != before.leader:
-        yield f"etcd-{names.number_machine(after.leader)} becomes leader"
+        yield f"{names.name_replica('etcd', names.number_machine(after.leader))} becomes leader"
     voting = sum(machine.votes for machine in after.machines)
     spare = voting - len(after.voters) // 2 - 1
     margin = "which is no majority" if after.leader is None else f"and can lose {spare or 'no'} more"
     yield f"etcd has {voting} of {format_count(len(after.voters), 'voter')}, {margin}"
     backends = {position: own for position, own in enumerate(after.machines) if own.status == "running" and own.is_backend}
-    stranded = [f"cp-{names.number_machine(position)}" for position, own in backends.items() if not own.votes]
+    stranded = [names.name_replica("cp", names.number_machine(position)) for position, own in backends.items() if not own.votes]
     if after.leader is not None and not after.accepts_writes:
         yield "the balancer has no API server that reaches etcd"
     elif after.is_stacked and stranded:

@@ -3,6 +3,8 @@
 Symmetry reduction renumbers pods and nodes at every step, and a state does not say which replica is leader. A reader needs
 stable names. `Names` has those of one state, and `follow` carries them over a move: it applies the renamings, and counts the
 changes of leader. Replicas are interchangeable, so the next leader is simply the next replica that can be.
+
+People read numbers from 1, as in all other commands. Runs and the Python API number from 0, since programs depend on that.
 """
 
 from __future__ import annotations
@@ -32,6 +34,7 @@ class Names(Struct, frozen=True):
       of a request on the network may have exited since.
     - `lost` has the numbers of the lost control-plane nodes, and `lost_processes` the leaders that were lost with them.
     - `positions` has the numbers of the machines with which a roster has started: the leader first, and the lost ones last.
+    - `first_number` ends the name of the first node, machine and process.
     """
 
     workload: str
@@ -49,6 +52,7 @@ class Names(Struct, frozen=True):
     elections: int = 0
     restores: int = 0
     positions: tuple[int, ...] = ()
+    first_number: int = 0
 
     def include(self, state: State, move: Move | None = None) -> Names:
         """Return the names with new ones for the pods of a state that have none, and for those that its move creates."""
@@ -71,6 +75,10 @@ class Names(Struct, frozen=True):
         """Return the number of a machine of the roster."""
         return self.positions[position] if position < len(self.positions) else position
 
+    def name_replica(self, kind: str, number: int) -> str:
+        """Return the name of one of several equal things, such as the second scheduler. The numbers here count from 0."""
+        return f"{kind}-{number + self.first_number}"
+
     def name_token(self, token: str) -> str:
         """Return the name of a pod or a node."""
         return self.tokens.get(token, token)
@@ -84,7 +92,7 @@ class Names(Struct, frozen=True):
         kind = task.process
         if kind in (MANAGER, SCHEDULER):
             replicas = self.former if holder == FORMER else self.leaders
-            return f"{kind}-{replicas.get(kind, 0)}"
+            return self.name_replica(kind, replicas.get(kind, 0))
         return USER if kind == USER else f"kubelet-{self.name_token(task.node)}"
 
     def name_successor(self, move: Move) -> str:
@@ -109,7 +117,7 @@ class Names(Struct, frozen=True):
         pods = self.pods
         for token in new:
             if token.startswith("node"):
-                names[token] = token
+                names[token] = self.name_replica("node", int(token.removeprefix("node-")))
             else:
                 pods += 1
                 names[token] = f"{self.workload}-{pods}"
@@ -169,7 +177,7 @@ class Names(Struct, frozen=True):
         if move.name == faults.REPLACE:
             return ring[0]
         candidates = ring[:-1] if move.name in (faults.PAUSE, faults.MACHINE) else ring
-        alive = [number for number in candidates if f"{kind}-{number}" not in self.lost_processes]
+        alive = [number for number in candidates if self.name_replica(kind, number) not in self.lost_processes]
         if move.name != faults.PAUSE and move.after.past.former:
             alive.sort(key=lambda number: number == self.former.get(kind))
         return (alive or ring)[0]

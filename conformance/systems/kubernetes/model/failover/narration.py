@@ -1,6 +1,6 @@
 """Describes the steps of a failover counterexample in English.
 
-A step reads like "scheduler-0 crashes; its Lease expires, and scheduler-1 becomes leader". It depends on the steps before it
+A step reads like "scheduler-1 crashes; its Lease expires, and scheduler-2 becomes leader". It depends on the steps before it
 only through the `names`. Each step also gets a machine-readable form (`transcript`). `labels` has shorter words for the steps
 that could come next.
 """
@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
+
+from msgspec.structs import replace
 
 from kubeproof.conformance.explore.system import Action, Event, Local, Narrated
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, steps, work_queue
@@ -72,23 +74,27 @@ COLLECTIONS = {name: f"{kind}s" for name, kind in _KINDS.items()} | {
 def narrate(
     get_move: Callable[[State, Event], Move], names: Names, path: Sequence[tuple[tuple[Local, ...], Action]]
 ) -> list[Narrated]:
-    """Describe each step of a path, which starts with these names."""
+    """Describe each step of a path, which starts with these names. Its `actor` and `args` are for the Run, and keep them."""
     narrated: list[Narrated] = []
+    shown = replace(names, first_number=1)
     for (state,), action in path:
         event = action.taken[0].cause
         assert isinstance(state, State)
         assert isinstance(event, Event)
         move = get_move(state, event)
-        step = narrate_move(names, state, move)._replace(args=transcribe_move(names, state, move, not narrated))
+        recorded = narrate_move(names, state, move)
+        args = transcribe_move(names, state, move, not narrated) | {"sentence": recorded.sentence}
+        step = narrate_move(shown, state, move)._replace(actor=recorded.actor, args=args)
         if _is_key_move(state, move) or len(narrated) == len(path) - 1:
             conflict = step.conflict if move.task.kind == KUBELET else ""
-            step = step._replace(gist=conflict or _shorten_move(names, state, move) or step.sentence)
+            step = step._replace(gist=conflict or _shorten_move(shown, state, move) or step.sentence)
         if move.name == faults.PAUSE != move.fault:
             step = step._replace(cause="a leader that is cut off")
         elif move.loss:
             step = step._replace(cause=move.loss.name, client=move.loss.client)
         narrated.append(step._replace(fault=faults.NODE if move.name == steps.DISCONNECT else move.fault or ""))
         names = names.follow(state, move)
+        shown = shown.follow(state, move)
     return narrated
 
 
@@ -200,7 +206,8 @@ def describe_move(names: Names, state: State, move: Move) -> tuple[str, str]:
             text = (f"{action}; then " if writes else "") + _describe_takeover(names, move)
             if move.begun is not None:
                 unsent = describe_unsent(move.begun.items)
-                text += f", lists from an API server that lacks that binding, and is about to {unsent}"
+                successor = names.name_successor(move)
+                text += f"; {successor} lists from an API server that lacks that binding, and is about to {unsent}"
             return process, text
         case faults.API_SERVER | faults.ETCD_LEADER:
             return _describe_lost_response(names, move, action if writes else "", state)

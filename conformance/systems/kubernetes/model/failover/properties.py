@@ -63,7 +63,7 @@ class Hazard(NamedTuple):
 HAZARDS = {
     "more_pods": Hazard(
         "There are more pods than were ever requested.",
-        "a StatefulSet in place of a Deployment or ReplicaSet, as its pods have fixed names; nothing for other kinds",
+        "no setting; the controller deletes the surplus by itself, so let the application tolerate an extra pod",
     ),
     "two_leaders": Hazard(
         "Two schedulers or controller managers both act as leader.",
@@ -129,7 +129,8 @@ HAZARDS = {
     ),
     "broken_anti_affinity": Hazard(
         "Two pods share a node or zone, although a required anti-affinity forbids that.",
-        "nothing in the control plane; to keep pods off the same node, give them one `hostPort`, which the kubelet checks",
+        "nothing in the control plane; to keep pods off the same node, give them one `hostPort`, which the kubelet checks, "
+        "but which the Pod Security level `baseline` forbids",
     ),
     "stranded_pod": Hazard(
         "A workload lacks a pod for as long as a lost node does not return.",

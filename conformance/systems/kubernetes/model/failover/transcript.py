@@ -1,7 +1,7 @@
 """The machine-readable form of a failover counterexample: the `args` of each event in its Run file.
 
 A `Step` lists the requests that reach the API server, a change of leader, and what is stale, in flight or running afterwards.
-It says the same as the sentences of `narration`, with the same names. Tools use it to draw a counterexample, or to replay it on
+It says the same as the event's `sentence`, with the same names. Tools use it to draw a counterexample, or to replay it on
 real components (`kubeproof replay --real`). docs/run-format.md describes the fields.
 """
 
