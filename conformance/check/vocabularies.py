@@ -1,4 +1,4 @@
-"""Chooses between the current and the earlier vocabulary of a shipped specification (docs/upgrading.md).
+"""Chooses between the current and the earlier vocabulary of a shipped specification (docs/reference/compatibility.md).
 
 A trace does not state its vocabulary, so its names decide. If they fit both, the earlier one is used only if it explains more
 events, and the result then also says where the current one stops.

@@ -1,6 +1,6 @@
 """Collects the lines of one test of a whole cluster: watches, the test's requests, rests and faults.
 
-docs/reference/whole-cluster.md has their format. Versions stay texts, since another implementation need not count them.
+docs/reference/cluster-tests.md has their format. Versions stay texts, since another implementation need not count them.
 """
 
 from __future__ import annotations
