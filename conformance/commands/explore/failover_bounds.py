@@ -23,7 +23,7 @@ BOUNDS = {
     "outages": ("worker outage", "worker outages"),
 }
 """What each setting counts, in the singular and the plural."""
-MAIN_BOUNDS = {"delays": "delay", "deletions": "deletion", "scalings": "scaling", "outages": "worker outage"}
+MAIN_BOUNDS = ("delays", "deletions", "scalings", "outages")
 FAULT_NOUNS = {
     "crash": "leader crash",
     "pause": "leader pause",
@@ -54,19 +54,19 @@ def summarize_bounds(texts: Sequence[str], *, has_sizes: bool = True) -> str:
         return ""
     most = {name: max(_list_values(name, searches), default=0) for name in SIZES | BOUNDS}
     tried = _list_tried(searches)
-    amounts = [format_count(most[name], noun) for name, noun in MAIN_BOUNDS.items() if most[name]]
+    amounts = [f"{most[name]} {BOUNDS[name][most[name] != 1]}" for name in MAIN_BOUNDS if most[name]]
     if tried:
-        kinds = f"{len(tried)} kinds" if len(tried) == len(FAULT_NOUNS) else f"only {' or '.join(map(name_faults, tried))}"
+        kinds = f"of any of {len(tried)} kinds" if len(tried) == len(FAULT_NOUNS) else f"only {' or '.join(map(name_faults, tried))}"
         amounts.insert(0, f"{format_count(most['faults'], 'fault')} ({kinds})")
     clauses = []
     if has_sizes:
         workloads = dict.fromkeys(settings.get("workload") or "replicaset" for settings in searches)
         sizes = [format_count(most[name], noun) for name, (noun, _) in SIZES.items() if most[name]]
-        clauses.append(f"built-in {', '.join(workloads)}: {', '.join(sizes)}")
+        clauses.append(f"the search covers the built-in {', '.join(workloads)} with {join_with_and(sizes)}")
     if not tried:
-        clauses.append("no fault")
+        clauses.append("no fault happens")
     if amounts:
-        clauses.append(f"at most {', '.join(amounts)}")
+        clauses.append(f"each run has at most {join_with_and(amounts)}")
     return "; ".join(clauses)
 
 

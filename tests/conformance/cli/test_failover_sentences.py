@@ -43,7 +43,8 @@ def test_the_bounds_say_what_a_run_may_have(searches, sentence):
 
 def test_several_kinds_of_fault_are_listed():
     assert "faults tried: leader pause, etcd restore" in format_amounts(["fault=pause,restore faults=1"], has_sizes=False)
-    assert summarize_bounds(["fault=pause,restore faults=1"], has_sizes=False) == "at most 1 fault (only pause or restore)"
+    summary = summarize_bounds(["fault=pause,restore faults=1"], has_sizes=False)
+    assert summary == "each run has at most 1 fault (only pause or restore)"
 
 
 def test_a_fault_counts_as_tried_only_if_a_run_can_have_it():

@@ -63,8 +63,8 @@ def test_a_result_with_hazards_fits_a_screen(columns):
 @pytest.mark.parametrize("faults", [1, 2])
 def test_a_search_without_faults_counts_none(faults):
     text = run(f"explore failover --set fault=none faults={faults} --jobs 1").stdout
-    assert "built-in replicaset: " in text
-    assert "; no fault; at most 1 delay" in text
+    assert "the built-in replicaset with " in text
+    assert "; no fault happens; each run has at most 1 late write" in text
 
 
 @pytest.mark.parametrize("columns", [80, 100])
@@ -116,7 +116,7 @@ def test_a_limit_is_named_with_what_to_do(command):
 
 def test_a_failover_names_its_workload_and_fault():
     text = run("explore failover --set fault=pause deletions=0 --jobs 1").stdout
-    assert re.search(r"built-in replicaset: .* 1 fault \(only pause\)", text)
+    assert re.search(r"built-in replicaset with .* 1 fault \(only pause\)", text)
 
 
 @pytest.mark.parametrize("options", ["", "--clock-ratio 1.1", "--renew 13 --retry 3", "--component kube-controller-manager"])

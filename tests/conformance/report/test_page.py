@@ -483,7 +483,7 @@ def test_an_outage_ends_when_its_own_candidate_heals() -> None:
 def test_the_bounds_of_a_search_are_in_words_until_their_note_is_opened(open_page: Callable, tmp_path: Path) -> None:
     details = {"settings": "fault=pause masters=3 faults=1 lag=4"}
     page, errors = open_page(write(tmp_path / "page.html", Result("a", "exploration", Verdict.HOLDS, details=details)))
-    assert "3 control-plane nodes; at most 1 fault" in page.inner_text(".scope")
+    assert "3 control-plane nodes; each run has at most 1 fault" in page.inner_text(".scope")
     assert not re.search(r"\w=\d", page.inner_text("body"))
     page.click("summary:text-is('bounds')")
     assert re.findall(r"\w+=\d", page.inner_text("body")) == ["masters=3", "faults=1", "lag=4"]
