@@ -329,6 +329,12 @@ class Model:
     timeouts: tuple[str, ...] = ()
     """The events that happen only if a component has waited too long. Running on until nothing happens does not take them."""
     verbs: Mapping[str, str] = field(default_factory=dict)
+    independent: tuple[str, ...] = ()
+    """The invariants that each get a verdict: a search of whole states goes on after a violation while one of them is open."""
+    undecided: Mapping[str, str] = field(default_factory=dict)
+    """The properties that a user has asked for, and that the model lacks the data for, each with the reason."""
+    limits: Mapping[str, Callable[..., bool]] = field(default_factory=dict)
+    """The limits in the structure of a whole model, each with the states in which it may omit a step."""
 
 
 # The network's own events, which are enabled if the model has a budget of that name.

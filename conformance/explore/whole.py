@@ -26,7 +26,7 @@ from kubeproof.conformance.explore.liveness import Lasso, NotReached
 from kubeproof.conformance.explore.plain import GlobalState, make_initial_state
 from kubeproof.conformance.explore.system import Local, Model, Property, Recoverable, Transition, list_budget_names
 from kubeproof.conformance.run.collector import exempt_if_large
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.limits import LimitReached, Limits
 
 CHECK_EVERY = 256
 EDGES_AT_ONCE = 1 << 16
@@ -57,6 +57,10 @@ class WholeExploration:
         self.statistics = Statistics()
         self.witnessed: dict[str, int] = {}
         self.applies: dict[str, bool] = {}
+        self.broken: dict[str, Broken] = {}
+        """The invariants that do not hold, in the order in which they were found."""
+        self.stopped_by: LimitReached | None = None
+        """The limit that has ended the search after a violation."""
         self._limits = limits
         self._progress = progress
         self._found: Expansion | ColumnExpansion
@@ -91,12 +95,21 @@ class WholeExploration:
         assert isinstance(self._found, Expansion), "a search runs once"
         self._numbers[first] = self._found.add(first, 0)
         with exempt_if_large():
-            while self._expanded < len(self._found.states):
-                self._check_level()
-                self._expand_level()
+            try:
+                self._visit_states()
+            except LimitReached as limit:
+                if not self.broken:
+                    raise
+                self.stopped_by = limit
+            if self.broken:
+                raise next(iter(self.broken.values()))
             for wanted in self.model.recoverable:
                 self._limits.check()
                 self._check_recoverable(wanted)
+
+    def list_applied_limits(self) -> list[str]:
+        """Return the limits of the model that apply in a state which was found."""
+        return [name for name, applies in self.model.limits.items() if self._found.evaluate(name, applies).any()]
 
     def find_path_to(self, number: int) -> Way:
         """Return a shortest path to the state with this number, replayed by the system."""
@@ -129,6 +142,16 @@ class WholeExploration:
         """Return 0, since whole states are compared."""
         return 0.0
 
+    def _visit_states(self) -> None:
+        while not self.is_complete:
+            self._check_level()
+            is_settled = self.broken.keys() >= {*self.model.independent} or not self.broken.keys() <= {*self.model.independent}
+            if self.broken and is_settled:
+                return
+            if self._progress is not None:
+                self._progress(self)
+            self._expand_level()
+
     def _check_level(self) -> None:
         """Count the states that the last level has found, and check them."""
         statistics = self.statistics
@@ -151,13 +174,10 @@ class WholeExploration:
                 self._witnesses[situation.id] = number
         violations = []
         for index, invariant in enumerate(model.always):
-            if (number := find_first_state(invariant, False)) is not None:
+            if invariant.id not in self.broken and (number := find_first_state(invariant, False)) is not None:
                 violations.append((number, index))
-        if violations:
-            number, index = min(violations)
-            raise Broken(model.always[index], statistics.depth, number)
-        if self._progress is not None:
-            self._progress(self)
+        for number, index in sorted(violations):
+            self.broken[model.always[index].id] = Broken(model.always[index], statistics.depth, number)
 
     def _expand_level(self) -> None:
         """Expand the states that the last level has found."""

@@ -231,6 +231,8 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
             if answers and (forbidden := account.details.violation) and forbidden.prevention and violation.way:
                 forbidden.answer, _ = answers.find(violation.property, violation.way)
             account.findings.append(make_finding(model, violation))
+            if isinstance(exploration, WholeExploration):
+                _conclude_independent(account, exploration)
         check_refinement(account, exploration, limits)
         for mapping in mapping_files:
             _check_custom_mapping(account, name, scenario, exploration, mapping, limits)
@@ -274,6 +276,9 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
     if scenario.system == "failover":
         account.details.settings = scenario.format_settings()
         account.details.assumed = [*OUTSIDE_FAILOVER] if model.is_whole else UNSET
+        if isinstance(exploration, WholeExploration) and account.details.complete:
+            account.details.limits = exploration.list_applied_limits() or UNSET
+        account.gaps += [Gap(GapKind.UNREAD, reason, (id_,)) for id_, reason in model.undecided.items()]
     else:
         account.details.sizes = dict(scenario.size)
         account.details.scenario = coverage.describe_scenario(scenario, model)
@@ -464,6 +469,20 @@ def _conclude(account: SearchAccount, scenario: Scenario, exploration: Search, l
     missed = [id_ for id_ in witnesses if id_ not in exploration.witnessed]
     message = f"no explored state reaches {', '.join(missed)}, which must be possible"
     account.findings += [Finding(id_, message, NOT_WITNESSED) for id_ in missed]
+
+
+def _conclude_independent(account: SearchAccount, search: WholeExploration) -> None:
+    """Account for the independent invariants of a search that has gone on after its first violation."""
+    independent = search.model.independent
+    for id_, broken in [*search.broken.items()][1:]:
+        if id_ in independent or next(iter(search.broken)) in independent:
+            message = f"{broken.property.sentence} Violated after {format_step_count(broken.depth)}."
+            account.findings.append(Finding(id_, message, step=broken.depth))
+    remaining = account.list_open(independent)
+    if search.stopped_by:
+        account.gaps.append(search.stopped_by.make_gap(remaining))
+    elif search.is_complete:
+        account.checked += remaining
 
 
 def _make_refinement_check(

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES, HARMS
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.verdict import Verdict
@@ -56,7 +57,9 @@ def summarize_bounds(texts: Sequence[str], *, has_sizes: bool = True) -> str:
     tried = _list_tried(searches)
     amounts = [f"{most[name]} {BOUNDS[name][most[name] != 1]}" for name in MAIN_BOUNDS if most[name]]
     if tried:
-        kinds = f"of any of {len(tried)} kinds" if len(tried) == len(FAULT_NOUNS) else f"only {' or '.join(map(name_faults, tried))}"
+        kinds = (
+            f"of any of {len(tried)} kinds" if len(tried) == len(FAULT_NOUNS) else f"only {' or '.join(map(name_faults, tried))}"
+        )
         amounts.insert(0, f"{format_count(most['faults'], 'fault')} ({kinds})")
     clauses = []
     if has_sizes:
@@ -74,6 +77,19 @@ def format_bounds(details: ExplorationDetails) -> Iterator[str]:
     """Yield each bound of the searches, and what they have not tried. With files, a table has their sizes."""
     yield from format_amounts(list_settings(details), has_sizes=not details.searches)
     yield from format_untried(details)
+    if details.limits:
+        # It imports CEL, which takes a while.
+        from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import LIMITS
+
+        for limit in LIMITS:
+            if limit.name in details.limits:
+                yield f"the limit {limit.name} may have left out {limit.steps}"
+
+
+def summarize_limits(details: ExplorationDetails, checked: Iterable[str]) -> Iterator[str]:
+    """Yield the limits of the model that have applied, if a user's invariant has passed. They can hide its violation."""
+    if details.limits and any(name not in GUARANTEES and name not in HARMS for name in checked):
+        yield f"limits of the model that may have left out steps (-v explains them): {', '.join(details.limits)}"
 
 
 def format_untried(details: ExplorationDetails) -> Iterator[str]:

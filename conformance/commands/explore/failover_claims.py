@@ -24,6 +24,10 @@ GUARANTEES = {
     "one_leader": "a coordinated election has at most one leader unless a clock is behind",
     "leader_returns": "a coordinated election can always get a leader again",
 }
+NOT_RECOVERED = (
+    "recovery excludes abandoned evictions, stalled rollouts, blocked EndpointSlice controllers and waits for a resync"
+)
+"""What does not heal by itself according to docs/during-a-failover.md, and lies beyond the limits of the search."""
 CAUSES = {
     "crash": "a crashed leader",
     "pause": "a paused leader",
@@ -98,3 +102,5 @@ def state_guarantees(held: Sequence[str], hazards: Sequence[ExploredHazard]) -> 
         yield claim
     if hazards and not reached:
         yield f"no order of events reaches a hazard: {', '.join(dict.fromkeys(hazard.id for hazard in hazards))}"
+    if "no_lost_pod" in held:
+        yield NOT_RECOVERED

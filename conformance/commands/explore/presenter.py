@@ -21,6 +21,7 @@ from kubeproof.conformance.commands.explore.failover_bounds import (
     is_failover,
     list_settings,
     summarize_bounds,
+    summarize_limits,
 )
 from kubeproof.conformance.commands.explore.failover_claims import state_guarantees
 from kubeproof.conformance.commands.explore.hazards import (
@@ -157,6 +158,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         if not details.counterexample:
             if bounds := summarize_bounds(list_settings(details), has_sizes=not details.searches):
                 yield bounds
+            yield from summarize_limits(details, [id_ for id_ in list_checked(self.result) if id_ not in (details.refines or ())])
             if details.observable and not self.hazard_ids:  # Other faults may well reach them.
                 yield from format_untried(details)
             yield from format_sizes(details)

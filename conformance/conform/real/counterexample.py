@@ -20,7 +20,7 @@ from kubeproof.conformance.run.ndjson import explain_validation_error, read_bloc
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios import recorded
-from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.scenarios.scenario import FIRST_REVISION, Scenario
 from kubeproof.conformance.systems.coordinated.model import SYSTEM as ELECTION
 from kubeproof.conformance.systems.kubernetes.model.failover import conditions, faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
@@ -124,9 +124,11 @@ def _count_members(scenario: Scenario, way: recorded.Way) -> int:
 def _compile_invariant(scenario: Scenario, name: str) -> Callable[[Sequence[Object]], bool] | None:
     if name not in scenario.invariants:
         return None
-    (invariant,) = conditions.read_model_invariants({name: scenario.invariants[name]})
-    observer = conditions.Observer(msgspec.convert(scenario.given, Given))
-    return lambda objects: conditions.is_true(invariant, observer.build_view(objects, set()))
+    given = msgspec.convert(scenario.given, Given)
+    invariants = conditions.Invariants(
+        {name: scenario.invariants[name]}, given, is_first_revision=scenario.revision == FIRST_REVISION
+    )
+    return lambda objects: invariants.holds_for_real(name, objects)
 
 
 def _read_step(path: str, line: int, args: Mapping[str, Any]) -> Step:

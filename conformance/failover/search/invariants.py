@@ -9,9 +9,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from msgspec.structs import replace
+
 from kubeproof.conformance.manifests.events import includes_any, parse_event
 from kubeproof.conformance.systems.kubernetes.invariants import ALWAYS, EVENTUALLY, Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words
+from kubeproof.conformance.systems.kubernetes.invariants.reads import find_reads
+from kubeproof.conformance.systems.kubernetes.invariants.static import evaluate
 from kubeproof.conformance.systems.kubernetes.model.failover.conditions import find_untracked
 from kubeproof.conformance.systems.kubernetes.model.failover.given import (
     CREATION,
@@ -21,12 +25,14 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import (
     RUN,
     SCALING,
     Activity,
+    Given,
 )
+from kubeproof.conformance.systems.kubernetes.model.failover.observer import update_template
+from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import choose_fidelity, explain_undecidable
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS, UserWorkload
+from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, KINDS, UserWorkload, get_job_spec
 from kubeproof.impl.apiserver.label_selectors import OPERATORS
 from kubeproof.impl.apiserver.selectors import Requirement
 
@@ -34,6 +40,41 @@ EVENTS = {ROLLOUT: "rollout", RUN: "rollout", DELETION: "drain", EVICTION: "drai
 """The event of `kubeproof manifests` that is nearest to each activity, for the key `events` of an invariant."""
 UNMODELLED = {"env", "envFrom", "command", "args", "annotations", "data", "binaryData", "managedFields"}
 """A search has these fields only if an invariant names them."""
+SET_BY_CONTROLLERS = (
+    *[f"{kind.lower()}s.metadata.{name}" for kind in KINDS for name in ("generation", "resourceVersion")],
+    "deployments.metadata.annotations.deployment.kubernetes.io/revision",
+    "daemonsets.metadata.annotations.deprecated.daemonset.template.generation",
+    "controllerrevisions",
+)
+"""What changes in a search, although it is neither a status nor a pod."""
+READY_COUNTS = {"readyReplicas", "numberReady"}
+AVAILABLE_COUNTS = {"availableReplicas", "unavailableReplicas", "numberAvailable", "numberUnavailable"}
+
+
+def is_changed_by_search(invariant: Invariant, owners: Sequence[UserWorkload], *, has_scalings: bool) -> bool:
+    """Whether a search can make an invariant false through what is written, such as an image. Raises InvalidInput.
+
+    `static.assess` decides all others that read no status, pod or node, and so they do not make a search larger.
+    """
+    observed = [owner for owner in owners if invariant.may_observe(owner.value)]
+    if not observed:
+        return False
+    reads = find_reads(invariant)
+    sizes = ("*.spec.replicas", "jobs.spec.parallelism") if has_scalings else ()
+    if any(map(reads.includes, (*SET_BY_CONTROLLERS, *sizes))):
+        return True
+    if not reads.includes("*.spec.template") or any(map(reads.includes, ("*.status", "pods", "nodes", "replicasets"))):
+        return False
+    written = [*observed[0].cluster.objects]
+    if evaluate(invariant, written):
+        return False
+    for owner in observed:
+        if ROLLOUT in owner.list_activities():
+            spec = owner.value["spec"]
+            updated = owner.value | {"spec": spec | {"template": update_template(spec["template"])}}
+            if evaluate(invariant, [updated if value is owner.value else value for value in written]):
+                return True
+    return False
 
 
 def applies(invariant: Invariant, owner: UserWorkload, activity: Activity, *, loses_nodes: bool) -> bool:
@@ -48,16 +89,45 @@ def applies(invariant: Invariant, owner: UserWorkload, activity: Activity, *, lo
 
 def explain_unsearchable(invariant: Invariant, owners: Sequence[UserWorkload]) -> str:
     """Return why no search can check an invariant, or nothing."""
-    if untracked := find_untracked(invariant):
-        return f"it reads {join_with_and(untracked)}, which this search does not keep"
+    if reason := explain_undecidable(invariant):
+        return reason
     observed = [owner for owner in owners if invariant.may_observe(owner.value)]
     if invariant.is_per_workload or len(observed) < 2:
         return ""
     kinds = {kind.name for kind in (*invariant.kinds, *invariant.subjects)}
     words = list_words(invariant.program.tree)
-    if kinds & {"ReplicaSet", "PersistentVolumeClaim", "PodDisruptionBudget"} or words & {"nodeName", "ownerReferences"}:
+    has_other_kinds = kinds & {"ReplicaSet", "ControllerRevision", "PersistentVolumeClaim", "PodDisruptionBudget"}
+    has_other_fields = words & {"nodeName", "ownerReferences", "generation"} or find_untracked(invariant)
+    if has_other_kinds or has_other_fields or choose_fidelity([invariant]).has_pod_details:
         return f"it relates the details of {len(observed)} workloads, which are searched one at a time: narrow it by labels"
     return ""
+
+
+def explain_unmodelled(invariant: Invariant, owner: UserWorkload) -> str:
+    """Return what the model of a workload lacks on which an invariant depends, or nothing."""
+    fidelity = choose_fidelity([invariant])
+    spec = get_job_spec(owner.value)
+    if spec.get("minReadySeconds") and fidelity.keeps_any(READY_COUNTS) and fidelity.keeps_any(AVAILABLE_COUNTS):
+        return f"it tells ready pods from available ones, and the search lacks the minReadySeconds of {owner.ref}"
+    pod = spec["template"]["spec"]
+    has_stages = len(pod["containers"]) > 1 or pod.get("initContainers") or pod.get("readinessGates")
+    if fidelity.has_pod_details and has_stages:
+        return f"it reads the details of a pod's status, and in the search all containers of {owner.ref} start as one"
+    if fidelity.list_kept("poddisruptionbudgets.status") and owner.budgets and not owner.allowed_evictions:
+        return f"it reads the status of a budget, and that of {owner.ref} is searched only if it allows some evictions, not all"
+    if owner.slack_s and "jobs.status.startTime" in fidelity.fields:
+        return f"it reads the start of a Job, from which the search does not count the deadline of {owner.ref}"
+    return ""
+
+
+def add_observed(given: Given, invariants: Sequence[Invariant], owner: UserWorkload, replicas: int) -> Given:
+    """Return a shrunk workload with what only invariants need: the status of its budget, and all the work of its Job."""
+    if choose_fidelity(invariants).list_kept("poddisruptionbudgets.status") and owner.allowed_evictions and not given.budget:
+        given = replace(given, budget=owner.shrink(EVICTION, replicas, None)[0].budget)
+    if owner.ref.kind in JOBS and replicas == owner.replicas:
+        spec = get_job_spec(owner.value)
+        given = replace(given, job=given.job | {name: spec[name] for name in ("completions", "backoffLimit") if name in spec})
+    return given
 
 
 def list_read_labels(invariants: Sequence[Invariant]) -> set[str]:
@@ -73,13 +143,18 @@ def list_read_labels(invariants: Sequence[Invariant]) -> set[str]:
 def collect_originals(
     invariants: Sequence[Invariant], owner: UserWorkload, owners: Sequence[UserWorkload], nodes: int
 ) -> list[Json]:
-    """Return a workload, and then the other objects that invariants read, apart from so many `nodes` that the model has."""
+    """Return a workload, and then the other objects that invariants read, apart from so many `nodes` that the model has.
+
+    If they read the spec of pods, one of the objects is a pod of the workload after admission.
+    """
     kinds = {kind.name for invariant in invariants for kind in (*invariant.kinds, *invariant.subjects)}
     related = [invariant for invariant in invariants if not invariant.is_per_workload]
     originals = [owner.value, *owner.budgets]
     for other in owners:
         if other is not owner and any(invariant.may_observe(other.value) for invariant in related):
             originals.append(other.value | {"status": {"desiredNumberScheduled": other.replicas}})
+    if any(_reads_spec_of_pods(invariant) for invariant in invariants):
+        originals.append({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "pod"}, "spec": owner.pod["spec"]})
     modelled = owner.placement.nodes[:nodes]
     for value in owner.cluster.objects:
         if value["kind"] == "Node" and "Node" in kinds and value not in modelled:
@@ -89,6 +164,13 @@ def collect_originals(
     words = {word for invariant in invariants for word in list_words(invariant.program.tree)}
     concealer = Concealer(lambda field: field[0] in words, known=collect_values(originals), shows_annotations=True)
     return [concealer.conceal(_omit(value, UNMODELLED - words)) for value in originals]
+
+
+def _reads_spec_of_pods(invariant: Invariant) -> bool:
+    reads = find_reads(invariant)
+    return any(path.startswith("pods.spec.") and path != "pods.spec.nodeName" for path in reads.named) or reads.includes(
+        "pods.spec.containers"
+    )
 
 
 def _omit(value: Any, names: set[str]) -> Any:

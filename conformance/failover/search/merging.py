@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME
 
 ASSUMED = (
     "users delete pods only in the searches that need it (--set deletions=1 adds that to all)",
-    "containers never fail, and a rollout changes only the image of the first container",
+    "containers never fail, and a rollout changes only the images",
     "the scheduler may put a pod without affinity or topology spread on any node, since other pods can make any node the best",
     "no toleration ends in the seconds for which a node that is ready again keeps its taint NoExecute",
 )
@@ -44,6 +44,8 @@ def merge_accounts(plan: SearchPlan, done: Sequence[SearchResult]) -> Account:
             # Each group of faults finds what needs no fault.
             finding: AnyFinding = Finding(result.property, f"{where}: {result.message}", step=searched.details.steps or None)
             findings.setdefault((where, result.property), finding)
+            for name in [name for name, verdict in properties.items() if verdict is Verdict.VIOLATED]:
+                findings.setdefault((where, name), Finding(name, f"{where}: {name} is violated"))
         elif not result.gaps:
             account.outside |= searched.details.not_judged or {}
     account.findings += findings.values()
@@ -90,6 +92,7 @@ def merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Search
         generated=sum(details.generated or 0 for details in own),
         observable=merge_hazards(hazard for details in own for hazard in details.observable or ()) or UNSET,
         bounds=_merge_bounds(own),
+        limits=[*dict.fromkeys(name for details in own for name in details.limits or ())] or UNSET,
     )
     times = [details.kept or "" for details in own]
     return msgspec.structs.replace(main.details | sums | merged, kept=min(times) or UNSET)

@@ -244,23 +244,39 @@ class _Planner:
         cluster = self._cluster
         account = self._plan.account
         written = [value for value in cluster.objects if make_ref(value) in cluster.written]
-        assessment = assess(cluster.invariants, cluster.invariants, written, [], [])
+        has_scalings = self._base.size["scalings"] > 0
+        changing = [
+            each
+            for each in cluster.invariants
+            if of_invariants.is_changed_by_search(each, self._owners, has_scalings=has_scalings)
+        ]
+        others = [invariant for invariant in cluster.invariants if invariant not in changing]
+        assessment = assess(others, others, written, [], [])
         account.checked += [invariant.name for invariant in assessment.evaluated]
         account.findings += assessment.findings
         searchable = []
-        for invariant in assessment.searched:
+        for invariant in [each for each in cluster.invariants if each in (*assessment.searched, *changing)]:
             if reason := of_invariants.explain_unsearchable(invariant, self._owners):
                 account.gaps.append(Gap(GapKind.UNREAD, f"{invariant.name} is not checked: {reason}", (invariant.name,)))
             else:
                 searchable.append(invariant)
         return searchable
 
+    def _select_invariants(self, owner: UserWorkload, activity: Activity) -> list[Invariant]:
+        """Return the invariants that a search checks. One that applies to it, and needs what its model lacks, is a gap."""
+        selected = []
+        for invariant in self._invariants:
+            if not of_invariants.applies(invariant, owner, activity, loses_nodes=self._loses_nodes):
+                continue
+            if reason := of_invariants.explain_unmodelled(invariant, owner):
+                gap = Gap(GapKind.UNREAD, f"{invariant.name} is not checked: {reason}", (invariant.name,))
+                self._plan.account.gaps += [] if gap in self._plan.account.gaps else [gap]
+            else:
+                selected.append(invariant)
+        return selected
+
     def _add_search(self, owner: UserWorkload, activity: Activity) -> None:
-        invariants = [
-            invariant
-            for invariant in self._invariants
-            if of_invariants.applies(invariant, owner, activity, loses_nodes=self._loses_nodes)
-        ]
+        invariants = self._select_invariants(owner, activity)
         if invariants and owner.replicas > FULL_REPLICAS_MAX and "replicas" not in self._stated:
             names = tuple(invariant.name for invariant in invariants)
             reason = f"{owner.ref} has too many replicas for {join_with_and(names)}: choose fewer, as with --set replicas=3"
@@ -284,6 +300,7 @@ class _Planner:
     def _build(self, owner: UserWorkload, activity: Activity, replicas: int, invariants: Sequence[Invariant]) -> Scenario:
         given, nodes = owner.shrink(activity, replicas, of_invariants.list_read_labels(invariants) if invariants else None)
         if invariants:
+            given = of_invariants.add_observed(given, invariants, owner, replicas)
             given = replace(given, originals=of_invariants.collect_originals(invariants, owner, self._owners, nodes))
         settings: dict[str, int | str] = {"nodes": nodes, **owner.count_budgets(activity, replicas)}
         scenario = _apply_settings(self._base, settings, self._stated)

@@ -313,6 +313,8 @@ class ExplorationDetails(EvidenceDetails):
     """The refinement check for each specification."""
     bounds: dict[str, SearchBound] | UnsetType = UNSET
     """The bounds that have pruned transitions, by the names of their settings."""
+    limits: list[str] | UnsetType = UNSET
+    """For the system `failover`, the limits of the model that may have omitted a step of a complete search."""
     sizes: dict[str, int] | UnsetType = UNSET
     """For other systems than `failover`, all sizes that `--set` changes, also those that have pruned no transition."""
     scenario: ExploredScenario | UnsetType = UNSET

@@ -109,8 +109,9 @@ class _Session(View):
     Node Leases are not stored. They are made up on demand: a reachable kubelet has always just renewed its own.
     """
 
-    def __init__(self, ask: Ask, node: str = "", release: Release = DEFAULT_RELEASE) -> None:
+    def __init__(self, ask: Ask, node: str = "", release: Release = DEFAULT_RELEASE, *, keeps_counts: bool = False) -> None:
         super().__init__(release)
+        self._keeps_counts = keeps_counts
         self._ask = ask
         self._node = node
         self.now = NOW
@@ -151,7 +152,7 @@ class _Session(View):
         if request.method == "GET" and request.path == resource.path(namespace):
             # Only the protection of claims lists objects, and its cache is never stale.
             return Response(200, {"items": self.all(resource)})
-        reply: Reply = self._ask(intern_request(request))
+        reply: Reply = self._ask(intern_request(request, keeps_counts=self._keeps_counts))
         self.has_changed |= reply.has_changed
         return reply.served.to_response()
 
@@ -173,11 +174,11 @@ class _Session(View):
 
 
 def reconcile(
-    release: Release, controller: Controller, bugs: Bugs, key: Hashable, ask: Ask, *, has_timeouts: bool = True
+    release: Release, controller: Controller, bugs: Bugs, key: Hashable, ask: Ask, *, has_timeouts: bool, keeps_counts: bool
 ) -> SyncResult:
     """Let a controller of kube-controller-manager sync a key. Without timeouts it does so once, at the time of the clock."""
     workers = Workers([controller], bugs, release=release)
-    session = _Session(ask, release=release)
+    session = _Session(ask, release=release, keeps_counts=keeps_counts)
     if not has_timeouts:
         session.now = next((clock.value["time"] for clock in ask(Select(CLOCKS, index_all, None))), NOW)
     session.run(workers, key, "kube-controller-manager", WAITS_MAX if has_timeouts else 0)
@@ -186,9 +187,9 @@ def reconcile(
     return SyncResult(awaited, is_requeued=workers.next_time() is not None)
 
 
-def reconcile_in_backoff(release: Release, controller: Controller, key: Hashable, ask: Ask) -> SyncResult:
+def reconcile_in_backoff(release: Release, controller: Controller, key: Hashable, ask: Ask, *, keeps_counts: bool) -> SyncResult:
     """Let a controller sync a key once, at a time when no backoff has ended."""
-    session = _Session(ask, release=release)
+    session = _Session(ask, release=release, keeps_counts=keeps_counts)
     # A deleted pod counts as failed from the start of its grace period, which is before the stored time.
     session.now = START - (NOW - START)
     session.run(Workers([controller], release=release), key, "kube-controller-manager", waits=0)
@@ -297,10 +298,11 @@ def _bind(claim: Object) -> Object:
     return claim | {"metadata": metadata, "spec": claim["spec"] | {"volumeName": metadata["name"]}}
 
 
-def schedule(release: Release, name: str, node: str, ask: Ask, *, is_revised: bool) -> SyncResult:
+def schedule(release: Release, name: str, node: str, ask: Ask, *, is_revised: bool, reports_failures: bool) -> SyncResult:
     """Let the scheduler bind a pod, if this node is among the best ones. If the model `is_revised`, `placing` applies.
 
-    It is the scheduler as released, which takes a binding without a response for one that has failed.
+    It is the scheduler as released, which takes a binding without a response for one that has failed. If it
+    `reports_failures`, it marks a pod for which it finds no node.
     """
     session = _Session(ask, release=release)
     scheduler = Scheduler(Configuration().with_release(release), AS_RELEASED)
@@ -318,4 +320,6 @@ def schedule(release: Release, name: str, node: str, ask: Ask, *, is_revised: bo
     for number, request in scheduler.schedule(NOW, lambda best: node if node in best else best[0]) or ():
         if request.path.endswith("/binding") and intern_request(request).value["body"]["target"]["name"] == node:
             scheduler.receive(number, session.send(named(request, "kube-scheduler")), NOW)
+        elif reports_failures and request.path.endswith("/status") and node == nodes[0]["metadata"]["name"]:
+            session.send(named(request, "kube-scheduler"))
     return SyncResult()

@@ -26,12 +26,15 @@ from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 
 
 class DelayCarrier:
-    """Carries delays over, for a cluster in which a stale cache or a backup may differ in `lag` objects of a kind."""
+    """Carries delays over, for a cluster in which a stale cache or a backup may differ in `lag` objects of a kind.
 
-    def __init__(self, syncs: Syncs, lag: int, *, has_scalings: bool) -> None:
+    It `keeps_caches` that cause no write now if a scaling, or the status that another process writes, can change that.
+    """
+
+    def __init__(self, syncs: Syncs, lag: int, *, keeps_caches: bool) -> None:
         self._syncs = syncs
         self._lag = lag
-        self._has_scalings = has_scalings
+        self._keeps_caches = keeps_caches
         self._marked = cache(states.mark_outdated)
         self._renamed = cache(states.rename_delays)
         self._pruned = cache(self.prune)
@@ -95,7 +98,7 @@ class DelayCarrier:
 
     def _is_harmless(self, stale: Delay, items: Items) -> bool:
         """Whether a stale cache causes no write now, and never will, because the controller's other inputs cannot change."""
-        if self._has_scalings:
+        if self._keeps_caches:
             return False
         for owner in select_relevant(items, stale.task, stale.task.kind):
             if reductions.depends_only_on_cache(stale.collection, owner):

@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import cache
-from itertools import filterfalse
 from typing import NamedTuple
 
 from msgspec import Struct
@@ -123,16 +122,22 @@ class Outcome(Struct, frozen=True, gc=False):
 class Outcomes:
     """Applies effects to the objects of states, with memoization. Objects without tokens come first in a state.
 
-    `keeps_counted` keeps the pods that a Job has already counted, since a restore can bring them back. If `removals` is given,
-    the reductions of `shortcuts` apply too.
+    `keeps_counted` keeps the pods that a Job has already counted, since a restore can bring them back. A state keeps up to
+    `rejected_max` pods that kubelets have rejected. If `removals` is given, the reductions of `shortcuts` apply too.
     """
 
     def __init__(
-        self, removals: Callable[[Items], tuple[Effect, ...]] | None, *, has_symmetry: bool, keeps_counted: bool
+        self,
+        removals: Callable[[Items], tuple[Effect, ...]] | None,
+        *,
+        has_symmetry: bool,
+        keeps_counted: bool,
+        rejected_max: int,
     ) -> None:
         self._removals = removals
         self._has_symmetry = has_symmetry
         self._keeps_counted = keeps_counted
+        self._rejected_max = rejected_max
         self.apply = cache(self._apply)
         """Returns the outcome of an effect."""
         self._plain = cache(apply_difference)
@@ -152,7 +157,7 @@ class Outcomes:
         removals = self._removals(items) if self._removals else ()
         for removal in removals:
             items = apply_difference(items, removal.named)
-        kept = [*filterfalse(reductions.is_rejected, items)]
+        kept = reductions.drop_rejected_pods(items, self._rejected_max)
         if not self._keeps_counted:
             kept = reductions.drop_counted_pods(kept)
         if self._removals:

@@ -6,6 +6,7 @@ states, so a search keeps only those that its invariants read.
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import NamedTuple
 
 
@@ -24,6 +25,10 @@ class Fidelity(NamedTuple):
     """Whether a pod can run before it is ready, and can end in either phase once it is deleted."""
     has_pod_details: bool = False
     """Whether a pod has all its conditions and the status of its container, and can wait for that to be created."""
+
+    def keeps_any(self, names: Collection[str]) -> bool:
+        """Whether it keeps a field with one of these names, in any object."""
+        return any(field.rpartition(".")[2] in names for field in self.fields)
 
     def list_kept(self, parent: str) -> list[str]:
         """Return the names of the further fields in a parent such as `deployments.status`."""

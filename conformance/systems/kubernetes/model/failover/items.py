@@ -2,7 +2,7 @@
 
 An `Item` is decoded once, and equal items are the same Python object, so states are cheap to hash and compare. `normalize_stored`
 normalizes an object first. It replaces generated names, UIDs, versions and times by fixed values, and drops the fields on which
-no component acts. Otherwise equal situations would be different states.
+neither a component nor an invariant depends. Otherwise equal situations would be different states.
 
 Pods and nodes are identified by *tokens* such as `pod-0` and `node-1` wherever they are mentioned. So symmetry reduction can
 rename them by text substitution (`symmetry`).
@@ -20,6 +20,7 @@ from zlib import crc32
 import msgspec
 
 from kubeproof.conformance.systems.kubernetes.model.api import START
+from kubeproof.conformance.systems.kubernetes.model.failover.fidelity import Fidelity
 from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import timestamp
@@ -43,6 +44,7 @@ NOW = START + 3600
 """Stored times are START, so by now every backoff has ended. Only those of schedules and evictions are kept."""
 _AROUND_TOKENS = re.compile(f"({TOKEN.pattern})")
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z")
+_POD_IP = "10.244.0.2"
 _KEPT_TIMES = {"CronJob": "lastScheduleTime", "PodDisruptionBudget": "disruptedPods"}
 
 
@@ -186,7 +188,7 @@ def intern_value(value: Shared) -> Shared:
     return _values.setdefault(value, value)  # type: ignore[no-any-return]
 
 
-def normalize_stored(value: Object, token: str) -> Item:
+def normalize_stored(value: Object, token: str, fidelity: Fidelity) -> Item:
     """Normalize an object that the API server has stored, and return its item. A pod gets this token."""
     kind = value["kind"]
     metadata = dict(value["metadata"])
@@ -194,10 +196,12 @@ def normalize_stored(value: Object, token: str) -> Item:
     # A StatefulSet's pod has a generateName too, but its name matters. It is that of its host.
     if metadata.pop("generateName", None) and value.get("spec", {}).get("hostname") != metadata["name"]:
         metadata["name"] = token.removeprefix(f"{kind}:")  # The token of an existing object is its UID.
-    if kind == "Deployment":
+    kept = fidelity.list_kept(f"{kind.lower()}s.metadata")
+    if kind == "Deployment" and "annotations" not in kept:
         metadata.pop("annotations", None)
-    metadata |= {"uid": token if kind == "Pod" else f"{kind}:{metadata['name']}", "resourceVersion": "2", "generation": 1}
-    status = {"status": _reduce_status(kind, value.get("status") or {}, "ownerReferences" in metadata)} if "spec" in value else {}
+    metadata |= {"uid": token if kind == "Pod" else f"{kind}:{metadata['name']}", "resourceVersion": "2"}
+    metadata["generation"] = metadata.get("generation", 1) if "generation" in kept else 1
+    status = {"status": _keep_status(value, fidelity)} if "spec" in value else {}
     if (address := metadata.get("annotations", {}).get(ADDRESS)) and status["status"].get("phase") == "Running":
         status["status"] |= {"podIP": address, "podIPs": [{"ip": address}]}
     item = Item(_TIME.sub(timestamp(START), _encode(value | {"metadata": metadata} | status)))
@@ -217,8 +221,39 @@ def _encode(value: Object) -> str:
     return msgspec.json.format(msgspec.json.encode(value, order="sorted"), indent=0).decode()
 
 
-def _reduce_status(kind: str, status: Object, is_owned: bool) -> Object:
-    """Return the part of a status on which some component acts."""
+def _keep_status(value: Object, fidelity: Fidelity) -> Object:
+    """Return the part of an object's status that a component or an invariant reads."""
+    kind = value["kind"]
+    status = value.get("status") or {}
+    if kind == "Pod" and fidelity.has_pod_details:
+        return _replace_pod_ids(status)
+    kept = fidelity.list_kept(f"{kind.lower()}s.status")
+    if kind == "ReplicaSet" and "ownerReferences" in value["metadata"]:
+        kept.append("availableReplicas")
+    return {name: status[name] for name in kept if name in status} | _reduce_status(kind, status, kept)
+
+
+def _replace_pod_ids(status: Object) -> Object:
+    """Return the status of a pod without the values that would tell it from an equal one."""
+    if status.get("podIP"):
+        status = status | {"podIP": _POD_IP, "podIPs": [{"ip": _POD_IP}]}
+    if containers := status.get("containerStatuses"):
+        same = [each | {"containerID": "kubeproof://container"} if each.get("containerID") else each for each in containers]
+        status = status | {"containerStatuses": same}
+    return status
+
+
+def _complete_counts(status: Object, kept: list[str]) -> Object:
+    """Return the lowest counts of pods that the API server accepts together with those that are `kept`."""
+    known = {name: status.get(name, 0) for name in kept}
+    available = known.get("availableReplicas", 0)
+    ready = known.get("readyReplicas", available)
+    parts = [known.get(name, 0) for name in ("updatedReplicas", "fullyLabeledReplicas")]
+    return {"availableReplicas": available, "readyReplicas": ready, "replicas": known.get("replicas", max(ready, *parts))}
+
+
+def _reduce_status(kind: str, status: Object, kept: list[str]) -> Object:
+    """Return the part of a status on which some component acts. A required count is invented unless it is `kept`."""
 
     def pick(*names: str) -> Object:
         return {name: status[name] for name in names if status.get(name)}
@@ -231,11 +266,12 @@ def _reduce_status(kind: str, status: Object, is_owned: bool) -> Object:
             return pick("phase", "qosClass", "reason") | ({"conditions": [condition]} if is_ready else {})
         case "Node":
             return pick("allocatable") | {"conditions": [{"type": "Ready", "status": each["status"]} for each in ready]}
-        case "ReplicaSet":  # the API server requires that the other two counts are not lower
-            available = status.get("availableReplicas", 0) if is_owned else 0
-            return dict.fromkeys(("availableReplicas", "readyReplicas", "replicas"), available)
+        case "ReplicaSet":
+            return _complete_counts(status, kept)
+        case "Deployment":
+            return pick("collisionCount") | {name: count for name, count in _complete_counts(status, kept).items() if count}
         case "StatefulSet":
-            return {"replicas": 0} | pick("currentRevision", "collisionCount")
+            return {"replicas": status["replicas"] if "replicas" in kept else 0} | pick("currentRevision", "collisionCount")
         case "Job":
             return pick("succeeded", "failed", "uncountedTerminatedPods", "conditions", "completionTime", "completedIndexes")
         case "PersistentVolumeClaim":

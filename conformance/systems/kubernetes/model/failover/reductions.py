@@ -10,20 +10,28 @@ from __future__ import annotations
 from functools import cache
 
 from kubeproof.conformance.systems.kubernetes.model.failover import gates
-from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, NEW, OUTDATED, TOKEN, Item
+from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, NEW, OUTDATED, TOKEN, Item, Items
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.job_pods import is_tracked
 from kubeproof.impl.controllers.pods import has_ended, is_active
 from kubeproof.impl.release import Behaviour, Release
 
-_UNREAD = frozenset(("active", "ready", "terminating", "fullyLabeledReplicas", "terminatingReplicas"))
+REJECTED_MAX = 2
+"""Even a search whose invariants read pods keeps only so many rejected ones."""
+UNREAD_COUNTS = frozenset(("active", "ready", "terminating", "fullyLabeledReplicas", "terminatingReplicas"))
 
 
 @cache
 def is_rejected(item: Item) -> bool:
     """Whether an item is a ReplicaSet's pod that a kubelet has rejected. Such pods would pile up without bound."""
     return item.collection == "pods" and "reason" in item.value["status"] and item.owner.startswith("ReplicaSet:")
+
+
+def drop_rejected_pods(items: Items, kept: int) -> list[Item]:
+    """Omit all but so many of the pods that are `is_rejected`."""
+    dropped = sorted(filter(is_rejected, items), key=lambda pod: pod.shape)[kept:]
+    return [item for item in items if item not in dropped] if dropped else [*items]
 
 
 def drop_counted_pods(items: list[Item]) -> list[Item]:
@@ -85,7 +93,7 @@ def _is_scaled_to_zero(item: Item) -> bool:
 
 def drop_unread_counts(body: Object) -> Object:
     """Remove from a status update the counters that states do not keep anyway (see `items`)."""
-    return body | {"status": {name: value for name, value in body["status"].items() if name not in _UNREAD}}
+    return body | {"status": {name: value for name, value in body["status"].items() if name not in UNREAD_COUNTS}}
 
 
 def drop_terminating_count(release: Release) -> Release:

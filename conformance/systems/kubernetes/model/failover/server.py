@@ -51,16 +51,18 @@ class Served(NamedTuple):
         return Response(self.code, self.body.value)
 
 
-def intern_request(request: Request) -> Item:
+def intern_request(request: Request, *, keeps_counts: bool = False) -> Item:
     """Return a request as an item. Its key is that of its target, which has no name yet if the server generates one."""
-    return _intern_request(request.method, request.path, request.url, tuple(request.headers.items()), request.body)
+    return _intern_request(request.method, request.path, request.url, tuple(request.headers.items()), request.body, keeps_counts)
 
 
 @lru_cache(1 << 14)
-def _intern_request(method: str, path: str, url: str, headers: tuple[tuple[str, str], ...], content: bytes) -> Item:
+def _intern_request(
+    method: str, path: str, url: str, headers: tuple[tuple[str, str], ...], content: bytes, keeps_counts: bool
+) -> Item:
     resource, namespace = collection_of(path)
     body = msgspec.json.decode(content) if content else None
-    if body and method == "PUT" and path.endswith("/status") and resource != CRON_JOBS:
+    if body and method == "PUT" and path.endswith("/status") and resource != CRON_JOBS and not keeps_counts:
         body = reductions.drop_unread_counts(body)
     name = path.removeprefix(resource.path(namespace)).strip("/").partition("/")[0]
     name = name or (body or {})["metadata"].get("name", "")
@@ -164,5 +166,5 @@ class Api(Alone):
     def _normalize(self, value: Object, token: str) -> Item:
         if "templateGeneration" in value.get("spec", ()):
             value = DAEMON_SET.strategy.served(value)
-        item = normalize_stored(value, token)
+        item = normalize_stored(value, token, self._fidelity)
         return reductions.drop_availability(item) if self._drops_availability else item

@@ -44,6 +44,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     intern_value,
     make_clock,
 )
+from kubeproof.conformance.systems.kubernetes.model.failover.reductions import REJECTED_MAX
 from kubeproof.conformance.systems.kubernetes.model.failover.roster import Change
 from kubeproof.conformance.systems.kubernetes.model.failover.server import intern_request
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
@@ -199,11 +200,14 @@ class Steps:
         has_scalings = SCALINGS in settings.allowed or settings.workload.recreates
         fidelity = settings.fidelity
         self.syncs = share(Syncs, bugs, fidelity, has_scalings=has_scalings, is_revised=settings.workload.given.is_revised)
-        outcomes = partial(share, Outcomes, has_symmetry=settings.has_symmetry)
-        self._after_faults = outcomes(self.syncs.find_removals if settings.removes_pods else None, keeps_counted=False)
+        rejected_max = REJECTED_MAX if fidelity.keeps_ended_pods else 0
+        outcomes = partial(share, Outcomes, has_symmetry=settings.has_symmetry, rejected_max=rejected_max)
+        self._after_faults = outcomes(
+            self.syncs.find_removals if settings.removes_pods else None, keeps_counted=fidelity.keeps_ended_pods
+        )
         # A restore brings back pods, and then it matters what their kubelets still know of them.
         self._before_faults = outcomes(None, keeps_counted=True) if BACKUP in settings.keepers else self._after_faults
-        self.carrier = share(DelayCarrier, self.syncs, settings.lag, has_scalings=has_scalings)
+        self.carrier = share(DelayCarrier, self.syncs, settings.lag, keeps_caches=has_scalings or bool(fidelity.fields))
         self.expectations = share(Expectations, self.syncs, settings.lag)
         self._backlog_plans = cache(self.plan_backlog_moves)
         self._has_garbage = isinstance(settings.workload, DeletedReplicaSet)
@@ -249,7 +253,7 @@ class Steps:
 
     def generate_moves(self, state: State) -> list[Move]:
         """Return all moves of a state, except for faults of the control plane and those of `list_backlog_moves`."""
-        if state.left.delays:
+        if state.left.delays or self.settings.fidelity.is_observed:
             plans = [plan for sync in self.list_enabled_syncs(state) for plan in self._sync_plans(state.left, sync)]
             moves = [move for plan in plans for move in self.follow(state, state, plan)]
         else:
@@ -316,6 +320,7 @@ class Steps:
     def plan_sync(self, left: Left, sync: Sync) -> list[Plan]:
         """Return a fresh sync as a whole and, if a delay can begin, up to each of its writes."""
         plans = [Plan(SYNC, sync.task, sync.effect, sync.awaited)]
+        plans += [Plan(SYNC, task, effect) for task, effect, _ in self._end_early(sync)]
         if not left.delays:
             return plans
         has_shortcuts = self.settings.has_shortcuts and self.choose_outcomes(left) is self._after_faults
@@ -324,6 +329,15 @@ class Steps:
             if not (has_shortcuts and shortcuts.is_never_delayed(requests[rest][0])):
                 plans.append(Plan(BEGIN, sync.task, effect, begun=Delay(CURRENT, sync.task, "", requests[rest])))
         return plans
+
+    def _end_early(self, sync: Sync) -> list[Sync]:
+        """Return a sync up to each of its writes but the last, if invariants must see the states between these.
+
+        The next sync does the rest, as after a conflict. That of a CronJob would not: it takes its new Job for another's.
+        """
+        if not self.settings.fidelity.is_observed or sync.task.kind == "cronjobs":
+            return []
+        return [sync._replace(effect=effect) for effect, _ in split_at_writes(sync.effect)[1:]]
 
     def postpone_requests(self, sync: Sync) -> Items:
         """Return all requests of a sync for later delivery."""
@@ -426,7 +440,8 @@ class Steps:
         if delay.is_in_flight:
             effects = [self.syncs.send(items, request) for request in batches.list_next_requests(copies)]
             return tuple([Sync(task, effect, self._awaited(task.kind)) for effect in effects])
-        return self.syncs.list_stale(items, task, collection, copies) if holder in (CURRENT, FORMER) else ()
+        syncs = self.syncs.list_stale(items, task, collection, copies) if holder in (CURRENT, FORMER) else ()
+        return *syncs, *[part for sync in syncs for part in self._end_early(sync)]
 
     def _charge_all_operations(self, items: Items, left: Left) -> tuple[tuple[tuple[Plan, Left], ...], tuple[Move, ...]]:
         operations = self._of_users(scopes.select_for_workloads(items)) + self._of_environment(select_environment(items))

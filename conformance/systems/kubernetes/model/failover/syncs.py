@@ -19,7 +19,7 @@ from itertools import combinations
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
-from kubeproof.conformance.systems.kubernetes.model.failover import components, placing, reductions, scopes, shortcuts
+from kubeproof.conformance.systems.kubernetes.model.failover import components, placing, pod_stages, reductions, scopes, shortcuts
 from kubeproof.conformance.systems.kubernetes.model.failover.aliases import Aliases
 from kubeproof.conformance.systems.kubernetes.model.failover.components import (
     OPTIONS,
@@ -276,7 +276,21 @@ class Syncs:
 
     def _sync_all(self, tasks: Callable[[Items], Iterable[Task]], items: Items) -> tuple[Sync, ...]:
         reader = _Reader(items, _group_by_collection(items))
-        return tuple([sync for task in tasks(items) for sync in self._sync_with_ties(task, reader)])
+        syncs = [sync for task in tasks(items) for sync in self._sync_with_ties(task, reader)]
+        if self._fidelity.has_phases:
+            syncs += [other for sync in syncs if sync.task.kind == KUBELET for other in self._generate_stages(items, sync)]
+        return tuple(syncs)
+
+    def _generate_stages(self, items: Items, sync: Sync) -> Iterator[Sync]:
+        """Yield the syncs in which a kubelet reports one of the `pod_stages` instead."""
+        for request, pod, _, _ in sync.effect.exchanges:
+            if pod is None or request.value["method"] != "PUT":
+                continue
+            body = request.value["body"]
+            for status, has_containers_changed in pod_stages.generate_stages(pod.value, body["status"]):
+                exchange = self.serve(items, Item.intern(request.value | {"body": body | {"status": status}}))
+                if exchange.has_changed:
+                    yield sync._replace(effect=compute_effect((exchange,), sync.effect.outside if has_containers_changed else ()))
 
     def _sync_stale(self, items: Items, task: Task, collection: str, cached: Items) -> tuple[Sync, ...]:
         collections = _group_by_collection(items)
@@ -361,24 +375,30 @@ class Syncs:
 
     def _make_sync_function(self, task: Task) -> Callable[[Ask], SyncResult]:
         if task.kind == SCHEDULER:
-            return partial(components.schedule, self.release, task.name, task.node, is_revised=self._is_revised)
+            options = {"is_revised": self._is_revised, "reports_failures": self._fidelity.has_pod_details}
+            return partial(components.schedule, self.release, task.name, task.node, **options)
         if task.kind == KUBELET:
             return partial(components.sync_pod, self._bugs.apply_to(NodeBugs()), task.node, task.name)
         if task.kind == HEARTBEAT:
             return partial(components.report_node, task.node)
+        key = _make_queue_key(task)
+        keeps_counts = self._fidelity.keeps_any(reductions.UNREAD_COUNTS)
         if task.kind == _BACKOFF:
-            return partial(components.reconcile_in_backoff, self.release, self.make_controller("jobs"), _make_queue_key(task))
+            return partial(
+                components.reconcile_in_backoff, self.release, self.make_controller("jobs"), key, keeps_counts=keeps_counts
+            )
         controller = self.make_controller(task.kind)
         if task.kind == NODE_MONITOR:
             return partial(components.monitor_nodes, self.release, controller)
         has_timeouts = task.kind not in OWNERS or OWNERS[task.kind].has_timeouts
         return partial(
             components.reconcile,
-            reductions.drop_terminating_count(self.release) if task.kind == "replicasets" else self.release,
+            reductions.drop_terminating_count(self.release) if task.kind == "replicasets" and not keeps_counts else self.release,
             controller,
             self.client_bugs,
-            _make_queue_key(task),
+            key,
             has_timeouts=has_timeouts,
+            keeps_counts=keeps_counts,
         )
 
 

@@ -11,12 +11,13 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import cached_property, lru_cache, partial
 from typing import TYPE_CHECKING, Any, cast
 
-from kubeproof.conformance.explore.system import Event, Message, Model, Property, Step, System
+from kubeproof.conformance.explore.system import Event, Message, Model, Step, System
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import faults as of_faults
+from kubeproof.conformance.systems.kubernetes.model.failover import limits
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import Faults
 from kubeproof.conformance.systems.kubernetes.model.failover.fidelity import Fidelity
 from kubeproof.conformance.systems.kubernetes.model.failover.forgetting import Forgetting
@@ -42,10 +43,12 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
     WORKLOADS,
     StatefulSetWithClaims,
     Workload,
+    add_progress_deadline,
     build_workload,
 )
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
+from kubeproof.impl.client.requests import DEPLOYMENTS
 from kubeproof.impl.controllers.fixes import KNOWN_FIXES
 from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
@@ -53,6 +56,7 @@ from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.model.failover.column_steps import ColumnSteps
+    from kubeproof.conformance.systems.kubernetes.model.failover.conditions import Invariants
 
 CACHE_BUGS = frozenset([name for name in SCHEDULER_BUGS if not getattr(AS_RELEASED, name)])
 """Bugs in what the scheduler remembers of events. Only the model with informers has such a memory."""
@@ -241,7 +245,10 @@ def model(
     removes_pods = has_shortcuts or (allows_shortcuts and ignores_leaving_pods(chosen.given) and not outages)
     # Alone, the kind `node` has all its faults in the budget of outages.
     has_node_faults = of_faults.NODE in kinds and not is_node_fault
-    fidelity = Fidelity(is_first_revision=revision == 1)
+    checked = _read_invariants(invariants, chosen.given, is_first_revision=revision == 1) if invariants else None
+    fidelity = checked.fidelity if checked else Fidelity(is_first_revision=revision == 1)
+    if chosen.resource == DEPLOYMENTS and "deployments.status.conditions" in fidelity.fields:
+        chosen = add_progress_deadline(chosen)
     settings = Settings(
         chosen,
         nodes,
@@ -269,12 +276,16 @@ def model(
     properties = share(Properties, steps, injected.fixes)
     may_stop = of_faults.MACHINE in kinds or of_faults.RESTORE in kinds
     budgets = (*left._fields, UPDATES)
+    of_users = checked.define_properties(steps) if checked else []
     return Model(
         cast(System, cluster),
         ("cluster",),
         messages_max=0,
         budgets=dict.fromkeys(budgets),
-        always=(*share(properties.define_guarantees), *_define_invariants(invariants, chosen)),
+        always=(*share(properties.define_guarantees), *of_users),
+        independent=tuple([invariant.id for invariant in of_users]),
+        undecided=checked.undecided if checked else {},
+        limits=limits.APPLIES,
         observable=share(properties.define_hazards, may_stop=may_stop, lost_nodes=own_plane.lost_nodes),
         recoverable=(share(properties.define_convergence, budgets),),
         bounds={**left._asdict(), LAG: lag},
@@ -319,13 +330,11 @@ vars(model)["names_failures"] = ("fault",)
 vars(model)["may_be_zero"] = (DELAYS,)
 
 
-def _define_invariants(table: Mapping[str, Any] | None, workload: Workload) -> list[Property]:
-    if not table:
-        return []
+def _read_invariants(table: Mapping[str, Any], given: Given, *, is_first_revision: bool) -> Invariants:
     # CEL takes a while to import, and most searches have no invariants.
-    from kubeproof.conformance.systems.kubernetes.model.failover.conditions import define_invariants
+    from kubeproof.conformance.systems.kubernetes.model.failover.conditions import Invariants
 
-    return [*define_invariants(table, workload)]
+    return Invariants(table, given, is_first_revision=is_first_revision)
 
 
 def _read_workload(given: Mapping[str, Any]) -> Workload:

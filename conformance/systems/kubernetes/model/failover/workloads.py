@@ -8,8 +8,11 @@ node reveal a scheduling error. A user's workload is of the same classes, with t
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from copy import copy
 from functools import cache
 from typing import Any
+
+from msgspec.structs import replace
 
 from kubeproof.conformance.systems.kubernetes.model.api import Sent
 from kubeproof.conformance.systems.kubernetes.model.failover import users
@@ -49,6 +52,8 @@ from kubeproof.impl.controllers.pods import is_active, is_deleted, is_ready
 DELETE, RETAIN = RETENTION_POLICIES = "Delete", "Retain"
 ORPHAN = "Orphan"
 FOREGROUND = "Foreground"
+PROGRESS_DEADLINE_S = 24 * 3600
+"""It is longer than the age that stored times have, so it passes only while the controller has nothing else to do."""
 
 
 class Workload:
@@ -346,6 +351,13 @@ def build_workload(given: Given) -> Workload:
     if given.quota:  # The creation of a pod can fail.
         workload.allows_shortcuts = False
     return workload
+
+
+def add_progress_deadline(workload: Workload) -> Workload:
+    """Return a Deployment that has the condition Progressing. Its deadline can pass at any step, like any other time."""
+    timed = copy(workload)
+    timed.given = replace(workload.given, spec=workload.given.spec | {"progressDeadlineSeconds": PROGRESS_DEADLINE_S})
+    return timed
 
 
 def make_claim_template(name: str) -> Object:
