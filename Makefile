@@ -186,9 +186,10 @@ ifndef MUTANTS
 	for table in benchmarks/mutants/*wakeups.tsv; do $(RUN) benchmarks.mutants --table $$table || exit 1; done
 endif
 
-quick-selection: setup  ## choose the checks of `make verify` anew, by the mutants that they notice in a second
+quick-selection: setup  ## choose the checks of `make verify` anew, by the guards that they reach and the mutants that they notice
 	$(RUN) benchmarks.mutants.coverage
 	$(RUN) benchmarks.mutants.selection
+	$(RUN) benchmarks.mutants.refinements
 
 LOCK := uv pip compile -q --universal --generate-hashes --no-annotate --no-header --python-version 3.11
 

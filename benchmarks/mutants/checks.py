@@ -6,21 +6,24 @@ from collections.abc import Callable, Mapping
 from functools import partial
 
 from benchmarks.mutants.trial import OTHER_OUTCOME
-from kubeproof.conformance.commands.verify.checks import explore_smallest, list_all, list_explorations, list_raft_simulations
+from kubeproof.conformance.commands.verify import checks
 from kubeproof.conformance.commands.verify.simulations import PINNED_SEEDS
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import AS_EXPECTED, list_checked
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.findings import NOT_AS_PINNED, NOT_WITNESSED
-from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.scenarios.scenario import Scenario
 
 
 def list_checks() -> Mapping[str, Callable[[], str]]:
     """Return the checks by name."""
-    explorations = {name: partial(_explore, name.rpartition("/")[2]) for name in list_explorations()}
-    omitted = [*list_raft_simulations()][PINNED_SEEDS:]  # They are much like the first.
-    return {name: partial(_find_violation, check) for name, check in list_all().items() if name not in omitted} | explorations
+    omitted = [*checks.list_raft_simulations()][PINNED_SEEDS:]  # They are much like the first.
+    return {
+        **{name: partial(_find_violation, check) for name, check in checks.list_all().items() if name not in omitted},
+        **{name: partial(_explore, name, checks.load_smallest) for name in checks.list_explorations()},
+        **{name: partial(_explore, name, checks.load_faultless) for name in checks.list_faultless_runs()},
+    }
 
 
 def _find_violation(check: Callable[[Limits], Result]) -> str:
@@ -30,9 +33,11 @@ def _find_violation(check: Callable[[Limits], Result]) -> str:
     return "" if result else OTHER_OUTCOME
 
 
-def _explore(name: str) -> str:
+def _explore(check: str, load: Callable[[str], Scenario]) -> str:
     """Another number of states, a missing witness and a missing violation are no findings: they may be harmless."""
-    result = explore_smallest(name, Limits())
+    name = check.rpartition("/")[2]
+    scenario = load(name)
+    result = checks.explore_with_refinements(name, scenario, Limits())
     details = result.get_details(ExplorationDetails)
     if details.as_expected:
         return ""
@@ -40,7 +45,7 @@ def _explore(name: str) -> str:
         return OTHER_OUTCOME
     if result.property not in (NOT_AS_PINNED, NOT_WITNESSED):
         return result.property or OTHER_OUTCOME
-    for spec in load(name).refines:
+    for spec in scenario.refines:
         if list_checked(result).get(spec) == Verdict.VIOLATED:
             return f"refinement of {spec}"
     return OTHER_OUTCOME

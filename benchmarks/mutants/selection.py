@@ -6,7 +6,8 @@ executes, at the rate that the trials have measured for its family. A family tha
 1/(n + 1) of that rate left for it, since similar checks miss similar mistakes.
 
 The checks that the table of parts and missed.tsv need come first. Then the one with the most new credit for its time is added,
-until the time is used up: the greedy method for budgeted maximum coverage.
+until the time is used up: the greedy method for budgeted maximum coverage. refinements.py then revises the explorations of
+the elector, the scheduler and the controllers.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from math import inf
 from pathlib import Path
+from typing import Protocol
 
 import msgspec
 
@@ -43,6 +45,16 @@ STATES_MAX = 3000
 """A larger search needs machine code, and compiling that takes a fresh clone longer than all the small ones."""
 Statement = tuple[str, int]
 """The path of a file, and a line."""
+
+
+class Ranking(Protocol):
+    """What each check would add to a selection."""
+
+    def compute(self, name: str) -> float:
+        """Return the credit of a check."""
+
+    def take(self, name: str) -> None:
+        """Add a check to the selection."""
 
 
 class Credits:
@@ -87,7 +99,7 @@ def estimate_rates(outcomes: Iterable[Outcome]) -> Mapping[str, float]:
     return defaultdict(lambda: 1 / 2, {family: (noticed[family] + 1) / (total + 2) for family, total in chances.items()})
 
 
-def select(credit: Credits, seconds: Mapping[str, float], required: Iterable[str], budget_s: float) -> list[str]:
+def select(credit: Ranking, seconds: Mapping[str, float], required: Iterable[str], budget_s: float) -> list[str]:
     """Return the required checks, and then the best ones that fit."""
     chosen = [*dict.fromkeys(required)]
     for name in chosen:

@@ -16,7 +16,7 @@ from kubeproof.conformance.refinement.judge import Abstract, StepChecker, erase_
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.evaluator import solutions
-from kubeproof.models.logic.formulas import Formula, Integer, Variable, conjunction
+from kubeproof.models.logic.formulas import TRUE, Formula, Integer, Variable, conjunction
 from kubeproof.models.logic.rewriting import free_variables
 from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.structures import Structure
@@ -45,8 +45,12 @@ class Obstacle(NamedTuple):
 
 
 def list_guards(specification: Specification) -> list[str]:
-    """Return the guards that a refinement check evaluates, as "action.guard". It omits those that read history variables."""
-    return [f"{name}.{guard}" for name, action in specification.actions.items() for guard in erase_ghosts(action).guards]
+    """Return the guards that a refinement check evaluates, as "action.guard".
+
+    It omits those that read history variables, and those that are the constant `true` in this specification.
+    """
+    actions = map(erase_ghosts, specification.actions.values())
+    return [f"{action.name}.{name}" for action in actions for name, guard in action.guards.items() if guard is not TRUE]
 
 
 def find_reached_guards(

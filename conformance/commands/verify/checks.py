@@ -13,6 +13,8 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from msgspec import structs
+
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.check.coverage.checking import check_coverage
 from kubeproof.conformance.check.coverage.claims import list_recorded
@@ -27,7 +29,7 @@ from kubeproof.conformance.run.properties import AS_EXPECTED, list_unchecked
 from kubeproof.conformance.run.unfinished import PACKAGE
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
-from kubeproof.conformance.scenarios.scenario import list_shipped, load_in_default_release
+from kubeproof.conformance.scenarios.scenario import Scenario, list_shipped, load_in_default_release
 from kubeproof.conformance.systems.raft.interaction import run_file
 from kubeproof.conformance.systems.raft.simulation import simulate_varied
 
@@ -37,6 +39,8 @@ REAL = PACKAGE / "traces/real"
 """It has a folder of recordings for each real component."""
 INTERACTIONS = PACKAGE / "conformance/systems/raft/interaction/testdata"
 SEEDS = 200
+FAULTLESS = "explore/faultless"
+"""The family of the scripts that run once, without the faults that their scenarios inject."""
 
 
 def list_all() -> Checks:
@@ -46,6 +50,7 @@ def list_all() -> Checks:
         **list_replays(),
         **list_validations(is_quick=True),
         **list_explorations(),
+        **list_faultless_runs(),
         **list_raft_simulations(),
         **list_system_simulations(),
     }
@@ -87,23 +92,53 @@ def list_explorations(scenarios: Iterable[str] | None = None, guards: Mapping[st
     if scenarios is None:
         scenarios = [path.stem for path in list_shipped()]
     names = {f"explore/{scenario.partition('-')[0]}/{scenario}": scenario for scenario in scenarios}
-    return {name: partial(_verify_scenario, scenario, (guards or {}).get(name, ())) for name, scenario in names.items()}
+    return {
+        name: partial(_verify_scenario, scenario, load_smallest, (guards or {}).get(name, ())) for name, scenario in names.items()
+    }
 
 
-def explore_smallest(name: str, limits: Limits, guards: Sequence[str] = ()) -> Result:
+def list_faultless_runs(guards: Mapping[str, Sequence[str]] | None = None) -> Checks:
+    """Return the run of each script without injected faults, which takes a small part of the time of its exploration."""
+    names = {f"{FAULTLESS}/{path.stem}": path.stem for path in list_shipped() if path.stem.startswith("scripted-")}
+    return {
+        name: partial(_verify_scenario, scenario, load_faultless, (guards or {}).get(name, ()))
+        for name, scenario in names.items()
+    }
+
+
+def load_smallest(name: str) -> Scenario:
+    """Return a shipped scenario at its smallest pinned size."""
+    return load_in_default_release(name).shrink_to_smallest()
+
+
+def load_faultless(name: str) -> Scenario:
+    """Return the scenario of a script without its faults. It has no pinned count, and need not put each rule to the test."""
+    scenario = load_smallest(name)
+    options = {key: value for key, value in scenario.options.items() if key in ("script", "fixed")}
+    faultless = structs.replace(scenario, options=options, distinct=[])
+    witnesses = [witness.id for witness in faultless.model().sometimes]
+    return structs.replace(faultless, leaves_out=[*scenario.leaves_out, *witnesses])
+
+
+def explore_smallest(name: str, limits: Limits) -> Result:
     """Explore a shipped scenario at its smallest pinned size, and check the specifications that it refines."""
-    scenario = load_in_default_release(name).shrink_to_smallest()
+    return explore_with_refinements(name, load_smallest(name), limits)
+
+
+def explore_with_refinements(name: str, scenario: Scenario, limits: Limits, guards: Sequence[str] = ()) -> Result:
+    """Explore a scenario, check the specifications that it refines, and look for these guards in them."""
     return explore_scenario(name, scenario, limits, How(refines=tuple(scenario.refines), guards=tuple(guards)))
 
 
-def _verify_scenario(name: str, guards: Sequence[str], limits: Limits) -> Result:
-    result = explore_smallest(name, limits, guards)
+def _verify_scenario(name: str, load: Callable[[str], Scenario], guards: Sequence[str], limits: Limits) -> Result:
+    scenario = load(name)
+    result = explore_with_refinements(name, scenario, limits, guards)
     if result.verdict is Verdict.UNKNOWN:
         return result
     details = result.get_details(ExplorationDetails)
     account = Account([AS_EXPECTED], gaps=[gap for gap in result.gaps if gap.kind in (GapKind.LIMIT, GapKind.FAILED_WORK)])
     if not (details.as_expected or account.gaps):
-        account.findings.append(Finding(AS_EXPECTED, _describe_surprise(name, result)))
+        account.findings.append(Finding(AS_EXPECTED, _describe_surprise(scenario, result)))
     elif details.counterexample:
         shutil.rmtree(Path(details.counterexample).parent)  # the counterexample is expected, so it is not kept
     decision = decide(account)
@@ -128,9 +163,8 @@ def _verify_scenario(name: str, guards: Sequence[str], limits: Limits) -> Result
     return decision.make_summary(result.subject, "exploration", summary, message=message, seconds=result.seconds)
 
 
-def _describe_surprise(name: str, result: Result) -> str:
+def _describe_surprise(scenario: Scenario, result: Result) -> str:
     """Say in what an exploration differs from its scenario: the outcome, the number of states, or the specifications."""
-    scenario = load_in_default_release(name).shrink_to_smallest()
     details = result.get_details(ExplorationDetails)
     if not scenario.expects(result.verdict, result.property):
         if result.property:

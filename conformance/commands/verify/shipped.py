@@ -68,7 +68,9 @@ def run_groups(
         yield keep("traces of real components", groups.replay(checks.list_replays()))
         yield keep("traces of specifications", groups.run("check", checks.list_validations(is_quick=is_quick)))
         if is_quick:
-            yield keep("explorations", groups.run("exploration", checks.list_explorations(guards=read_sought_guards())))
+            guards = read_sought_guards()
+            explorations = checks.list_explorations(guards=guards) | checks.list_faultless_runs(guards)
+            yield keep("explorations", groups.run("exploration", explorations))
         else:
             yield "explorations", _add_action_coverage(recall_or_run("all explorations", groups.explore_all()))
             # These are not kept: they depend on programs outside kubeproof.

@@ -2,6 +2,7 @@
 system: scripted
 options: {script: nomination}
 expected: holds
+refines: [filters, conditional_binding]
 distinct:
   - {size: {}, states: 27, release: 1.34}
   - {size: {}, states: 27, release: 1.36}

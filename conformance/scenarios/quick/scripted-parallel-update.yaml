@@ -2,6 +2,7 @@
 system: scripted
 options: {script: parallel-update, delays: true}
 expected: holds
+refines: [stateful_set]
 distinct:
   - {size: {}, states: 49, release: 1.34}
   - {size: {}, states: 49, release: 1.36}

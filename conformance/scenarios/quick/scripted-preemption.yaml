@@ -2,6 +2,7 @@
 system: scripted
 options: {script: preemption, delays: true}
 expected: holds
+refines: [filters, conditional_binding]
 distinct:
   - {size: {}, states: 107, release: 1.34}
   - {size: {}, states: 107, release: 1.36}

@@ -2,6 +2,7 @@
 system: scripted
 options: {script: provisioning}
 expected: holds
+refines: [volume_binding]
 distinct:
   - {size: {}, states: 104, release: 1.34}
   - {size: {}, states: 105, release: 1.36}

@@ -2,6 +2,7 @@
 system: scripted
 options: {script: slow-rollout}
 expected: holds
+refines: [surge]
 distinct:
   - {size: {}, states: 73, release: 1.34}
   - {size: {}, states: 79, release: 1.36}

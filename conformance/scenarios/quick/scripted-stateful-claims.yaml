@@ -2,6 +2,7 @@
 system: scripted
 options: {script: stateful-claims}
 expected: holds
+refines: [stateful_set]
 distinct:
   - {size: {}, states: 29, release: 1.34}
   - {size: {}, states: 29, release: 1.36}

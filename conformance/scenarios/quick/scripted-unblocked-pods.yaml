@@ -2,6 +2,7 @@
 system: scripted
 options: {script: unblocked-pods}
 expected: holds
+refines: [filters]
 distinct:
   - {size: {}, states: 111, release: 1.34}
   - {size: {}, states: 111, release: 1.36}

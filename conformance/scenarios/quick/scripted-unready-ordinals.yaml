@@ -2,6 +2,7 @@
 system: scripted
 options: {script: unready-ordinals}
 expected: holds
+refines: [stateful_set]
 distinct:
   - {size: {}, states: 35, release: 1.34}
   - {size: {}, states: 35, release: 1.36}

@@ -2,6 +2,7 @@
 system: scripted
 options: {script: woken-rollouts}
 expected: holds
+refines: [surge, rolling_update]
 distinct:
   - {size: {}, states: 85, release: 1.34}
   - {size: {}, states: 109, release: 1.36}

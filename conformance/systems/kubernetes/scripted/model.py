@@ -8,7 +8,7 @@ script's rules into properties.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import Any, NamedTuple
@@ -135,11 +135,12 @@ def model(
     fixed: bool = False,
     bugs: Sequence[str] = (),
     release: Release = DEFAULT_RELEASE,
+    leaves_out: Collection[str] = (),
 ) -> Model:
     """Build the model of a script. An execution has at most that many `faults`, of the kinds that are enabled.
 
     A script with hazards can be `fixed`: its processes are then better than the release, and must avoid the hazards. `bugs` are
-    injected into its scheduler and its controllers.
+    injected into its scheduler and its controllers. The properties in `leaves_out` are not checked.
     """
     released = SCRIPTS[script]()
     explored = (released.fixed or released) if fixed else released
@@ -151,12 +152,15 @@ def model(
     rules = {rule.id: rule.sentence for rule in executions.script.rules}
     prevention = explored.prevention or (ONLY_A_FIX if explored.fixed else "")
     idle = {QUIESCENT: "The processes run out of work when nothing changes."}
+    always = [_make_invariant(id_, sentence) for id_, sentence in (rules | idle).items()]
+    sometimes = [*map(_make_coverage_goal, rules)]
+    require_known("leaves_out", leaves_out, [each.id for each in (*always, *sometimes)])
     return Model(
         executions,
         ("cluster",),
         messages_max=0,
-        always=tuple([_make_invariant(id_, sentence) for id_, sentence in (rules | idle).items()]),
-        sometimes=tuple(map(_make_coverage_goal, rules)),
+        always=tuple([each for each in always if each.id not in leaves_out]),
+        sometimes=tuple([each for each in sometimes if each.id not in leaves_out]),
         observable=tuple([_make_hazard(rule) for rule in executions.script.hazards]),
         preventions={rule.id: prevention for rule in explored.hazards if prevention},
         describe=executions.describe,

@@ -23,7 +23,16 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     template,
     workload,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Send, delete, patch, racing, together
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Converge,
+    Delay,
+    Script,
+    Send,
+    delete,
+    patch,
+    racing,
+    together,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import CORRECT
 from kubeproof.impl.client.requests import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, SERVICE_ACCOUNTS
 from kubeproof.impl.controllers.bugs import AS_RELEASED, Bugs
@@ -75,6 +84,18 @@ def adoption() -> Script:
     return fixed.as_released([replicas.released_pods_stay], controllers=[controller(AS_RELEASED)])
 
 
+def stale_owners() -> Script:
+    """ReplicaSets are deleted or replaced while their watch lags. Only a fresh read keeps them from adopting new orphans."""
+    setup = [ACCOUNT, *[create_empty_set(app, app) for app in ("web", "db", "cache")], patch(REPLICA_SETS, "db", metadata=HOLD)]
+    actions = [
+        Delay(["replicasets"]),
+        *(delete(REPLICA_SETS, "db"), pod("late", {"app": "db"})),
+        *(together(delete(REPLICA_SETS, "cache"), create_empty_set("cache", "none")), pod("later", {"app": "cache"})),
+        *(pod("welcome", WEB), Converge(1)),
+    ]
+    return Script([replicas.only_orphans_are_adopted], setup, actions, [controller(AS_RELEASED)])
+
+
 def scheduled_replicas() -> Script:
     """A ReplicaSet grows beyond what its nodes have capacity for, loses a pod, and shrinks."""
     pods = workload(REPLICA_SETS, replicas=1, template=template(nodeName="", containers=[container(cpu="2")]))
@@ -91,4 +112,4 @@ def replication() -> Script:
     return Script(COUNTING_RULES, setup, actions, [replication_controller(AS_RELEASED)])
 
 
-SCRIPTS = replica_set, adoption, scheduled_replicas, replication
+SCRIPTS = replica_set, adoption, stale_owners, scheduled_replicas, replication

@@ -1,0 +1,11 @@
+# A leader is cut off during a rolling update, and its last request arrives after its successor has begun.
+system: failover
+size: {nodes: 1}
+options: {workload: deployment, fault: partition}
+expected: holds
+refines: [surge]
+distinct:
+  - {size: {}, states: 276, release: 1.34}
+  - {size: {}, states: 258, release: 1.36}
+  - {size: {}, states: 258, release: 1.37}
+  - {size: {}, states: 276, release: mixed}

@@ -1,0 +1,9 @@
+# ReplicaSets are deleted or replaced while their watch lags, and orphans appear that they select. None of these is adopted.
+system: scripted
+options: {script: stale-owners}
+expected: holds
+distinct:
+  - {size: {}, states: 18, release: 1.34}
+  - {size: {}, states: 18, release: 1.36}
+  - {size: {}, states: 18, release: 1.37}
+  - {size: {}, states: 18, release: mixed}
