@@ -11,17 +11,22 @@ Only the statements that apply to the given input are returned.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
+from kubeproof.conformance.manifests import simplifications
 from kubeproof.conformance.manifests.cluster.capacity import ZONE, compute_request
 from kubeproof.conformance.manifests.cluster.inventory import Inventory, is_built_in
 from kubeproof.conformance.manifests.cluster.stoppages import Stoppages
 from kubeproof.conformance.manifests.cluster.webhooks import UNKNOWABLE
 from kubeproof.conformance.manifests.cluster.workloads import ROLLING, Workload
+from kubeproof.conformance.manifests.detail import find_detail
 from kubeproof.conformance.manifests.events import Stage, parse_event
 from kubeproof.conformance.manifests.outcomes import Note, Outcome
 from kubeproof.conformance.manifests.preferences import state_preference
+from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.world.world import Cluster
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.release import Behaviour, Release
@@ -44,7 +49,8 @@ POD_FIELDS = {
 }
 UNCOUNTED = ("count/replicasets.apps", "count/controllerrevisions.apps")
 NODE_FAILURES = frozenset(("node_loss", "zone_loss"))
-EVEN_LOAD = "The scheduler picks any of its best-scoring nodes, and all nodes count as equally loaded."
+EVEN_LOAD = simplifications.EVEN_LOAD.description
+FIELDS_SHOWN = 3
 
 
 def explain_impossible(inventory: Inventory, stages: Sequence[Stage]) -> str:
@@ -82,11 +88,16 @@ def list_assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tup
         EVEN_LOAD: uses_scores,
         "A pod may go to any node that fits, whatever its scores.": problem.scores == "any",
         "The scheduler scores all nodes, not only a part of them.": len(inventory.nodes) > NODES_MIN and uses_scores,
-        "New pods become ready, and deleted ones terminate, after any time. Nothing else fails.": True,
+        simplifications.RELIABLE_PODS.description: True,
         "Programs work with their settings, permissions and network. Nodes can pull their images and mount their volumes.": True,
-        "Controllers observe current statuses, and finish each reconcile, except in a failover.": True,
+        simplifications.CURRENT_CACHES.description: True,
+        _describe(simplifications.COMPUTED_STATUSES, problem): True,
+        _describe(simplifications.WHOLE_RECONCILES, problem): True,
+        simplifications.RESTARTS.remedy: bool(problem.invariants)
+        and problem.old is None
+        and any(stage.versions for stage in stages),
         "A pod of the dump that is not ready stays so; its replacement becomes ready.": inventory.is_dump,
-        "Pods of Jobs succeed. Unless they are hooks, they complete before an event starts.": "Job" in kinds,
+        _describe(simplifications.FINISHED_JOBS, problem): "Job" in kinds,
         "Each CronJob runs once an event has converged, and completes before the next one starts.": runs_cron_jobs,
         "A CronJob or hook that a budget selects has run before, and starts one more pod during a drain.": has_recurring_pods,
         "A drain evicts all pods but those of DaemonSets, as with --force and --delete-emptydir-data.": has_drain,
@@ -107,7 +118,32 @@ def list_guesses(cluster: Cluster, outcomes: Sequence[Outcome]) -> tuple[str, ..
     # A busy cluster may put all pods of a Service on the node that fails.
     if inventory.problem.scores == "even" and any(NODE_FAILURES.intersection(stage.events) for stage in stages):
         guesses.append(EVEN_LOAD)
-    return tuple(dict.fromkeys(guesses))
+    return tuple(dict.fromkeys([*guesses, *[caveat for outcome in outcomes for caveat in outcome.caveats]]))
+
+
+def list_met_limits(met: Collection[Simplification]) -> tuple[str, ...]:
+    """Return a sentence for each limit that has omitted a step, and for the invented rollout if an invariant depends on that."""
+    sentences = {
+        simplifications.TERMINATING_PODS: f"A limit has omitted steps. {simplifications.TERMINATING_PODS.description}",
+        simplifications.UNCHANGED_TEMPLATE: simplifications.UNCHANGED_TEMPLATE.description,
+    }
+    return tuple([sentence for simplification, sentence in sentences.items() if simplification in met])
+
+
+def explain_detail(invariants: Sequence[Invariant]) -> tuple[str, ...]:
+    """Return why the searches of some invariants are larger than that of the built-in properties, if there are any."""
+    if not invariants:
+        return ()
+    fields = sorted([field for field in find_detail(invariants).fields if "." in field])
+    if len(fields) > FIELDS_SHOWN + 1:
+        fields[FIELDS_SHOWN:] = [f"{len(fields) - FIELDS_SHOWN} other fields"]
+    kept = f"keeps {join_with_and(fields)} as a real cluster does" if fields else "tries every order of the steps"
+    return (f"the search of an invariant {kept}, which takes more states",)
+
+
+def _describe(simplification: Simplification, problem: Problem) -> str:
+    """Return what the search of the built-in properties assumes, and how that of an invariant differs if there is one."""
+    return f"{simplification.description} {simplification.remedy}" if problem.invariants else simplification.description
 
 
 def _describe_control_plane(stoppages: Stoppages) -> str:

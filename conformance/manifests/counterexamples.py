@@ -10,7 +10,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.manifests.cluster.workloads import Workload
+from kubeproof.conformance.manifests.detail import Detail
 from kubeproof.conformance.manifests.effort import Effort
+from kubeproof.conformance.manifests.events import parse_event
 from kubeproof.conformance.manifests.outcomes import Counterexample, Step, Target, Violation, get_target
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.search.narration import Narration
@@ -67,9 +70,11 @@ def walk(
     name: str,
     subject: Ref | None,
     limits: Limits | None = None,
+    detail: Sequence[str] | None = (),
 ) -> Counterexample | None:
     """Replay recorded steps, without a search and without symmetry. Return None if the named property does not fail then.
 
+    `detail` is that of the counterexample. It is None for a Run from the time when all properties shared one search.
     Raises Diverged, InvalidInput and LimitReached.
     """
     if not group and not keys:
@@ -87,7 +92,7 @@ def walk(
     workloads = [workload for workload in cluster.inventory.workloads if workload.ref in members]
     if not workloads or len(workloads) < len(members):
         raise InvalidInput("group", None, "expected workloads that are among the objects")
-    scope = Scope(cluster, workloads, event)
+    scope = _rebuild_scope(cluster, workloads, event, name, detail)
     run = _Replay(Search(World(scope, Effort(limits or Limits()), reductions=ALL._replace(symmetry=False, order=False))), event)
     for index, key in enumerate(keys):
         while run.can_start_next_stage():
@@ -103,6 +108,16 @@ def walk(
     while (found := run.conclude(target)) is None and run.can_start_next_stage():
         run.start_next_stage()
     return found
+
+
+def _rebuild_scope(cluster: Cluster, workloads: Sequence[Workload], event: str, name: str, fields: Sequence[str] | None) -> Scope:
+    invariants = cluster.list_invariants(workloads, parse_event(event))
+    if fields is None:
+        return Scope(cluster, workloads, event, invariants)
+    for invariant in invariants:
+        if invariant.name == name:
+            return Scope(cluster, workloads, event, [invariant], Detail(frozenset(fields), not invariant.is_eventual))
+    return Scope(cluster, workloads, event)
 
 
 class _Replay:
@@ -179,6 +194,7 @@ class _Replay:
             loop,
             digests=tuple(sorted(world.templates.digests.items())),
             causes=tuple(dict.fromkeys(causes)),
+            detail=tuple(sorted(world.scope.detail.fields)) if world.scope.detail else (),
             webhooks=tuple(
                 [(ref, name) for ref, name, service in world.group.webhooks if world.endpoints.is_down(state, service)]
             ),

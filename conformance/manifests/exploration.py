@@ -17,9 +17,11 @@ from itertools import count
 from typing import NamedTuple
 
 from kubeproof.conformance.manifests.caveats import (
+    explain_detail,
     explain_impossible,
     list_assumptions,
     list_guesses,
+    list_met_limits,
     list_not_modelled,
 )
 from kubeproof.conformance.manifests.cluster.workloads import Workload
@@ -28,6 +30,7 @@ from kubeproof.conformance.manifests.losses import find_loss
 from kubeproof.conformance.manifests.outcomes import Counterexample, Exploration, Outcome
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.properties import PROPERTIES
+from kubeproof.conformance.manifests.search.deciding import add_invariants
 from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT, Examination, examine
 from kubeproof.conformance.manifests.starts import Start, find_starts
 from kubeproof.conformance.manifests.traffic import add_forbidden, note_hazards
@@ -80,7 +83,8 @@ class Examiner:
             return task, self.abandon(GapKind.LIMIT, str(limit))
         workloads = [self.cluster.inventory.workloads[number] for number in task.workloads]
         scope = Scope(self.cluster, workloads, task.event)
-        return task, examine(scope, units, limits, reductions, task.services)
+        examination = examine(scope, units, limits, reductions, task.services)
+        return task, examination if task.services else add_invariants(examination, scope, units, limits, reductions)
 
     def abandon(self, kind: GapKind, reason: str) -> Examination:
         """Return the examination of a task that was not done."""
@@ -196,6 +200,7 @@ def _add_outcome(first: Outcome, other: Outcome) -> Outcome:
         tuple(dict.fromkeys([*first.losses, *other.losses])),
         first.is_blocked or other.is_blocked,
         (*first.undecided, *other.undecided),
+        caveats=tuple(dict.fromkeys([*first.caveats, *other.caveats])),
     )
 
 
@@ -349,13 +354,14 @@ class _Plan:
             event,
             checked,
             tuple(sorted(counterexamples, key=lambda found: checked.index(found.violation.property))),
-            tuple(gaps),
+            tuple(dict.fromkeys([*gaps, *[gap for result in apart.values() for gap in result.gaps]])),
             tuple(dict.fromkeys([ref for result in apart.values() for ref in result.outages])),
             sum(result.states for result in everything),
             sum(result.seconds for result in everything),
             tuple(dict.fromkeys(losses)),
             is_blocked="upgrade" in event and "drain_ends" in violated and len(apart) > 1,
             undecided=tuple(undecided),
+            caveats=list_met_limits({each for result in apart.values() for each in result.met}),
         )
 
     def _list_gaps(self, apart: Mapping[Task, Examination], checked: Sequence[str]) -> Iterator[tuple[Gap, list[Task]]]:
@@ -375,8 +381,10 @@ class _Plan:
             names = tuple([name for name in checked if is_entangled or name in undecided])
             workloads = self._name_workloads(tasks)
             fixes = ("check fewer workloads, replicas or nodes at once",) if kind in (GapKind.LIMIT, GapKind.UNSETTLED) else ()
-            doubt = Doubt(f"the search of {workloads} did not finish", (why,), fixes)
-            yield Gap(kind, template.replace("{}", workloads), names, doubts=(doubt,)), tasks
+            invariants = [invariant for invariant in self._inventory.problem.invariants if invariant.name in names]
+            remarks = explain_detail(invariants) if kind is GapKind.LIMIT else ()
+            doubt = Doubt(f"the search of {workloads} did not finish", (why, *remarks), fixes)
+            yield Gap(kind, "; ".join([template.replace("{}", workloads), *remarks]), names, doubts=(doubt,)), tasks
 
     def _list_refs(self, task: Task) -> tuple[Ref, ...]:
         return tuple([self._workloads[number].ref for number in task.workloads if not self._workloads[number].is_load])

@@ -31,6 +31,7 @@ Verb = Literal[
     "reject_request",  # a webhook rejects another request for the workload `target`; `detail` is REQUEST: REASON
     "scale",  # `before` and `after` are the replicas
     "update",  # any other write to a workload, a ReplicaSet or the status of a budget; `detail` says what
+    "report",  # a write of a status in the search of an invariant; `detail` has what it changes
     "delete",
     "bind",
     "nominate",
@@ -46,6 +47,7 @@ Verb = Literal[
     "reject_pod",  # the kubelet rejects a pod; `detail` is the reason
     "terminated",  # the pod has stopped, and its object is gone
     "cordon",
+    "admit_eviction",  # a budget has allowed the eviction of the pod, which is not yet deleted
     "evict",
     "reject_eviction",  # `detail` is the API server's message, `budgets` are those that select the pod
     "drained",
@@ -167,6 +169,8 @@ class Counterexample:
     """The digests of the pod templates, from which the names in the steps derive."""
     causes: tuple[Cause, ...] = field(default=(), compare=False)
     """Why pods or evictions wait in the last state, or which field is wrong."""
+    detail: tuple[str, ...] = field(default=(), compare=False)
+    """For an invariant, the simplified fields that its search has kept. The steps depend on them."""
 
     @classmethod
     def from_violation(cls, event: str, violation: Violation) -> Counterexample:
@@ -222,6 +226,8 @@ class Outcome:
     """The workloads of each search that was too large, with its gap."""
     kept: str = ""
     """The time of the search, if the cache has supplied the outcome."""
+    caveats: tuple[str, ...] = ()
+    """The limits that have omitted a step, and the invented values that an invariant reads."""
 
     @property
     def properties(self) -> dict[str, Verdict]:

@@ -3,7 +3,7 @@
 Safety properties must hold in every state: Services keep a ready pod, and disruption budgets stay met. They apply only to what
 was healthy when the stage started, which `PropertyChecker.begin` records in the state as a `Promise`. The other properties
 are checked once the cluster has converged, that is, when no step is possible: the rollout is complete, no drain is blocked,
-and no pod is stuck. Users' CEL invariants can be of either sort.
+and no pod is stuck. Users' CEL invariants can be of either sort, and have searches of their own (`search/deciding.py`).
 
 The safety check runs for every state, so it is memoized, and packs the ready pods of all Services and budgets into one integer.
 """
@@ -27,7 +27,7 @@ from kubeproof.conformance.manifests.losses import (
 )
 from kubeproof.conformance.manifests.outcomes import PENDING, PORT_RENAMED, Violation
 from kubeproof.conformance.manifests.search.diagnosis import Diagnosis
-from kubeproof.conformance.manifests.search.observation import build_view
+from kubeproof.conformance.manifests.search.evaluation import Evaluator
 from kubeproof.conformance.manifests.state import (
     AVAILABLE,
     AWAITED,
@@ -52,7 +52,6 @@ from kubeproof.conformance.manifests.world.templates import Template
 from kubeproof.conformance.manifests.world.world import Scope, World
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.invariants.offences import find_offences
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.apiserver.label_selectors import selector_of
@@ -82,6 +81,8 @@ BITS = 20
 
 def list_applicable(scope: Scope) -> list[str]:
     """Return the properties that an event may be able to break in a group."""
+    if scope.detail:
+        return [invariant.name for invariant in scope.invariants]
     group = scope.group
     stages = scope.stages
     pods = [pod for workload in group.workloads if not workload.is_load for pod in scope.inventory.samples[workload]]
@@ -96,7 +97,7 @@ def list_applicable(scope: Scope) -> list[str]:
         or any(REPORT_POD in operations for operations in group.webhooks.values()),
         "spread_kept": any(constraints_of(pod, "DoNotSchedule") for pod in pods),
     }
-    return [*[name for name in PROPERTIES if applies.get(name, True)], *[invariant.name for invariant in scope.invariants]]
+    return [name for name in PROPERTIES if applies.get(name, True)]
 
 
 def _must_finish_rollout(scope: Scope, workload: Workload, stage: Stage) -> bool:
@@ -149,13 +150,19 @@ class PropertyChecker:
         self._group = world.group
         self._ready = Memo(self._count_ready_on)
         self._broken = Memo(self._find_unavailable)
-        self._invariants = world.scope.invariants
+        self._invariants = {invariant.name: invariant for invariant in world.scope.invariants}
+        self._evaluator = Evaluator(world, reconciling)
         self._is_strict = world.inventory.problem.strict
         self._tied = [find_tied_claims(world.scope, workload) for workload in world.group.workloads]
-        self._always = [invariant for invariant in self._invariants if not invariant.is_eventual]
 
     def start_stage(self, state: State, stage: Stage) -> State:
         """Return the first state of a stage, given a converged state of the previous one. It records what must stay healthy."""
+        world = self._world
+        promise = Promise() if world.scope.detail else self._make_promise(state, stage)
+        is_pruned = state.is_pruned or bool(stage.versions) or world.inventory.problem.old is None
+        return state._replace(agenda=build_agenda(world, stage), promise=promise, is_pruned=is_pruned, is_installed=True)
+
+    def _make_promise(self, state: State, stage: Stage) -> Promise:
         world = self._world
         group = self._group
         pods = [
@@ -192,9 +199,7 @@ class PropertyChecker:
             self._carry_budgets(state, [template for template, is_ready in pods if is_ready], budgets) if stage.versions else ()
         )
         floors = find_floors(world, state, stage, budgets)
-        promise = Promise(tuple(promised), tuple(single), tuple(budgets.items()), carried, tuple(floors))
-        is_pruned = state.is_pruned or bool(stage.versions) or world.inventory.problem.old is None
-        return state._replace(agenda=build_agenda(world, stage), promise=promise, is_pruned=is_pruned, is_installed=True)
+        return Promise(tuple(promised), tuple(single), tuple(budgets.items()), carried, tuple(floors))
 
     def _carry_budgets(self, state: State, ready: Sequence[Template], met: Collection[int]) -> tuple[tuple[int, int], ...]:
         """Return the budgets that were met before the change replaced their selectors, and that the new ones do not meet."""
@@ -219,8 +224,10 @@ class PropertyChecker:
 
     def check_always(self, state: State) -> Sequence[Violation]:
         """Return the violations of the properties that must hold in every state."""
+        if self._world.scope.detail:
+            return self._check_invariants(state, is_converged=False)
         broken = self._broken[state.promise, sum(map(self._ready.__getitem__, state.nodes))]
-        return [*broken, *self._check_invariants(state, self._always, is_converged=False)] if self._always else broken
+        return [*broken, *self._check_invariants(state, is_converged=False)] if self._invariants else broken
 
     def check_counts(self, promise: Promise, ready: Mapping[Ref, int]) -> Sequence[Violation]:
         """Return the violations if the Services and budgets have so many ready pods."""
@@ -232,7 +239,7 @@ class PropertyChecker:
         pods = self._world.hosts.list_pods(state)
         self._world.effort.spend(len(pods))
         for number, own in enumerate(self._reconciling.group_by_workload(pods)):
-            if self._group.workloads[number].is_load:
+            if self._group.workloads[number].is_load or self._world.scope.detail:
                 continue
             found: dict[object, Violation] = {}
             for violation, causes in self._check_workload(state, stage, number, own, pods):
@@ -243,7 +250,7 @@ class PropertyChecker:
                     found.setdefault((violation.property, cause), violation._replace(code=cause.code))
             yield from found.values()
         if self._invariants:
-            yield from self._check_invariants(state, self._invariants, is_converged=True)
+            yield from self._check_invariants(state, is_converged=True)
 
     def list_causes(self, state: State, stage: Stage, violation: Violation, workloads: Collection[Ref]) -> Iterator[Cause]:
         """Yield the causes of a violation, and then what else stops the pods of its workloads, such as a budget's replacement."""
@@ -332,14 +339,11 @@ class PropertyChecker:
                     broken.append(Finding("budget_kept", message, objects=(ref,)))
         return broken
 
-    def _check_invariants(self, state: State, invariants: Sequence[Invariant], *, is_converged: bool) -> Iterator[Violation]:
-        view = build_view(self._world, self._reconciling, state)
-        for invariant in invariants:
-            self._world.effort.spend(30)
-            if invariant.resources or not invariant.holds(view.objects):
-                for violation in find_offences(invariant, view):
-                    if is_converged or not _is_in_transit(self._group.workloads, invariant, violation):
-                        yield violation
+    def _check_invariants(self, state: State, *, is_converged: bool) -> Sequence[Violation]:
+        offences = self._evaluator.find_offences(state, is_converged=is_converged)
+        if is_converged or self._world.inventory.problem.old is None:
+            return offences
+        return [each for each in offences if not _is_in_transit(self._group.workloads, self._invariants[each.property], each)]
 
     def _find_unplaced(self, state: State, number: int, pods: Pods) -> Iterator[Diagnosed]:
         """Yield what keeps each pod from running. The losses of losses.py count last, and only with `--strict`."""

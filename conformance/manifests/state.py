@@ -85,6 +85,15 @@ class BudgetStatus(NamedTuple):
     observed_generation: int
 
 
+class StoredBudget(NamedTuple):
+    """The status of a PodDisruptionBudget as the search of an invariant stores it."""
+
+    status: BudgetStatus = BudgetStatus(0, 0, 0, 0)
+    expected: int = 0
+    disrupted: int = 0
+    """The number of its `disruptedPods`."""
+
+
 Counts = tuple[tuple[int, int], ...]
 """The replicas and the available replicas in the status of each ReplicaSet of a Deployment."""
 
@@ -130,6 +139,10 @@ class State(NamedTuple):
     """Whether new pods lack what the change has removed."""
     is_installed: bool = False
     """Whether the installation has converged."""
+    budgets: tuple[StoredBudget, ...] = ()
+    """The statuses of the budgets, if the search stores them."""
+    late_taints: tuple[tuple[int, str, str], ...] = ()
+    """Each taint that the node controller has yet to add or to remove, as its node, key and effect."""
 
 
 class PodChange(NamedTuple):

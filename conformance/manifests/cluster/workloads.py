@@ -70,8 +70,7 @@ class Workload:
     def build_version(self, version: Version) -> Json | None:
         """Return the object as it is in a version, or None if that version lacks it."""
         value = self.installed if version in (INSTALLED, EARLIER) else self.updated
-        is_as_given = version == INSTALLED or (version == Version(1) and not self.is_restarted)
-        if value is None or is_as_given or self.ref.kind not in ROLLING:
+        if value is None or not self.is_invented(version):
             return value
         template = value["spec"]["template"]
         added = {RESTARTED: str(version.number)}
@@ -79,6 +78,11 @@ class Workload:
             added[NEVER_READY] = "true"
         metadata = template["metadata"] | {"annotations": (template["metadata"].get("annotations") or {}) | added}
         return value | {"spec": value["spec"] | {"template": template | {"metadata": metadata}}}
+
+    def is_invented(self, version: Version) -> bool:
+        """Whether a version differs from those that were given."""
+        is_as_given = version == INSTALLED or (version == Version(1) and not self.is_restarted)
+        return not is_as_given and self.ref.kind in ROLLING
 
     @property
     def versions(self) -> list[Json]:

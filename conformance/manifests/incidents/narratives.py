@@ -128,6 +128,8 @@ def _describe_action(write: Write) -> sentences.Clause | None:
     }
     if write.verb == "clear_nomination":
         return sentences.Clause("clear", target.prefix("the nomination of"))
+    if write.verb == "report":
+        return sentences.Clause("update", target.prefix("the status of"), remark)
     if write.verb not in forms:
         return None
     verb, detail = forms[write.verb]
@@ -153,6 +155,8 @@ def _describe_happening(write: Write) -> str:
     match write.verb:
         case "reject_eviction":
             return _explain_refusal(write.target.name, write.detail)
+        case "admit_eviction":
+            return f"the eviction of {write.target.name} is allowed"
         case "reject_create":
             return f"a new pod of {_format_short(write.target)} is rejected: {write.detail}"
         case "reject_request":

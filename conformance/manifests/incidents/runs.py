@@ -84,6 +84,7 @@ class _Options(Struct, forbid_unknown_fields=True):
     release: Release = MIXED
     deployer: Deployer | None = None
     digests: dict[str, str] | UnsetType = UNSET
+    detail: tuple[str, ...] | UnsetType = UNSET
 
 
 class _Metadata(Struct):
@@ -143,6 +144,8 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
         for value in values
         if value["kind"] != "Secret"
     ]
+    if problem.invariants:
+        options.detail = counterexample.detail
     if concealer.placeholders:
         options.digests = dict(counterexample.digests)
     header = Header(system=SYSTEM, source=source, options=msgspec.to_builtins(options))
@@ -172,7 +175,9 @@ def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
     last = recorded[-1][0]
     try:
         problem = _rebuild_problem(options, objects[OBJECT], objects[OLD_OBJECT], objects[WRITTEN_OBJECT])
-        found = walk(problem, options.event, options.group, [key for _, key in steps], options.property, options.subject, limits)
+        keys = [key for _, key in steps]
+        detail = None if options.detail is UNSET else options.detail
+        found = walk(problem, options.event, options.group, keys, options.property, options.subject, limits, detail)
     except Diverged as diverged:
         line, key = steps[diverged.index] if steps else (last, "")
         raise ReplayMismatch(line, "args.key", key, "no such step in this state") from None

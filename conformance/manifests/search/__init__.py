@@ -2,6 +2,9 @@
 
 `examination` is the entry point, and chooses the cheapest method that suffices: counting arguments (`bounds`, `replicas`),
 separate searches of what shares only a budget (`sharing`, `parts`), a breadth-first `search` of the states, or random and
-directed walks (`walkers`). `diagnosis` finds the causes of a violation, `observation` converts a state to API objects for users'
-invariants, and `narration` gives names to the pods of a path that was found.
+directed walks (`walkers`). `diagnosis` finds the causes of a violation, and `narration` gives names to the
+pods of a path that was found.
+
+`deciding` runs further examinations for the users' invariants, unless they have `blind_spots`. `evaluation` checks them on the
+API objects of `observation`.
 """

@@ -32,8 +32,9 @@ from kubeproof.conformance.manifests.state import Promise
 from kubeproof.conformance.manifests.world.crowding import Doubts, Mode, NeedsDepth, NeedsNodes
 from kubeproof.conformance.manifests.world.traits import Reductions
 from kubeproof.conformance.manifests.world.world import Scope, World
-from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 
 FIRST_EFFORT = 100_000
@@ -70,6 +71,10 @@ class Examination:
     """The Services, shared with other groups, for which this one always has a ready pod."""
     gap_kind: GapKind = GapKind.LIMIT
     """Why it is unfinished, if it is."""
+    gaps: tuple[Gap, ...] = ()
+    """What keeps invariants undecided, whatever the effort."""
+    met: frozenset[Simplification] = frozenset()
+    """The simplifications that have omitted a step, or on which an invariant's verdict rests."""
 
 
 def examine(scope: Scope, units: int, limits: Limits, reductions: Reductions, services: Collection[Ref] = ()) -> Examination:
@@ -130,7 +135,7 @@ class _Examiner:
         if self._suspects is None:
             undecided = checked
         else:
-            undecided = checked & {target[0] for target in self._suspects if not findings.include(target)}
+            undecided = checked & {target[0] for target in self._suspects if not findings.include(self._generalize(target))}
         is_finished = self._real is not None and self._real.findings.is_complete and self._suspects is not None
         if doubts.has_untried_victims:
             limit = "too many possible victims of a preemption to try each order"
@@ -148,7 +153,7 @@ class _Examiner:
             checked,
             tuple(counterexamples),
             tuple(outages),
-            tuple(list_losses(self._scope, self._promises or self._get_promises())),
+            () if self._scope.detail else tuple(list_losses(self._scope, self._promises or self._get_promises())),
             (frozenset() if is_finished else undecided) | unreported,
             crowded,
             doubts.is_entangled,
@@ -156,7 +161,13 @@ class _Examiner:
             sum(search.findings.states for search in self._searches) + (self._sharing.states if self._sharing else 0),
             process_time() - self._began,
             frozenset() if doubts.is_entangled or doubts.has_untried_victims else frozenset(self._kept),
+            met=frozenset().union(*[search.world.met for search in self._searches]),
         )
+
+    def _generalize(self, target: Target) -> Target:
+        """Return what must be found to decide a suspect. How far an offender misses a bound matters only in a comparison."""
+        problem = self._scope.inventory.problem
+        return target[:2] if self._scope.detail and problem.old is None and not problem.tells_causes else target
 
     def _list_outages(self) -> list[Ref]:
         # A search for the suspects alone stops at the last of them, maybe before it comes to an outage.

@@ -1,125 +1,214 @@
 """Expands a compact search state into Kubernetes objects, so that users' CEL invariants can be evaluated on it.
 
-A state stores pods as numbers, and normally has no statuses. When an invariant reads `pods` or `deployments`, `build_view`
-rebuilds these objects: pods with their nodes, nodes with their taints, and workloads and budgets with the status that their
-controller would compute.
+A state stores pods as numbers. When an invariant reads `pods` or `deployments`, `Observation` rebuilds these objects: pods with
+their nodes, nodes with their taints, and workloads and budgets with their statuses. A status is the stored one. Only where none
+is stored, as for hooks and in older Runs, it is what its controller would compute.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from functools import cache, partial
+from collections.abc import Collection, Iterator
+from functools import cache
 
 from kubeproof.conformance.manifests.cluster.api import RESOURCES, encode_budget_status
 from kubeproof.conformance.manifests.events import applies_change
-from kubeproof.conformance.manifests.state import AVAILABLE, DEAD, NOWHERE, PHASE, READY, UNREACHABLE, State
+from kubeproof.conformance.manifests.state import (
+    AVAILABLE,
+    DEAD,
+    LONG_AGO,
+    NOWHERE,
+    PHASE,
+    READY,
+    TERMINATING,
+    UNREACHABLE,
+    State,
+    StoredBudget,
+)
 from kubeproof.conformance.manifests.steps.reconciling import Pods, Reconciling
+from kubeproof.conformance.manifests.world.budgets import encode_counters
 from kubeproof.conformance.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import has_kind, is_as_written
 from kubeproof.conformance.systems.kubernetes.invariants.offences import View
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.strategy import Kind
+from kubeproof.impl.controllers.daemon_pods import GENERATION, GENERATION_LABEL
+from kubeproof.impl.controllers.deployment_revisions import OWN
+from kubeproof.impl.controllers.node_taints import PREFIX
 
 OF_WORKLOADS = ("deployments", "replicasets", "statefulsets", "daemonsets", "jobs")
 COUNTS = ("replicas", "readyReplicas", "availableReplicas", "updatedReplicas")
-"""The API omits these if they are 0, which would make every invariant ask whether they are there."""
+OMITTED_IF_EMPTY = frozenset((*COUNTS, "conditions", "taints", "unschedulable"))
+"""The API omits these if they are empty. That would make every invariant ask whether they are there, so one that does not ask
+gets them anyway."""
+PRESSURES = ("MemoryPressure", "DiskPressure", "PIDPressure")
 
 
-def build_view(world: World, reconciling: Reconciling, state: State) -> View:
-    """Return what invariants can read in a state. Each kind is built when it is first read."""
-    owners: dict[Ref, Ref] = {}
-    pods = world.hosts.list_pods(state)
-    build = cache(partial(_build_objects, world, reconciling, state, owners))
+class Observation:
+    """The objects of one state. Each kind is built when it is first read."""
 
-    def list_pods(workload: Ref, only_ready: bool) -> list[Json]:
+    def __init__(self, world: World, reconciling: Reconciling, state: State, tested: Collection[str] = ()) -> None:
+        """`tested` are the fields of `OMITTED_IF_EMPTY` whose presence the reader tests."""
+        self._world = world
+        self._reconciling = reconciling
+        self._state = state
+        self._tested = tested
+        self._pods = world.hosts.list_pods(state)
+        self._owners: dict[Ref, Ref] = {}
+        self.list_objects = cache(self._build_objects)
+        """Returns the objects of a resource."""
+
+    @property
+    def view(self) -> View:
+        """What invariants can read."""
+        return View(self._list_kind, self._list_own_pods, self._owners)
+
+    def _list_kind(self, kind: Kind) -> list[Json]:
+        if is_as_written(kind):
+            return [value for value in self._world.inventory.problem.written if has_kind(value, kind)]
+        return self.list_objects(kind.plural)
+
+    def _list_own_pods(self, workload: Ref, only_ready: bool) -> list[Json]:
+        world = self._world
         found = []
-        for value, (pod, slot) in zip(build("pods"), pods, strict=True):
-            is_ready = pod & PHASE in (READY, AVAILABLE) and world.hosts.get_phase(state, slot) < DEAD
+        for value, (pod, slot) in zip(self.list_objects("pods"), self._pods, strict=True):
+            is_ready = pod & PHASE in (READY, AVAILABLE) and world.hosts.get_phase(self._state, slot) < DEAD
             if world.group.workloads[world.templates.get(pod).workload].ref == workload and (is_ready or not only_ready):
                 found.append(value)
         return found
 
-    def list_objects(kind: Kind) -> list[Json]:
-        if is_as_written(kind):
-            return [value for value in world.inventory.problem.written if has_kind(value, kind)]
-        return build(kind.plural)
-
-    return View(list_objects, list_pods, owners)
-
-
-def _build_objects(world: World, reconciling: Reconciling, state: State, owners: dict[Ref, Ref], resource: str) -> list[Json]:
-    """Return the objects of a resource in a state, and add their `owners`. Those that no step changes are as in the input."""
-    if resource == "pods":
-        return [*_build_pods(world, state, owners)]
-    if resource == "nodes":
-        return [_build_node(world, state, node) for node in range(len(state.nodes))]
-    if resource == "poddisruptionbudgets":
-        uids = [budget["metadata"]["uid"] for budget in world.group.budgets]
-        statuses = dict(zip(uids, world.budgets.compute_statuses(state), strict=True))
-        budgets = []
-        for budget in world.inventory.budgets:
-            uid = budget["metadata"]["uid"]
-            budgets.append(budget | {"status": encode_budget_status(statuses[uid])} if uid in statuses else budget)
-        return budgets
-    if resource == "persistentvolumeclaims":
-        return [claim.object for claim in world.inventory.storage.claims if not claim.rejection]
-    if resource in OF_WORKLOADS:
+    def _build_objects(self, resource: str) -> list[Json]:
+        """Return the objects of a resource. Those that no step changes are as in the input."""
+        inventory = self._world.inventory
+        if resource == "pods":
+            return [self._build_pod(index, pod, slot) for index, (pod, slot) in enumerate(self._pods)]
+        if resource == "nodes":
+            return [self._build_node(node) for node in range(len(self._state.nodes))]
+        if resource == "poddisruptionbudgets":
+            return self._build_budgets()
+        if resource == "persistentvolumeclaims":
+            return [claim.object for claim in inventory.storage.claims if not claim.rejection]
+        if resource not in OF_WORKLOADS:
+            return [value for value in inventory.objects if RESOURCES[value["kind"]].plural == resource]
         found = []
-        for number, own in enumerate(reconciling.group_by_workload(world.hosts.list_pods(state))):
-            for value in _build_workload(world, reconciling, state, number, own):
-                owners[make_ref(value)] = world.group.workloads[number].ref
+        for number, own in enumerate(self._reconciling.group_by_workload(self._pods)):
+            for value in self._build_workload(number, own, resource):
+                self._owners[make_ref(value)] = self._world.group.workloads[number].ref
                 found.append(value)
-        if resource == "jobs":
-            found = _add_earlier_hooks(world, found)
-        return [value for value in found if RESOURCES[value["kind"]].plural == resource]
-    return [value for value in world.inventory.objects if RESOURCES[value["kind"]].plural == resource]
+        return _add_earlier_hooks(self._world, found) if resource == "jobs" else found
+
+    def _build_pod(self, index: int, pod: int, slot: int) -> Json:
+        world = self._world
+        template = world.templates.get(pod)
+        value = world.templates.object(pod, "" if slot == NOWHERE else world.topology.names[slot], index)
+        name = template.name or f"{value['metadata'].get('generateName', '')}{index}"
+        owner = world.group.workloads[template.workload].ref
+        self._owners[Ref("Pod", owner.namespace, name)] = owner
+        metadata = value["metadata"] | {"name": name}
+        if template.is_daemon and GENERATION_LABEL in metadata.get("labels", ()):
+            metadata["labels"] = metadata["labels"] | {GENERATION_LABEL: str(template.revision + 1)}
+        return value | {"metadata": metadata, "status": self._omit_empty(value["status"])}
+
+    def _build_node(self, node: int) -> Json:
+        world = self._world
+        phase = world.hosts.get_phase(self._state, node)
+        spec = world.topology.infos[node, phase].spec
+        late = [{"key": PREFIX + key, "effect": effect} for other, key, effect in self._state.late_taints if other == node]
+        taints = [taint for taint in (*spec["taints"], *late) if (taint in spec["taints"]) != (taint in late)]
+        conditions = [{"type": name, "status": "False"} for name in PRESSURES] + [{"type": "Ready", "status": "True"}]
+        if phase == UNREACHABLE:
+            conditions = [condition | {"status": "Unknown", "reason": "NodeStatusUnknown"} for condition in conditions]
+        given = world.topology.nodes[node]
+        return given | {
+            "spec": self._omit_empty({**spec, "taints": taints}),
+            "status": given["status"] | {"conditions": conditions},
+        }
+
+    def _build_budgets(self) -> list[Json]:
+        world = self._world
+        if self._state.budgets:
+            statuses = [self._encode_budget(number, stored) for number, stored in enumerate(self._state.budgets)]
+        else:
+            statuses = [*map(encode_budget_status, world.budgets.compute_statuses(self._state))]
+        by_ref = dict(zip(map(make_ref, world.group.budgets), statuses, strict=True))
+        budgets = world.inventory.budgets
+        return [budget | {"status": by_ref[make_ref(budget)]} if make_ref(budget) in by_ref else budget for budget in budgets]
+
+    def _encode_budget(self, number: int, stored: StoredBudget) -> Json:
+        status = encode_counters(stored)
+        del status["disruptedPods"]
+        if stored.disrupted:
+            status["disruptedPods"] = dict.fromkeys(self._name_disrupted(number, stored.disrupted), LONG_AGO)
+        reason = "SufficientPods" if stored.status.allowed else "InsufficientPods"
+        condition = {
+            "type": "DisruptionAllowed",
+            "status": str(bool(stored.status.allowed)),
+            "reason": reason if stored.status.observed_generation else "SyncFailed",
+            "message": "",
+            "lastTransitionTime": LONG_AGO,
+            "observedGeneration": stored.status.observed_generation,
+        }
+        return status | {"conditions": [condition]}
+
+    def _name_disrupted(self, budget: int, count: int) -> list[str]:
+        """Return the names of a budget's evicted pods: those that are yet to be deleted, then deleted and removed ones."""
+        templates = self._world.templates
+        pods = zip(self.list_objects("pods"), self._pods, strict=True)
+        selected = [(value["metadata"]["name"], pod) for value, (pod, _) in pods if budget in templates.get(pod).budgets]
+        names = [name for name, pod in selected if templates.get(pod).marks.is_evicted]
+        names += [name for name, pod in selected if pod & PHASE == TERMINATING]
+        return [*names, *[f"removed-{index}" for index in range(count)]][:count]
+
+    def _build_workload(self, number: int, pods: Pods, resource: str) -> Iterator[Json]:
+        world = self._world
+        given = world.group.workloads[number].versions[-1]["metadata"]
+        for position, index in enumerate(self._state.workloads[number]):
+            value = world.controllers.objects[index]
+            if RESOURCES[value["kind"]].plural != resource:
+                continue
+            is_computed = not (world.stored.is_stored(value) or (world.scope.detail and resource != "jobs"))
+            status = self._compute_status(number, position, pods) if is_computed else value["status"]
+            spec = value["spec"] | {"template": world.templates.expand(value["spec"]["template"])}
+            if "replicas" in spec:
+                status = dict.fromkeys(COUNTS, 0) | status
+            else:
+                status = {name: field for name, field in status.items() if name != "replicas"}
+            metadata = _complete_metadata(value, given, is_own=not position)
+            yield value | {"metadata": metadata, "spec": spec, "status": self._omit_empty(status, value["kind"])}
+
+    def _compute_status(self, number: int, position: int, pods: Pods) -> Json:
+        state = self._state
+        if self._world.group.workloads[number].ref.kind != "Deployment":
+            return self._reconciling.plan(state, number, pods).status
+        counts = self._reconciling.count_replicas(state, number, pods)
+        if position:
+            return dict(zip(("replicas", "availableReplicas"), counts[position - 1], strict=True))
+        return self._reconciling.plan_deployment(number, state.workloads[number], counts, [pod for pod, _ in pods]).status
+
+    def _omit_empty(self, fields: Json, kind: str = "") -> Json:
+        if not self._tested:
+            return fields
+        required = {"ReplicaSet": ("replicas",), "StatefulSet": ("replicas", "availableReplicas")}.get(kind, ())
+        return {name: field for name, field in fields.items() if field or name not in self._tested or name in required}
 
 
-def _add_earlier_hooks(world: World, objects: list[Json]) -> list[Json]:
+def _complete_metadata(value: Json, given: Json, *, is_own: bool) -> Json:
+    """Return the metadata of a workload or of its ReplicaSet, with what the user has written."""
+    metadata = value["metadata"]
+    annotations = {**metadata.get("annotations", {})}
+    if value["kind"] == "DaemonSet":
+        annotations[GENERATION] = str(metadata["generation"])
+    written = {name: text for name, text in (given.get("annotations") or {}).items() if is_own or name not in OWN}
+    completed: Json = given | {"generation": metadata["generation"]} if is_own else metadata
+    return completed | {"annotations": written | annotations} if written or annotations else completed
+
+
+def _add_earlier_hooks(world: World, jobs: list[Json]) -> list[Json]:
     """Let hooks count as succeeded in an event that follows their release. Its installation has skipped them."""
     if len(world.scope.stages) == 1 or applies_change(world.scope.event):
-        return objects
-    by_ref = {make_ref(value): value for value in objects}
+        return jobs
+    by_ref = {make_ref(value): value for value in jobs}
     for hook in world.inventory.workloads:
         if hook.is_recurring and (hook.order.install or hook.order.upgrade):
             job = by_ref.get(hook.ref, hook.versions[-1])
             by_ref[hook.ref] = job | {"status": job["status"] | {"succeeded": job["spec"].get("completions", 1)}}
-    return [*by_ref.values()]
-
-
-def _build_pods(world: World, state: State, owners: dict[Ref, Ref]) -> Iterator[Json]:
-    for index, (pod, slot) in enumerate(world.hosts.list_pods(state)):
-        value = world.templates.object(pod, "" if slot == NOWHERE else world.topology.names[slot], index)
-        name = world.templates.get(pod).name or f"{value['metadata'].get('generateName', '')}{index}"
-        owner = world.group.workloads[world.templates.get(pod).workload].ref
-        owners[Ref("Pod", owner.namespace, name)] = owner
-        yield value | {"metadata": value["metadata"] | {"name": name}}
-
-
-def _build_node(world: World, state: State, node: int) -> Json:
-    phase = world.hosts.get_phase(state, node)
-    ready = {"type": "Ready", "status": "Unknown" if phase == UNREACHABLE else "True"}
-    given = world.topology.nodes[node]
-    return given | {"spec": world.topology.infos[node, phase].spec, "status": given["status"] | {"conditions": [ready]}}
-
-
-def _build_workload(world: World, reconciling: Reconciling, state: State, number: int, pods: Pods) -> Iterator[Json]:
-    objects = state.workloads[number]
-    workload = world.group.workloads[number]
-    if not objects:
-        return
-    values = [world.controllers.objects[index] for index in objects]
-    if workload.ref.kind == "Deployment":
-        counts = reconciling.count_replicas(state, number, pods)
-        status = reconciling.plan_deployment(number, objects, counts, [pod for pod, _ in pods]).status
-        for value, (replicas, available) in zip(values[1:], counts, strict=True):
-            yield _complete(world, value, {"replicas": replicas, "availableReplicas": available})
-    else:
-        status = reconciling.plan(state, number, pods).status
-    yield _complete(world, values[0], status) | {"metadata": workload.versions[-1]["metadata"]}
-
-
-def _complete(world: World, value: Json, status: Json) -> Json:
-    """Return a workload with its full pod template and a status."""
-    spec = value["spec"] | {"template": world.templates.expand(value["spec"]["template"])}
-    return value | {"spec": spec, "status": dict.fromkeys(COUNTS if "replicas" in spec else (), 0) | status}
+    return [value for value in by_ref.values() if value["kind"] == "Job"]

@@ -20,7 +20,7 @@ from kubeproof.conformance.manifests.outcomes import Target, Violation, get_targ
 from kubeproof.conformance.manifests.search.replicas import create_pods
 from kubeproof.conformance.manifests.search.search import LIVELOCK, Search
 from kubeproof.conformance.manifests.state import DRAINING, UPGRADING, State
-from kubeproof.conformance.manifests.steps.disrupting import DRAIN
+from kubeproof.conformance.manifests.steps.evicting import DRAIN
 from kubeproof.conformance.manifests.world.crowding import NeedsNodes
 from kubeproof.conformance.manifests.world.topology import iter_strings
 from kubeproof.conformance.manifests.world.traits import Reductions

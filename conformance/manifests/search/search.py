@@ -20,6 +20,7 @@ from kubeproof.conformance.manifests.outcomes import Target, Violation, get_targ
 from kubeproof.conformance.manifests.properties import PropertyChecker
 from kubeproof.conformance.manifests.search.walkers import HASTY, Directed, RandomWalker, Walker, list_directed
 from kubeproof.conformance.manifests.state import Move, Promise, State
+from kubeproof.conformance.manifests.steps.detailed_moves import DetailedMoves
 from kubeproof.conformance.manifests.steps.moves import Moves
 from kubeproof.conformance.manifests.steps.reconciling import Reconciling
 from kubeproof.conformance.manifests.steps.starting import build_initial_state
@@ -40,10 +41,16 @@ class Findings:
     promises: set[Promise] = field(default_factory=set)
     is_complete: bool = False
     states: int = 0
+    _subjects: set[Target] = field(default_factory=set)
+
+    def add(self, target: Target, path: Path) -> None:
+        """Record the path to a violation."""
+        self.paths[target] = path
+        self._subjects.add(target[:2])
 
     def include(self, target: Target) -> bool:
         """Return whether a violation has been found. If it names no cause, any will do."""
-        return target in self.paths or any(found[:2] == target for found in self.paths)
+        return target in self.paths or target in self._subjects
 
 
 @dataclass
@@ -89,7 +96,8 @@ class Search:
         self.stages = world.scope.stages
         self.reconciling = Reconciling(world)
         self.judge = PropertyChecker(world, self.reconciling)
-        self.moves = [Moves(world, self.reconciling, stage) for stage in self.stages]
+        moves_type = DetailedMoves if world.scope.detail else Moves
+        self.moves = [moves_type(world, self.reconciling, stage) for stage in self.stages]
         self.findings = Findings()
         self.first, self.first_pods = build_initial_state(world)
         self._graphs = [_Graph()]
@@ -165,10 +173,11 @@ class Search:
 
     def _note(self, violations: Iterable[Violation], path: Path) -> None:
         """Record the path to each violation, unless one that is as short is known."""
-        for violation in violations:
-            known = self.findings.paths.get(get_target(violation))
-            if known is None or sum(map(len, known)) > sum(map(len, path)):
-                self.findings.paths[get_target(violation)] = [[*states] for states in path]
+        length = sum(map(len, path))
+        for target in map(get_target, violations):
+            known = self.findings.paths.get(target)
+            if known is None or sum(map(len, known)) > length:
+                self.findings.add(target, [[*states] for states in path])
 
     def _expand(self, stage: int, graph: _Graph, wanted: Collection[Target] | None) -> None:
         necessary = self.moves[stage].list_necessary
@@ -196,8 +205,9 @@ class Search:
 
     def _record_livelock(self, graph: _Graph) -> None:
         """Record a livelock of a stage. One in the installation counts for every event, since none could start."""
-        if LIVELOCK not in self.findings.paths and (number := graph.find_livelock()) is not None:
-            self.findings.paths[LIVELOCK] = self._trace_back(number)
+        is_sought = LIVELOCK not in self.findings.paths and not self.world.scope.detail
+        if is_sought and (number := graph.find_livelock()) is not None:
+            self.findings.add(LIVELOCK, self._trace_back(number))
 
     def _add_next_stage(self, before: _Graph) -> None:
         if len(self._graphs) == len(self.stages):

@@ -9,5 +9,7 @@
 - `deploying`: the order of hooks and sync waves, and the runs of CronJobs
 - `failing_over`: the loss of a leader
 
+For the search of an invariant, `detailed_moves` adds the single writes of `following` and `evicting`.
+
 `admitting` then drops the moves that a webhook rejects. What a controller or the scheduler decides comes from `world/`.
 """

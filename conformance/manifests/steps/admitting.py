@@ -24,6 +24,8 @@ POD_REQUESTS = {
     "start": webhooks.REPORT_POD,
     "ready": webhooks.REPORT_POD,
     "complete": webhooks.REPORT_POD,
+    "report": webhooks.REPORT_POD,
+    "admit_eviction": webhooks.EVICT_POD,
 }
 REPLICA_SET_REQUESTS = {"create": webhooks.CREATE_SET, "scale": webhooks.UPDATE_SET, "update": webhooks.UPDATE_SET}
 

@@ -38,13 +38,13 @@ from kubeproof.conformance.manifests.state import (
     change_phase,
 )
 from kubeproof.conformance.manifests.steps.deploying import has_turn, plan_cron_jobs, plan_upgrade
+from kubeproof.conformance.manifests.steps.evicting import DRAIN, find_eviction_move
 from kubeproof.conformance.manifests.steps.reconciling import make_creation
 from kubeproof.conformance.manifests.world.budgets import Budgets
 from kubeproof.conformance.manifests.world.controllers import Creation
 from kubeproof.conformance.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
-DRAIN = "drain"
 FAULT = "fault"
 
 
@@ -104,7 +104,9 @@ def generate_node_moves(world: World, state: State) -> Iterator[Move]:
     """Yield the moves that continue a drain or a node failure."""
     phases = _list_phases(world, state)
     if DEAD in phases:
-        yield _mark_unreachable(world, state, [node for node, phase in enumerate(phases) if phase == DEAD])
+        dead = [node for node, phase in enumerate(phases) if phase == DEAD]
+        for nodes in [[node] for node in dead] if world.course.has_node_steps else [dead]:
+            yield _mark_unreachable(world, state, nodes)
     if DRAINING in phases or UPGRADING in phases:
         for node in [node for node, phase in enumerate(phases) if phase in (DRAINING, UPGRADING)]:
             yield from _continue_drain(world, state, node)
@@ -230,6 +232,9 @@ def _continue_drain(world: World, state: State, node: int) -> Iterator[Move]:
         # An upgrade may continue with another node, or end here.
         yield Move(DRAIN, writes, after)
         yield Move(DRAIN, writes, after._replace(agenda=tuple([due for due in state.agenda if due.event != "upgrade"])))
+    if world.scope.detail:
+        yield from filter(None, [find_eviction_move(world, state, node, pod) for pod in awaited])
+        return
     running = [pod for pod in awaited if pod & PHASE < TERMINATING]
     statuses = world.budgets.compute_statuses(state) if running else ()
     for pod in running:
@@ -263,7 +268,8 @@ def _fail_nodes(world: World, state: State, nodes: Sequence[int], first: Sequenc
     for node in nodes:
         host = world.hosts.all[state.nodes[node]]
         changes += [
-            PodChange(None, node, pod, node, pod & ~AWAITED if host.phase == UP else _mark_unready(pod)) for pod in host.pods
+            PodChange(None, node, pod, node, pod & ~AWAITED if host.phase == UP else _mark_unready(world, pod))
+            for pod in host.pods
         ]
         state = world.hosts.set_phase(state, node, DEAD if host.phase == UP else UNREACHABLE)
     writes = sorted([Write("fail", _make_node_ref(world, node)) for node in nodes])
@@ -272,7 +278,9 @@ def _fail_nodes(world: World, state: State, nodes: Sequence[int], first: Sequenc
 
 def _mark_unreachable(world: World, state: State, nodes: Sequence[int]) -> Move:
     changes = [
-        PodChange(None, node, pod, node, _mark_unready(pod)) for node in nodes for pod in world.hosts.all[state.nodes[node]].pods
+        PodChange(None, node, pod, node, _mark_unready(world, pod))
+        for node in nodes
+        for pod in world.hosts.all[state.nodes[node]].pods
     ]
     for node in nodes:
         state = world.hosts.set_phase(state, node, UNREACHABLE)
@@ -280,5 +288,7 @@ def _mark_unreachable(world: World, state: State, nodes: Sequence[int]) -> Move:
     return Move("node-controller", (*writes, *changes), world.hosts.apply(state, changes))
 
 
-def _mark_unready(pod: int) -> int:
-    return change_phase(pod & ~AWAITED, UNREADY) if pod & PHASE in (READY, AVAILABLE) else pod & ~AWAITED
+def _mark_unready(world: World, pod: int) -> int:
+    """Return a pod as it is once its node is found unreachable. If its readiness is observed, it loses that in its own move."""
+    is_marked = pod & PHASE in (READY, AVAILABLE) and not world.course.marks_pods_singly
+    return change_phase(pod & ~AWAITED, UNREADY) if is_marked else pod & ~AWAITED

@@ -139,7 +139,12 @@ class Moves:
         if world.explain_outage(state):  # Nothing can be written any more, but further nodes can fail.
             return [("event", (move for move in generate_event_moves(world, state, nodes) if move.actor == FAULT))]
         sources: list[tuple[str, Iterable[Move]]] = [
-            (sync.plan.actor, reconciling.generate_moves(state, sync)) for sync in reconciles
+            # A walk gives each kind its own speed, so that statuses may lag far behind the pods.
+            (
+                f"reporting-{sync.plan.actor}" if sync.plan.only_reports else sync.plan.actor,
+                reconciling.generate_moves(state, sync),
+            )
+            for sync in reconciles
         ]
         acting = {NOWHERE, *nodes}
         for pod, slot in dict.fromkeys(pods):

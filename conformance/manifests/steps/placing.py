@@ -63,12 +63,13 @@ def generate_scheduler_moves(world: World, state: State, slot: int, pod: int, no
     if found.bindings:
         for node in nodes:
             if (binding := found.bindings.get((blocks[node], contents[node]))) is not None:
-                change = PodChange("bind", slot, pod, node, change_phase(pod, STARTING))
+                change = PodChange("bind", slot, pod, node, change_phase(world.templates.unmark(pod), STARTING))
                 writes, after = assign_volumes(world, world.hosts.apply(state, [change]), node, binding)
                 yield Move(SCHEDULER, (*writes, change), after, found.is_certain)
     for preemption in found.preemptions:
         for node in [other for other in nodes if (blocks[other], contents[other]) == preemption.spot]:
-            yield from _preempt(world, state, PodChange("nominate", slot, pod, node, change_phase(pod, NOMINATED)), preemption)
+            nominated = change_phase(world.templates.unmark(pod), NOMINATED)
+            yield from _preempt(world, state, PodChange("nominate", slot, pod, node, nominated), preemption)
     if found.loses_nomination and pod & PHASE == NOMINATED:
         change = _clear_nomination(world, slot, pod)
         yield Move(SCHEDULER, (change,), world.hosts.apply(state, [change]))
@@ -162,19 +163,19 @@ def _preempt(world: World, state: State, nomination: PodChange, preemption: Pree
     node = nomination.target
     cleared = [_clear_nomination(world, node, pod) for pod in preemption.cleared]
     running = [pod for pod in world.hosts.all[state.nodes[node]].pods if STARTING <= pod & PHASE < TERMINATING]
-    for victims in dict.fromkeys([tuple(sorted(choice)) for choice in _choose_victims(preemption.victims, running)]):
+    for victims in dict.fromkeys([tuple(sorted(choice)) for choice in _choose_victims(world, preemption.victims, running)]):
         changes = [nomination, *[world.make_deletion("preempt", state, node, victim, PREEMPTED) for victim in victims], *cleared]
         after = world.hosts.apply(state, changes)
         if after != state:
             yield Move(SCHEDULER, tuple(changes), after)
 
 
-def _choose_victims(victims: Sequence[int], running: Sequence[int]) -> Iterator[list[int]]:
+def _choose_victims(world: World, victims: Sequence[int], running: Sequence[int]) -> Iterator[list[int]]:
     """Yield each choice of running pods with the victims' templates. The scheduler ignores whether a victim is ready."""
     if not victims:
         yield []
         return
-    for pod in dict.fromkeys([candidate for candidate in running if candidate >> TEMPLATE == victims[0] >> TEMPLATE]):
+    for pod in dict.fromkeys([each for each in running if world.templates.unmark(each) >> TEMPLATE == victims[0] >> TEMPLATE]):
         rest = [*running]
         rest.remove(pod)
-        yield from [[pod, *others] for others in _choose_victims(victims[1:], rest)]
+        yield from [[pod, *others] for others in _choose_victims(world, victims[1:], rest)]

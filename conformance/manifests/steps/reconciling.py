@@ -1,4 +1,5 @@
-"""The moves of the workload controllers in `kubeproof manifests`. One move is one whole reconcile.
+"""The moves of the workload controllers in `kubeproof manifests`. One move is one whole reconcile, or in the search
+of an invariant any first part of one.
 
 `world/controllers.py` runs the reference controller and returns its `Plan`: pods to create or delete, and objects to update.
 `Reconciling` turns that into moves. Where the controller's choice depends on something that states omit, such as the ages of
@@ -9,12 +10,13 @@ rejects are dropped.
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterator, Sequence
-from itertools import chain, product
+from itertools import chain, product, takewhile
 from typing import NamedTuple
 
 from kubeproof.conformance.manifests.cluster.obstacles import Obstacle
 from kubeproof.conformance.manifests.cluster.webhooks import CREATE_POD
 from kubeproof.conformance.manifests.outcomes import Write
+from kubeproof.conformance.manifests.simplifications import REJECTIONS, TERMINATING_PODS
 from kubeproof.conformance.manifests.state import (
     AVAILABLE,
     AWAITED,
@@ -37,10 +39,12 @@ from kubeproof.conformance.manifests.state import (
 from kubeproof.conformance.manifests.world.controllers import (
     Creation,
     Deletion,
+    Listing,
     Objects,
     Operation,
     Plan,
     Tie,
+    Untracking,
     Update,
     apply_update,
 )
@@ -99,8 +103,19 @@ class Reconciling:
             return [
                 self._replan_with_nodes(workload, objects, position, plan, pods, indexes) for position, plan, indexes in plans
             ]
+        if workload in self._world.stored.jobs:
+            return self._list_job_reconciles(state, workload, pods)
         plan = self.plan(state, workload, pods)
         return [] if plan.is_idle else [Reconcile(workload, plan, pods)]
+
+    def _list_job_reconciles(self, state: State, workload: int, pods: Pods) -> list[Reconcile]:
+        """Return the reconciles of a Job that runs during the event. After a failure it may wait before it creates a pod."""
+        if not state.is_installed and len(self._world.scope.stages) > 1:
+            return []
+        plan = self.plan(state, workload, pods)
+        key = workload, state.workloads[workload], tuple([pod for pod, _ in pods])
+        waiting = self._controllers.of_backoff[key] if plan.operations else None
+        return [Reconcile(workload, each, pods) for each in (plan, waiting) if each and not each.is_idle]
 
     def plan(self, state: State, workload: int, pods: Pods) -> Plan:
         """Return the plan for a workload other than a Deployment."""
@@ -121,14 +136,41 @@ class Reconciling:
     def plan_deployment(self, workload: int, objects: Objects, counts: Counts, codes: Sequence[int]) -> Plan:
         """Return the plan of a Deployment whose ReplicaSets have these statuses. Only the strategy Recreate reads the pods."""
         recreates = self._controllers.objects[objects[0]]["spec"]["strategy"]["type"] == "Recreate"
-        present = tuple(dict.fromkeys([change_phase(pod & ~AWAITED, TERMINATING) for pod in codes])) if recreates else ()
+        templates = self._templates
+        running = [templates.unmark(pod & ~AWAITED) for pod in codes if not templates.has_ended(pod)] if recreates else ()
+        present = tuple(dict.fromkeys([change_phase(pod, TERMINATING) for pod in running]))
         return self._controllers.of_deployment[workload, objects, counts, present]
 
     def generate_moves(self, state: State, reconcile: Reconcile, *, is_distinct: bool = True) -> Iterator[Move]:
         """Yield the moves of a reconcile. With `is_distinct`, only one of several symmetric moves is yielded."""
-        for operations in self.break_ties(state, reconcile, is_distinct=is_distinct):
+        report = reconcile.plan.report
+        ways = self.break_ties(state, reconcile, is_distinct=is_distinct)
+        if self._world.is_stepwise(state):
+            ways = self._generate_parts(reconcile, ways)
+        elif report:
+            ways = ([*operations, *report] for operations in ways)
+        for operations in ways:
             if move := self.perform(state, reconcile, operations):
                 yield move
+
+    def _generate_parts(self, reconcile: Reconcile, ways: Iterator[Sequence[Operation]]) -> Iterator[Sequence[Operation]]:
+        """Yield each whole reconcile, and the first parts of it after which the next reconcile would do the rest.
+
+        A part ends with an update, or with the first write of a pod. Only a StatefulSet writes its pods in a fixed order.
+        """
+        report = reconcile.plan.report
+        is_ordered = self._kinds[reconcile.workload] == "StatefulSet"
+        known: set[tuple[tuple[type, Operation], ...]] = set()
+        for operations in ways:
+            updates = [*takewhile(lambda operation: isinstance(operation, Update), operations)]
+            of_pods = operations[len(updates) :] or [operation for operation in report if isinstance(operation, Untracking)]
+            firsts = of_pods[:1] if is_ordered else [operation for operation in of_pods if type(operation) is type(of_pods[0])]
+            parts = [[*operations, *report], *[[*updates, first] for first in firsts]]
+            for part in [*parts, *[updates[:count] for count in range(len(updates), 0, -1)]]:
+                # Operations of different types may be equal as tuples.
+                if (key := tuple([(type(operation), operation) for operation in part])) not in known:
+                    known.add(key)
+                    yield part
 
     def break_ties(self, state: State, reconcile: Reconcile, *, is_distinct: bool = True) -> Iterator[Sequence[Operation]]:
         """Yield the admitted operations of a reconcile, once for each way to break its ties."""
@@ -176,6 +218,8 @@ class Reconciling:
             if isinstance(operation, Deletion):
                 pod, slot = reconcile.pods[operation.pod]
                 pod_changes.append(world.make_deletion("delete", state, slot, pod))
+            elif isinstance(operation, Listing | Untracking):
+                pod_changes.append(self._count_pod(operation, *reconcile.pods[operation.pod]))
             else:
                 pod_changes.append(make_creation(world, operation))
                 creates = True
@@ -187,6 +231,12 @@ class Reconciling:
             after = after._replace(workloads=(*state.workloads[:workload], objects, *state.workloads[workload + 1 :]))
         return Move(reconcile.plan.actor, tuple(changes), after)
 
+    def _count_pod(self, operation: Listing | Untracking, pod: int, slot: int) -> PodChange:
+        if isinstance(operation, Listing):
+            return PodChange(None, slot, pod, slot, self._templates.mark(pod, listed=operation.outcome))
+        after = self._templates.mark(pod, listed="", is_released=True)
+        return PodChange("update", slot, pod, slot, after, "it loses its finalizer")
+
     def _has_too_many_terminating(self, state: State) -> bool:
         """Whether creations must wait for pods to terminate. Without this bound, the states could grow without end."""
         world = self._world
@@ -194,7 +244,10 @@ class Reconciling:
         if len(pods) <= world.terminating_max:
             return False
         terminating = [slot for pod, slot in pods if TERMINATING <= pod & PHASE < COMPLETED]
-        return sum(world.hosts.get_phase(state, slot) < DEAD for slot in terminating) > world.terminating_max
+        is_full = sum(world.hosts.get_phase(state, slot) < DEAD for slot in terminating) > world.terminating_max
+        if is_full:
+            world.met.add(TERMINATING_PODS)
+        return is_full
 
     def _plan_rollout(self, key: tuple[int, Objects, tuple[int, ...]]) -> tuple[list[tuple[int, Plan, list[int]]], Counts]:
         """Return the plans of a Deployment and its ReplicaSets, as if no two pods shared a node, and the sets' statuses.
@@ -204,13 +257,23 @@ class Reconciling:
         workload, objects, codes = key
         plans = []
         counts = []
+        stored = self._world.stored
+        end = COMPLETED if stored.has_field("ReplicaSet", "terminatingReplicas") else TERMINATING
         for position, number in enumerate(objects[1:], 1):
             uid = self._controllers.objects[number]["metadata"]["uid"]
-            indexes = [index for index, pod in enumerate(codes) if self._uids[pod] == uid and pod & PHASE < TERMINATING]
+            indexes = [index for index, pod in enumerate(codes) if self._uids[pod] == uid and pod & PHASE < end]
             plan = self._controllers.of_replica_set[workload, number, tuple([codes[index] for index in indexes])]
-            counts.append((plan.status["replicas"], plan.status.get("availableReplicas", 0)))
+            if not stored.has_status("ReplicaSet"):
+                counts.append((plan.status["replicas"], plan.status.get("availableReplicas", 0)))
+            elif plan.report:
+                plan = plan._replace(
+                    report=tuple([each._replace(position=position) for each in plan.report if isinstance(each, Update)])
+                )
             plans.append((position, plan, indexes))
-        plans.append((0, self.plan_deployment(workload, objects, tuple(counts), codes), []))
+        plan = self.plan_deployment(workload, objects, tuple(counts), codes)
+        if plan.is_idle and stored.has_field("Deployment", "conditions"):
+            plan = self._controllers.of_deadline[workload, objects] or plan
+        plans.append((0, plan, []))
         return [entry for entry in plans if not entry[1].is_idle], tuple(counts)
 
     def _replan_with_nodes(
@@ -222,8 +285,9 @@ class Reconciling:
         active = [entry for entry in pods if entry[0] & PHASE < TERMINATING]
         numbers: dict[int, int] = {}
         nodes = tuple([numbers.setdefault(slot, len(numbers)) for _, slot in active])
-        plan = self._controllers.of_set[workload, objects, position, tuple([pod for pod, _ in active]), nodes]
-        return Reconcile(workload, plan, active)
+        (owners,) = self._controllers.without_statuses[objects,]
+        placed = self._controllers.of_set[workload, owners, position, tuple([pod for pod, _ in active]), nodes]
+        return Reconcile(workload, placed._replace(report=plan.report), active)
 
     def _plan_daemon_set(self, key: tuple[int, Objects, tuple[tuple[int, int], ...], tuple[int, ...]]) -> Plan:
         workload, objects, pods, phases = key
@@ -269,6 +333,7 @@ class Reconciling:
                 rejection = f"its nodeName {template.node_name} is not among the nodes"
             rejection = rejection or world.gates.find_rejection(state, CREATE_POD, template)
             if rejection:
+                world.met.add(REJECTIONS)
                 start = [index for index, other in enumerate(operations) if isinstance(other, Creation)][number]
                 stopped = (Creation, Deletion) if self._kinds[reconcile.workload] == "StatefulSet" else Creation
                 return [
@@ -285,8 +350,9 @@ class Reconciling:
         hosts = self._world.hosts
         pods = []
         for pod, slot in hosts.list_pods(state):
-            has_ended = pod & PHASE == COMPLETED or (pod & PHASE >= TERMINATING and hosts.get_phase(state, slot) == UNREACHABLE)
-            pods.append(change_phase(pod & ~AWAITED, COMPLETED if has_ended else AVAILABLE))
+            is_overdue = pod & PHASE >= TERMINATING and hosts.get_phase(state, slot) == UNREACHABLE
+            has_ended = is_overdue or self._templates.has_ended(pod)
+            pods.append(change_phase(self._templates.unmark(pod & ~AWAITED), COMPLETED if has_ended else AVAILABLE))
         return pods
 
 

@@ -61,7 +61,7 @@ def find_kubelet_move(world: World, state: State, node: int, pod: int, *, may_be
 
 def find_taint_move(world: World, state: State, node: int, pod: int) -> Move | None:
     """Return the deletion of a pod that does not permanently tolerate a taint of its node, or None."""
-    if pod & PHASE >= TERMINATING or not world.expires[pod, node, world.hosts.all[state.nodes[node]].phase]:
+    if TERMINATING <= pod & PHASE < COMPLETED or not world.expires[pod, node, world.hosts.all[state.nodes[node]].phase]:
         return None
     if not world.expires[pod, node, UP] and world.explain_no_eviction(state, node):
         return None
@@ -83,6 +83,7 @@ def list_attaching_nodes(world: World, state: State, node: int, pod: int) -> lis
         slot
         for other, slot in world.hosts.list_pods(state)
         if slot not in (node, NOWHERE) and other & PHASE > STARTING and not claims.isdisjoint(world.templates.get(other).claims)
+        if not world.templates.has_ended(other)
     ]
 
 

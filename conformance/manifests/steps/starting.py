@@ -30,6 +30,7 @@ from kubeproof.conformance.manifests.state import (
     Host,
     PodChange,
     State,
+    StoredBudget,
     change_phase,
 )
 from kubeproof.conformance.manifests.steps.deploying import plan_installation
@@ -73,6 +74,8 @@ def build_initial_state(world: World) -> tuple[State, list[NamedPod]]:
     state = State(
         tuple(nodes), (), tuple(workloads), ((),) * len(topology.zones), agenda=agenda, is_pruned=len(world.scope.stages) == 1
     )
+    if world.course.stores_budgets:
+        state = state._replace(budgets=(StoredBudget(),) * len(world.group.budgets))
     state = world.hosts.apply(state, [PodChange(None, NOWHERE, NO_POD, named.place, named.pod) for named in pods])
     claims = world.inventory.storage.claims
     placed = set()

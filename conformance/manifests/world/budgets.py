@@ -1,7 +1,7 @@
 """PodDisruptionBudgets in the search of `kubeproof manifests`: their statuses, and whether they allow an eviction.
 
-States do not store the statuses. `Budgets` derives them on demand by running the reference's disruption controller on the
-state's pods, and lets the reference API server decide each eviction. Both calls are memoized. Pods are first reduced to what
+Only the search of an invariant stores the statuses. `Budgets` derives them by running the reference's disruption controller on
+the state's pods, and lets the reference API server decide each eviction. Both calls are memoized. Pods are first reduced to what
 the controller can distinguish, so that most states hit the cache.
 """
 
@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from kubeproof.conformance.manifests.cluster.api import (
     Api,
     build_view,
+    encode_budget_status,
     parse_budget_status,
     run_until_write,
     try_eviction,
@@ -31,6 +32,7 @@ from kubeproof.conformance.manifests.state import (
     Hosts,
     Memo,
     State,
+    StoredBudget,
     change_phase,
 )
 from kubeproof.conformance.manifests.world.controllers import CALL_EFFORT, Controllers
@@ -42,6 +44,13 @@ from kubeproof.impl.controllers.disruption import DISRUPTION
 AS_COUNTED = {READY: AVAILABLE, AVAILABLE: AVAILABLE, TERMINATING: TERMINATING, PREEMPTED: TERMINATING, COMPLETED: COMPLETED}
 """The phases that the controller tells apart. All others are like PENDING to it."""
 Statuses = tuple[BudgetStatus, ...]
+Inputs = tuple[tuple[int, ...], tuple[tuple[int, ...], ...]]
+"""The pods and the workloads that the controller reads."""
+
+
+def encode_counters(stored: StoredBudget) -> Json:
+    """Return the numbers in a stored status by their names in the API."""
+    return encode_budget_status(stored.status) | {"expectedPods": stored.expected, "disruptedPods": stored.disrupted}
 
 
 class Budgets:
@@ -56,7 +65,8 @@ class Budgets:
         self._controllers = controllers
         self._hosts = hosts
         self._effort = effort
-        self._statuses = Memo(self._run_controller)
+        self._written = Memo(self._run_controller)
+        self._statuses = Memo(lambda key: tuple(map(parse_budget_status, self._written[key])))
         self._evictions = Memo(self._request_eviction)
         self._as_counted = Memo(self._reduce_pod)
 
@@ -64,8 +74,23 @@ class Budgets:
         """Return the status of each budget. It is up to date, unless the controller manager has no leader."""
         if state.outage:
             return state.outage.budgets
+        return self._statuses[self._select_inputs(state)]
+
+    def compute_stored(self, state: State) -> list[StoredBudget]:
+        """Return the status that the controller would store for each budget."""
+        templates = [self._templates.get(pod) for pod, _ in self._hosts.list_pods(state)]
+        disrupted = [number for template in templates if template.marks.is_evicted for number in template.budgets]
+        inputs = self._select_inputs(state)
+        return [
+            StoredBudget(status, written.get("expectedPods", 0), min(disrupted.count(number), stored.disrupted))
+            for number, (status, written, stored) in enumerate(
+                zip(self._statuses[inputs], self._written[inputs], state.budgets, strict=True)
+            )
+        ]
+
+    def _select_inputs(self, state: State) -> Inputs:
         pods = [self._as_counted[pod] for pod, _ in self._hosts.list_pods(state)] if self._budgets else []
-        return self._statuses[tuple(sorted([pod for pod in pods if pod is not None])), state.workloads]
+        return tuple(sorted([pod for pod in pods if pod is not None])), self._controllers.without_statuses[state.workloads]
 
     def evict(self, pod: int, statuses: Statuses) -> tuple[str, Statuses]:
         """Return why the eviction of a pod is rejected, or "", and the statuses after the attempt."""
@@ -76,16 +101,17 @@ class Budgets:
         template = self._templates.get(pod)
         is_removed = pod & PHASE == COMPLETED and template.owner and "ttlSecondsAfterFinished" in template.owner["spec"]
         is_selected = template.budgets or template.former_budgets
-        return change_phase(pod & ~AWAITED, AS_COUNTED.get(pod & PHASE, PENDING)) if is_selected and not is_removed else None
+        phase = PENDING if template.marks.is_evicted else AS_COUNTED.get(pod & PHASE, PENDING)
+        return change_phase(self._templates.unmark(pod & ~AWAITED), phase) if is_selected and not is_removed else None
 
-    def _run_controller(self, key: tuple[tuple[int, ...], tuple[tuple[int, ...], ...]]) -> Statuses:
+    def _run_controller(self, key: Inputs) -> list[Json]:
         pods, workloads = key
         self._effort.spend((CALL_EFFORT + len(pods)) * len(self._budgets))
         owners = [self._controllers.objects[number] for objects in workloads for number in objects]
         members = [self._templates.object(pod, "n", index) for index, pod in enumerate(pods)]
         view = build_view([*self._budgets, *owners, *members], self._api.release)
         steps = [DISRUPTION.reconcile(view, None, key_of(budget), NOW) for budget in self._budgets]
-        return tuple([parse_budget_status(run_until_write(step, self._api)["status"]) for step in steps])
+        return [run_until_write(step, self._api)["status"] for step in steps]
 
     def _request_eviction(self, key: tuple[int, Statuses]) -> tuple[str, Statuses]:
         pod, statuses = key

@@ -194,7 +194,7 @@ class Scheduling:
         zones = self._topology.zones
         pins = [(claim, ZONE, zones[zone]) for zone, in_zone in enumerate(state.zones) for claim in in_zone if claim in claims]
         ordered = tuple(self._topology.sort_in_blocks(contents))
-        return DecisionKey(pod, ordered, tuple(pins), state.volumes if claims else (), budgets), contents
+        return DecisionKey(self._templates.unmark(pod), ordered, tuple(pins), state.volumes if claims else (), budgets), contents
 
     def get_node_info(self, node: int, host: int) -> NodeInfo:
         """Return a node with the pods that are bound to it."""
@@ -207,7 +207,9 @@ class Scheduling:
     def _reduce_host(self, number: int) -> int:
         """Reduce a `Host` to what matters to the scheduler, which ignores readiness, drains and unnoticed failures."""
         phase, pods, claims = self._hosts.all[number]
-        visible = [pod & ~AWAITED for pod in pods if pod & PHASE != PENDING]
+        templates = self._templates
+        bound = [pod for pod in pods if pod & PHASE != PENDING and templates.get(pod).marks.shown >= STARTING]
+        visible = [templates.unmark(pod & ~AWAITED) for pod in bound if not templates.has_ended(pod)]
         visible = [change_phase(pod, STARTING) if STARTING < pod & PHASE < TERMINATING else pod for pod in visible]
         return self._hosts.numbers[Host(VISIBLE_PHASE[phase], tuple(sorted(visible)), claims)]
 

@@ -11,10 +11,11 @@ for the rest.
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
 from hashlib import sha256
+from typing import Any
 
 from kubeproof.conformance.manifests.cluster.groups import Group
 from kubeproof.conformance.manifests.cluster.inventory import Inventory
@@ -29,8 +30,10 @@ from kubeproof.conformance.manifests.cluster.workloads import NEVER_READY, get_p
 from kubeproof.conformance.manifests.events import Version
 from kubeproof.conformance.manifests.state import (
     AVAILABLE,
+    AWAITED,
     COMPLETED,
     LONG_AGO,
+    NO_POD,
     NOMINATED,
     NOW,
     PHASE,
@@ -42,6 +45,7 @@ from kubeproof.conformance.manifests.state import (
     UNREADY,
     State,
 )
+from kubeproof.conformance.manifests.world.pod_statuses import NO_MARKS, Marks, build_status
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.client.requests import PODS
@@ -60,6 +64,7 @@ READ_BY_CONTROLLER = {
 """The fields of a pod's specification that its controller reads. It only copies the others."""
 LEFT_OUT = ("nodeName", "resourceClaims", "schedulingGates")
 GRACE_S = 30
+AGE_S = 1000
 
 
 @dataclass(frozen=True, eq=False)
@@ -93,12 +98,19 @@ class Template:
     former_budgets: tuple[int, ...]
     """The budgets whose selector changes, and which selected it in the deployed version."""
     needs: Needs
+    marks: Marks = NO_MARKS
+    unmarked: int = NO_POD
+    """The pending pod of the same template without marks, if it has any."""
 
 
 class Templates:
     """The templates of a group, numbered as they are met."""
 
-    def __init__(self, inventory: Inventory, group: Group) -> None:
+    def __init__(self, inventory: Inventory, group: Group, jobs: Collection[int] = (), *, is_detailed: bool = False) -> None:
+        """If it `is_detailed`, pods have their whole status. Those of the `jobs` keep their finalizers when they are deleted."""
+        self._jobs = jobs
+        self._is_detailed = is_detailed
+        self._marked: dict[tuple[int, Marks], int] = {}
         self._inventory = inventory
         self._group = group
         self.all: list[Template] = []
@@ -169,6 +181,26 @@ class Templates:
             self._stuck[pod, phase] = self._add(replace(self.get(pod), final=phase)) | phase
         return self._stuck[pod, phase]
 
+    def mark(self, pod: int, **changes: Any) -> int:
+        """Return the variant of a pod in which some of its `Marks` are changed."""
+        marks = self.get(pod).marks._replace(**changes)
+        plain = self.unmark(pod)
+        if marks == NO_MARKS:
+            return plain
+        unmarked = plain & ~(AWAITED | PHASE)
+        if (unmarked, marks) not in self._marked:
+            self._marked[unmarked, marks] = self._add(replace(self.get(plain), marks=marks, unmarked=unmarked))
+        return self._marked[unmarked, marks] | pod & (AWAITED | PHASE)
+
+    def unmark(self, pod: int) -> int:
+        """Return a pod without its marks."""
+        unmarked = self.all[pod >> TEMPLATE].unmarked
+        return pod if unmarked == NO_POD else unmarked | pod & (AWAITED | PHASE)
+
+    def has_ended(self, pod: int) -> bool:
+        """Whether a pod has a terminal phase, so that it takes no capacity and no volume."""
+        return pod & PHASE == COMPLETED or bool(self.get(pod).marks.ending)
+
     def _build_object(self, pod: int, node: str, index: int) -> Json:
         """Return a pod as an API object for controllers and the scheduler. `index` distinguishes equal pods."""
         template = self.get(pod)
@@ -178,12 +210,21 @@ class Templates:
         spec = template.pod["spec"]
         if template.is_daemon and template.owner:
             spec = pin_to_node(spec, node)
-        if phase >= STARTING and node:
+        if phase >= STARTING and node and template.marks.shown >= STARTING:
             spec = spec | {"nodeName": node}
         if phase in (TERMINATING, PREEMPTED):
             metadata |= {"deletionTimestamp": timestamp(NOW + GRACE_S), "deletionGracePeriodSeconds": GRACE_S}
-            metadata.pop("finalizers", None)  # so that a Job does not count a disruption as a failure
-        return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec, "status": _build_status(phase, node)}
+            if template.workload not in self._jobs:
+                metadata.pop("finalizers", None)  # so that a Job does not count a disruption as a failure
+        if template.marks.is_released:
+            metadata.pop("finalizers", None)
+        if self._is_detailed:
+            status = build_status(spec, phase, template.marks, node)
+            if template.is_daemon:  # Of two pods on a node, a DaemonSet's status counts the older one.
+                metadata["creationTimestamp"] = timestamp(NOW - AGE_S + (-1 if phase >= TERMINATING else template.revision))
+        else:
+            status = _build_status(phase, node)
+        return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec, "status": status}
 
     def _add(self, template: Template) -> int:
         self.all.append(template)

@@ -117,13 +117,13 @@ class Traits:
         return words is None or ZONE in words or is_spread or bool(self._claims) or "zone_loss" in self._events
 
     def reads_terminating(self, *, is_hard_only: bool) -> bool:
-        """Whether anything other than capacity can depend on a terminating pod of a ReplicaSet."""
+        """Whether a step can depend on a terminating pod of a ReplicaSet, other than by the capacity that it takes."""
         affinities = [affinity_of(pod) for pod in self._pods]
         has_affinity = any(own.required or own.required_anti or (own.preferred and not is_hard_only) for own in affinities)
         versions = [version for workload in self._group.workloads for version in workload.versions]
         recreates = any(version["spec"].get("strategy", {}).get("type") == "Recreate" for version in versions)
         may_stay = any(DELETE_POD in operations for operations in self._group.webhooks.values())
-        is_counted = bool(self._group.limited or self._invariants or "failover" in self._events or may_stay)
+        is_counted = bool(self._group.limited or "failover" in self._events or may_stay)
         return has_affinity or recreates or is_counted or self._excludes_on_node or self.preempts or bool(self._claims)
 
     @property

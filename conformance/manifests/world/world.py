@@ -1,7 +1,7 @@
 """The context objects of a search of `kubeproof manifests`, from the widest to the narrowest.
 
 - A `Cluster` is the static analysis of the whole input, which is done once.
-- A `Scope` is one group of workloads under one event.
+- A `Scope` is one group of workloads under one event, with either the built-in properties or some invariants.
 - A `World` is a scope with a choice of reductions. It owns the interning tables and the memoized calls of `impl/`, so the
   numbers in a state have a meaning only within their world. Every step and every property takes it as an argument.
 """
@@ -17,15 +17,20 @@ from kubeproof.conformance.manifests.cluster.groups import Relations
 from kubeproof.conformance.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.manifests.cluster.stoppages import Stoppages
 from kubeproof.conformance.manifests.cluster.workloads import Workload
+from kubeproof.conformance.manifests.detail import Detail
 from kubeproof.conformance.manifests.effort import Effort
 from kubeproof.conformance.manifests.events import Stage, includes_any, parse_event
 from kubeproof.conformance.manifests.outcomes import Verb
 from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.simplifications import TERMINATING_PODS
 from kubeproof.conformance.manifests.state import (
+    AVAILABLE,
     COMPLETED,
     DEAD,
     NO_POD,
+    PENDING,
     PHASE,
+    READY,
     STARTING,
     TERMINATING,
     Hosts,
@@ -36,14 +41,18 @@ from kubeproof.conformance.manifests.state import (
 )
 from kubeproof.conformance.manifests.world.budgets import Budgets
 from kubeproof.conformance.manifests.world.controllers import Controllers
+from kubeproof.conformance.manifests.world.course import Course, find_course
 from kubeproof.conformance.manifests.world.crowding import Crowding, Mode
 from kubeproof.conformance.manifests.world.endpoints import Endpoints, WebhookGates
+from kubeproof.conformance.manifests.world.pod_statuses import SUCCEEDED
 from kubeproof.conformance.manifests.world.scheduling import Scheduling
+from kubeproof.conformance.manifests.world.statuses import StoredFields
 from kubeproof.conformance.manifests.world.templates import Templates
 from kubeproof.conformance.manifests.world.topology import Likeness, Topology
 from kubeproof.conformance.manifests.world.traits import ALL, Reductions, Traits
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 from kubeproof.conformance.systems.kubernetes.objects.references import make_ref
 from kubeproof.conformance.systems.kubernetes.outages import is_removed_without_kubelet
 from kubeproof.impl.client.requests import PODS
@@ -70,11 +79,26 @@ class Cluster:
         observed = {workload for workload in workloads if any(map(invariant.may_observe, workload.versions))}
         return observed if observed or invariant.is_per_workload else workloads
 
+    def list_invariants(self, workloads: Sequence[Workload], stages: Sequence[Stage]) -> list[Invariant]:
+        """Return the invariants that must be evaluated for some workloads in an event."""
+        invariants = self.inventory.problem.invariants
+        return [invariant for invariant in invariants if not self.find_observed(invariant, stages).isdisjoint(workloads)]
+
 
 class Scope:
-    """Some workloads during an event."""
+    """Some workloads during an event. With a `detail`, only the `invariants` are checked.
 
-    def __init__(self, cluster: Cluster, workloads: Sequence[Workload], event: str) -> None:
+    Invariants without a detail are checked with the built-in properties, on computed statuses. Only older Runs are replayed so.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        workloads: Sequence[Workload],
+        event: str,
+        invariants: Sequence[Invariant] = (),
+        detail: Detail | None = None,
+    ) -> None:
         stages = parse_event(event)
         self.event = event
         self.cluster = cluster
@@ -84,8 +108,8 @@ class Scope:
         self.stoppages = cluster.stoppages if may_stop else None
         self.group = cluster.relations.build_group(workloads, stages)
         self.capacity = Capacity(cluster.demand, workloads, stages)
-        invariants = cluster.inventory.problem.invariants
-        self.invariants = [invariant for invariant in invariants if cluster.find_observed(invariant, stages) & {*workloads}]
+        self.invariants = invariants
+        self.detail = detail
         self.traits = Traits(cluster.inventory, self.group, stages, self.capacity, self.invariants)
         pods_per_node = Counter([node for workload in workloads for node, _ in cluster.demand.placed[workload]])
         self.first_depth = SPARE_DEPTH + max(pods_per_node.values(), default=0)
@@ -114,15 +138,23 @@ class World:
         )
         self.topology = Topology(inventory.nodes, scope.capacity, likeness)
         self.hosts = Hosts()
-        self.templates = Templates(inventory, group)
+        self.met: set[Simplification] = set()
+        """The limits that have omitted a step or a write so far."""
+        self.stored = StoredFields(group.workloads, scope.detail)
+        self.templates = Templates(inventory, group, self.stored.jobs, is_detailed=scope.detail is not None)
         self.endpoints = Endpoints(group, self.templates, self.hosts)
         self.gates = WebhookGates(inventory, group, self.endpoints, is_only_installed=len(scope.stages) == 1)
-        self.controllers = Controllers(group.workloads, self.templates, effort, inventory.problem.release)
+        self.controllers = Controllers(group.workloads, self.templates, effort, inventory.problem.release, self.stored)
         self.budgets = Budgets(group.budgets, inventory.api, self.templates, self.controllers, self.hosts, effort)
         self.crowding = Crowding(scope.capacity, self.topology, self.hosts, mode, traits.peak)
         self.scheduling = Scheduling(inventory, group, self.templates, self.hosts, self.topology, self.crowding, effort)
         takes_capacity = not is_merged and traits.terminating_takes_capacity
-        self._lingers = not reductions.termination or takes_capacity or traits.reads_terminating(is_hard_only=is_merged)
+        is_awaited = takes_capacity or traits.reads_terminating(is_hard_only=is_merged)
+        self.course = (
+            find_course(scope.detail, self.stored, group, scope.stages, is_awaited=is_awaited) if scope.detail else Course()
+        )
+        is_observed = self.course.has_terminating if scope.detail else bool(scope.invariants)
+        self._lingers = not reductions.termination or is_awaited or is_observed
         """Whether the deleted pods of ReplicaSets go through a terminating phase."""
         self.expires = Memo(self._expires)
         """Whether a taint eventually evicts a pod, given the pod, its node and the node's phase."""
@@ -149,6 +181,10 @@ class World:
             budgets.append(budget | {"spec": budget["spec"] | {"selector": selector}})
         return Budgets(budgets, self.inventory.api, self.templates, self.controllers, self.hosts, self.effort)
 
+    def is_stepwise(self, state: State) -> bool:
+        """Whether an invariant observes the state after each single write."""
+        return self.course.is_stepwise and state.is_installed
+
     def list_dead(self, state: State) -> set[str]:
         """Return the names of the nodes that have failed."""
         return {name for node, name in enumerate(self.topology.names) if self.hosts.get_phase(state, node) >= DEAD}
@@ -165,18 +201,37 @@ class World:
 
     def make_deletion(self, verb: Verb, state: State, slot: int, pod: int, phase: int = TERMINATING) -> PodChange:
         """Return the change that deletes a pod. One without a node or without a grace period is removed immediately."""
-        if pod & PHASE >= TERMINATING:
-            return PodChange(verb, slot, pod, slot, NO_POD if pod & PHASE == COMPLETED else pod)
-        workload = self.group.workloads[self.templates.get(pod).workload]
-        stays = pod & PHASE >= STARTING and (self._lingers or workload.ref.kind not in ("Deployment", "ReplicaSet"))
-        if stays and is_removed_without_kubelet(self.templates.get(pod).pod["spec"]):
-            stays = False
-        if stays and self.hosts.get_phase(state, slot) >= DEAD:
-            # Pods never finish terminating on a dead node. Keeping more of them than there are replicas would change nothing.
-            stays = self.hosts.all[state.nodes[slot]].pods.count(change_phase(pod, phase)) < workload.count_replicas(
-                self.scope.stages
-            )
-        return PodChange(verb, slot, pod, slot, change_phase(pod, phase) if stays else NO_POD)
+        if TERMINATING <= pod & PHASE < COMPLETED:
+            return PodChange(verb, slot, pod, slot, pod)
+        template = self.templates.get(pod)
+        workload = self.group.workloads[template.workload]
+        is_expired = not STARTING <= pod & PHASE < COMPLETED or is_removed_without_kubelet(template.pod["spec"])
+        if is_expired:
+            # Even such a pod gets its deletionTimestamp in one write, and is removed in another.
+            stays = template.workload in self.stored.jobs or (self.course.has_terminating and self.is_stepwise(state))
+        else:
+            stays = self._lingers or workload.ref.kind not in ("Deployment", "ReplicaSet")
+        if not stays:
+            return PodChange(verb, slot, pod, slot, NO_POD)
+        after = change_phase(self._mark_deleted(pod, is_expired=is_expired) if self.scope.detail else pod, phase)
+        if not is_expired and self.hosts.get_phase(state, slot) >= DEAD:
+            # Pods never finish terminating on a dead node. More of them than there are replicas would change no step.
+            if self.hosts.all[state.nodes[slot]].pods.count(after) >= workload.count_replicas(self.scope.stages):
+                if self.course.has_terminating:
+                    self.met.add(TERMINATING_PODS)
+                after = NO_POD
+        return PodChange(verb, slot, pod, slot, after)
+
+    def _mark_deleted(self, pod: int, *, is_expired: bool) -> int:
+        """Return a pod with the marks that keep its status as it is when it is deleted, as far as that is observed."""
+        phase = pod & PHASE
+        shown = TERMINATING
+        if phase < STARTING:
+            shown = PENDING
+        elif phase < COMPLETED and (self.course.has_readiness if phase in (READY, AVAILABLE) else self.course.has_phases):
+            shown = phase
+        ending = SUCCEEDED if phase == COMPLETED else ""
+        return self.templates.mark(pod, shown=shown, ending=ending, is_expired=is_expired, is_evicted=False)
 
     def _expires(self, key: tuple[int, int, int]) -> bool:
         pod, node, phase = key

@@ -37,7 +37,7 @@ def outcome(problem: Problem | Sequence[Json], event: str) -> Outcome:
     for each in found.counterexamples:
         keys = [step.key for step in each.steps]
         start = derive_problem(problem, event, is_at_minimum=each.is_at_minimum)
-        again = walk(start, event, each.group, keys, each.violation.property, each.subject)
+        again = walk(start, event, each.group, keys, each.violation.property, each.subject, detail=each.detail)
         assert again is not None
         assert (again.violation, again.steps[-1:]) == (each.violation, each.steps[-1:])
     return found

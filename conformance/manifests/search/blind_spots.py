@@ -1,0 +1,106 @@
+"""Finds the simplifications that keep an invariant from being decided, because no search has the real values of what it reads.
+
+Some apply before a search: the invariant is then not evaluated, since an invented value could make it fail as well as hold.
+Others only omit states, so that a violation is real, and they matter only if none is found.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+from kubeproof.conformance.manifests import simplifications as declared
+from kubeproof.conformance.manifests.cluster.workloads import Workload, get_pod_template
+from kubeproof.conformance.manifests.detail import lists_pods
+from kubeproof.conformance.manifests.world.statuses import runs_with_event
+from kubeproof.conformance.manifests.world.world import Scope
+from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words, name_operation
+from kubeproof.conformance.systems.kubernetes.invariants.reads import find_reads
+from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.impl.apiserver.cel.syntax import Node
+
+ADDED_LABELS = ("pod-template-hash", "controller-revision-hash", "pod-template-generation", "/pod-name", "/pod-index")
+"""The endings of the labels that controllers add. They differ between pods as real ones do."""
+
+
+def find_blind_spot(scope: Scope, invariant: Invariant) -> Gap | None:
+    """Return the gap for an invariant that reads a field which may be wrong in every state."""
+    reads = find_reads(invariant)
+    # Any part below a time or an address is read only together with its value, and not by has().
+    if invented := [field for field in declared.INVENTED_VALUES.fields if reads.includes(f"{field}.value")]:
+        return _make_gap(invariant, declared.INVENTED_VALUES, invented[0])
+    for simplification in _list_applicable(scope):
+        if fields := simplification.list_read_fields(invariant):
+            return _make_gap(invariant, simplification, fields[0])
+    return None
+
+
+def find_omission(scope: Scope, invariant: Invariant, met: Collection[Simplification]) -> Gap | None:
+    """Return the gap for an invariant that a search has not refuted, if that has omitted states in which it may fail."""
+    workloads = scope.group.workloads
+    omissions = [declared.REJECTIONS] if declared.REJECTIONS in met else []
+    if declared.TERMINATING_PODS in met and lists_pods(invariant):
+        omissions.append(declared.TERMINATING_PODS)
+    if not invariant.is_eventual and len(scope.stages) > 1:
+        if any(len(_get_spec(workload)["containers"]) > 1 or _get_spec(workload).get("initContainers") for workload in workloads):
+            omissions.append(declared.CONTAINERS)
+        if any(workload.ref.kind in ("Job", "CronJob") and not runs_with_event(workload) for workload in workloads):
+            omissions.append(declared.HOOK_STATUSES)
+    for simplification in omissions:
+        if fields := simplification.list_read_fields(invariant):
+            return _make_gap(invariant, simplification, fields[0])
+    for field in list_unchanged_fields(scope, invariant):
+        if any(_compares(node, field.rpartition(".")[2]) for node in invariant.program.tree.walk()):
+            return _make_gap(invariant, declared.UNCHANGED_TEMPLATE, field, fix="give the deployed version with --from")
+    return None
+
+
+def list_unchanged_fields(scope: Scope, invariant: Invariant) -> list[str]:
+    """Return the fields of pods that an invariant reads, and that only a real rollout of the event may change."""
+    versions = [version for stage in scope.stages for version in stage.versions]
+    rolled = [workload for workload in scope.group.workloads if any(map(workload.is_invented, versions))]
+    if not rolled:
+        return []
+    fields = declared.UNCHANGED_TEMPLATE.list_read_fields(invariant)
+    # No rollout can change the labels that a workload selects.
+    fixed = [key for workload in rolled for key in workload.versions[-1]["spec"]["selector"].get("matchLabels") or ()]
+    labels = "pods.metadata.labels"
+    keys = [path.removeprefix(f"{labels}.") for path in find_reads(invariant).whole if path.startswith(labels)]
+    if all(key in fixed or key.endswith(ADDED_LABELS) for key in keys):
+        return [field for field in fields if field != labels]
+    return fields
+
+
+def _list_applicable(scope: Scope) -> Iterator[Simplification]:
+    yield declared.UNWRITTEN_FIELDS
+    stages = scope.stages
+    is_scaled = any("scale" in stage.events for stage in stages)
+    for workload in scope.group.workloads:
+        specs = [version["spec"] for version in workload.versions]
+        if workload.ref.kind == "Deployment" and specs[-1]["revisionHistoryLimit"] < workload.count_changes(stages):
+            yield declared.HISTORY
+        is_resized = (is_scaled and workload.limits) or specs[0].get("replicas") != specs[-1].get("replicas")
+        if is_resized and specs[-1].get("volumeClaimTemplates"):
+            yield declared.EARLY_CLAIMS
+
+
+def _get_spec(workload: Workload) -> Json:
+    spec: Json = get_pod_template(workload.versions[-1])["spec"]
+    return spec
+
+
+def _compares(node: Node, name: str) -> bool:
+    """Whether an operation compares the values of a field in several objects, and not just each with a constant."""
+    operation = name_operation(node)
+    if operation == "distinct":
+        return name in list_words(node)
+    return operation in ("_==_", "_!=_") and all(name in list_words(part) for part in node.parts)
+
+
+def _make_gap(invariant: Invariant, simplification: Simplification, field: str, fix: str = "") -> Gap:
+    sentence = f"the invariant {invariant.name} reads {field.removeprefix('*.')}, which the search cannot decide"
+    fix = fix or "write the invariant without this field"
+    reason = f"{sentence}. {simplification.description} To check it, {fix}"
+    return Gap(GapKind.UNREAD, reason, (invariant.name,), doubts=(Doubt(sentence, (simplification.description,), (fix,)),))

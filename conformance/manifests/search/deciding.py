@@ -1,0 +1,95 @@
+"""Decides the users' invariants for one group of workloads under one event, each in a search that has all that it reads.
+
+Invariants that read the same simplified fields share a search (`detail.py`). If there are many kinds of them, one search with all
+their fields comes first. It is too large to finish, but its walks refute most of the false ones for the price of one search.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from kubeproof.conformance.manifests.detail import Detail, find_detail
+from kubeproof.conformance.manifests.search.blind_spots import find_blind_spot, find_omission, list_unchanged_fields
+from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT, Examination, examine
+from kubeproof.conformance.manifests.simplifications import UNCHANGED_TEMPLATE
+from kubeproof.conformance.manifests.world.traits import Reductions
+from kubeproof.conformance.manifests.world.world import Scope
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+
+SEPARATE_MAX = 4
+"""So many searches get the whole effort each. More of them share it."""
+
+
+def add_invariants(examination: Examination, scope: Scope, units: int, limits: Limits, reductions: Reductions) -> Examination:
+    """Return the examination of a scope's built-in properties together with that of the invariants which observe it."""
+    parts = [examination]
+    searched = []
+    for invariant in scope.cluster.list_invariants(scope.group.workloads, scope.stages):
+        if gap := find_blind_spot(scope, invariant):
+            parts.append(Examination(frozenset([invariant.name]), gaps=(gap,)))
+        else:
+            searched.append(invariant)
+    for is_eventual in (False, True):
+        invariants = [invariant for invariant in searched if invariant.is_eventual == is_eventual]
+        parts += _decide(scope, invariants, units, limits, reductions)
+    return _merge(parts) if len(parts) > 1 else examination
+
+
+def _decide(
+    scope: Scope, invariants: Sequence[Invariant], units: int, limits: Limits, reductions: Reductions
+) -> list[Examination]:
+    parts = []
+    while len(groups := _group_by_detail(invariants)) > SEPARATE_MAX:
+        joint = _search(scope, invariants, max(units // SEPARATE_MAX, min(units, FIRST_EFFORT)), limits, reductions)
+        violated = {example.violation.property for example in joint.counterexamples}
+        left = [invariant for invariant in invariants if invariant.name in joint.unfinished - violated]
+        if joint.limit or (len(left) == len(invariants) and units <= FIRST_EFFORT):
+            return [*parts, joint]
+        # Another offender of a violated invariant is not worth a further round. It matters only if the first is accepted.
+        others = tuple(sorted(joint.unfinished & violated))
+        reason = "the search stopped before it had found all offenders: check fewer invariants at once"
+        gaps = (*joint.gaps, Gap(GapKind.STOPPED, reason, others)) if others else joint.gaps
+        parts.append(replace(joint, unfinished=frozenset(), gaps=gaps))
+        if len(left) == len(invariants):
+            break
+        invariants = left
+    share = units * SEPARATE_MAX // max(len(groups), SEPARATE_MAX)
+    return [*parts, *[_search(scope, group, share, limits, reductions) for group in groups]]
+
+
+def _group_by_detail(invariants: Iterable[Invariant]) -> list[list[Invariant]]:
+    groups: dict[Detail, list[Invariant]] = {}
+    for invariant in invariants:
+        groups.setdefault(find_detail([invariant]), []).append(invariant)
+    return [*groups.values()]
+
+
+def _search(scope: Scope, invariants: Sequence[Invariant], units: int, limits: Limits, reductions: Reductions) -> Examination:
+    own = Scope(scope.cluster, scope.group.workloads, scope.event, invariants, find_detail(invariants))
+    found = examine(own, units, limits, reductions)
+    violated = {example.violation.property for example in found.counterexamples}
+    kept = [invariant for invariant in invariants if invariant.name not in violated]
+    gaps = tuple(filter(None, [find_omission(own, invariant, found.met) for invariant in kept]))
+    is_assumed = any(list_unchanged_fields(own, invariant) for invariant in kept)
+    return replace(found, gaps=gaps, met=found.met | {UNCHANGED_TEMPLATE} if is_assumed else found.met)
+
+
+def _merge(parts: Sequence[Examination]) -> Examination:
+    """Return what several examinations of a scope say together. The first is that of the built-in properties."""
+    limited = next((part for part in parts if part.limit), parts[0])
+    return replace(
+        parts[0],
+        checked=frozenset().union(*[part.checked for part in parts]),
+        counterexamples=tuple([example for part in parts for example in part.counterexamples]),
+        unfinished=frozenset().union(*[part.unfinished for part in parts]),
+        crowded=frozenset().union(*[part.crowded for part in parts]),
+        is_entangled=any(part.is_entangled for part in parts),
+        limit=limited.limit,
+        states=sum(part.states for part in parts),
+        seconds=sum(part.seconds for part in parts),
+        gaps=tuple([gap for part in parts for gap in part.gaps]),
+        met=frozenset().union(*[part.met for part in parts]),
+    )

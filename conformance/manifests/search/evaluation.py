@@ -1,0 +1,153 @@
+"""Evaluates invariants on the states of a search, once for each distinct value of the fields that they read.
+
+Evaluating CEL takes far longer than a step, and most steps change nothing that a given invariant reads. So the offences are
+remembered by a *projection* of the state: a number for each object, which is equal for objects that agree in these fields.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Hashable, Sequence
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.manifests.cluster.api import RESOURCES
+from kubeproof.conformance.manifests.outcomes import Violation
+from kubeproof.conformance.manifests.search.observation import OF_WORKLOADS, OMITTED_IF_EMPTY, Observation
+from kubeproof.conformance.manifests.state import AVAILABLE, AWAITED, DEAD, PHASE, READY, TEMPLATE, State
+from kubeproof.conformance.manifests.steps.reconciling import Reconciling
+from kubeproof.conformance.manifests.world.world import World
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words
+from kubeproof.conformance.systems.kubernetes.invariants.offences import find_offences
+from kubeproof.conformance.systems.kubernetes.invariants.reads import Reads, find_reads
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
+
+CHANGING = ("pods", "nodes", "poddisruptionbudgets", *OF_WORKLOADS)
+EVALUATION_EFFORT = 10
+
+
+class _Aspect(NamedTuple):
+    """What an invariant reads of one resource."""
+
+    resource: str
+    reads: Reads
+    tested: frozenset[str]
+
+
+class Evaluator:
+    """Finds the offences against the invariants of a world."""
+
+    def __init__(self, world: World, reconciling: Reconciling) -> None:
+        self._world = world
+        self._reconciling = reconciling
+        self._invariants = world.scope.invariants
+        self._tested = [_list_tested(invariant) if world.scope.detail else frozenset() for invariant in self._invariants]
+        numbers: dict[_Aspect, int] = {}
+        self._aspects_of = [
+            [numbers.setdefault(aspect, len(numbers)) for aspect in _list_aspects(invariant, tested)]
+            for invariant, tested in zip(self._invariants, self._tested, strict=True)
+        ]
+        self._aspects = [*numbers]
+        self._classes: list[dict[Hashable, int]] = [{} for _ in numbers]
+        """For each aspect, the number of the projection of each object."""
+        self._projections: dict[str, int] = {}
+        self._by_projection: dict[Hashable, Sequence[Violation]] = {}
+        self._by_invariant: list[dict[Hashable, list[Violation]]] = [{} for _ in self._invariants]
+
+    def find_offences(self, state: State, *, is_converged: bool) -> Sequence[Violation]:
+        """Return the offences in a state. Those against `eventually` invariants count only if it `is_converged`.
+
+        Raises InvalidInput if an invariant without `resources` has no value.
+        """
+        if not is_converged and all(invariant.is_eventual for invariant in self._invariants):
+            return ()
+        observations: dict[frozenset[str], Observation] = {}
+
+        def observe(tested: frozenset[str]) -> Observation:
+            if tested not in observations:
+                observations[tested] = Observation(self._world, self._reconciling, state, tested)
+            return observations[tested]
+
+        pods = self._world.hosts.list_pods(state)
+        parts = tuple([self._project(number, state, pods, observe) for number in range(len(self._aspects))])
+        if (parts, is_converged) not in self._by_projection:
+            found = []
+            for number, invariant in enumerate(self._invariants):
+                if invariant.is_eventual and not is_converged:
+                    continue
+                known = self._by_invariant[number]
+                key = tuple([parts[aspect] for aspect in self._aspects_of[number]])
+                if key not in known:
+                    self._world.effort.spend(EVALUATION_EFFORT)
+                    view = observe(self._tested[number]).view
+                    is_true = not invariant.resources and invariant.holds(view.objects)
+                    known[key] = [] if is_true else [*find_offences(invariant, view)]
+                found += known[key]
+            self._by_projection[parts, is_converged] = found
+        return self._by_projection[parts, is_converged]
+
+    def _project(
+        self, number: int, state: State, pods: Sequence[tuple[int, int]], observe: Callable[[frozenset[str]], Observation]
+    ) -> Hashable:
+        """Return a value that is equal for states which agree in an aspect."""
+        world = self._world
+        resource, reads, tested = self._aspects[number]
+        if not world.scope.detail:
+            return state
+        if resource == "nodes":
+            return tuple([world.hosts.all[host].phase for host in state.nodes]), state.late_taints
+        if resource == "poddisruptionbudgets":
+            return state.budgets, tuple(pods) if any(stored.disrupted for stored in state.budgets) else ()
+        keys: Sequence[Hashable]
+        if resource == "pods":
+            keys = [(pod & ~AWAITED, slot, world.hosts.get_phase(state, slot) < DEAD) for pod, slot in pods]
+        elif resource == "jobs":  # The status of a hook is computed from its pods.
+            return state.workloads, tuple([pod for pod, _ in pods if world.templates.get(pod).workload not in world.stored.jobs])
+        else:
+            objects = world.controllers.objects
+            keys = [index for own in state.workloads for index in own if RESOURCES[objects[index]["kind"]].plural == resource]
+        classes = self._classes[number]
+        if not all(key in classes for key in keys):
+            values = observe(tested).list_objects(resource)
+            for position, (key, value) in enumerate(zip(keys, values, strict=True)):
+                if key not in classes:
+                    identity = self._identify_pod(state, *pods[position]) if resource == "pods" else _identify(value)
+                    text = json.dumps([identity, project(value, resource, reads)], sort_keys=True)
+                    classes[key] = self._projections.setdefault(text, len(self._projections))
+        return tuple([classes[key] for key in keys])
+
+    def _identify_pod(self, state: State, pod: int, slot: int) -> object:
+        """Return what decides the name, the labels and the owner of a pod, and whether it is among the `readyPods`."""
+        is_ready = pod & PHASE in (READY, AVAILABLE) and self._world.hosts.get_phase(state, slot) < DEAD
+        return self._world.templates.unmark(pod) >> TEMPLATE, is_ready
+
+
+def project(value: Any, path: str, reads: Reads) -> Any:
+    """Return the parts of a value that are read. `path` names the value, as `pods` or `pods.status` do."""
+    if path in reads.whole:
+        return value
+    if isinstance(value, list):
+        return [project(item, path, reads) for item in value]
+    if not isinstance(value, dict):
+        return True
+    return {name: project(field, f"{path}.{name}", reads) for name, field in value.items() if f"{path}.{name}" in reads.named}
+
+
+def _identify(value: Json) -> object:
+    return [*make_ref(value), value["metadata"].get("labels")]
+
+
+def _list_aspects(invariant: Invariant, tested: frozenset[str]) -> list[_Aspect]:
+    reads = find_reads(invariant)
+    aspects = []
+    for resource in filter(reads.includes, CHANGING):
+        named, whole = [
+            frozenset(path for path in paths if path.partition(".")[0] == resource) for paths in (reads.named, reads.whole)
+        ]
+        aspects.append(_Aspect(resource, Reads(named, whole), tested))
+    return aspects
+
+
+def _list_tested(invariant: Invariant) -> frozenset[str]:
+    """Return the fields of `OMITTED_IF_EMPTY` that an invariant reads in a way which allows for their absence."""
+    return OMITTED_IF_EMPTY & list_words(invariant.program.tree, ("has",))

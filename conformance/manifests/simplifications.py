@@ -1,0 +1,315 @@
+"""Declares each way in which the search of `kubeproof manifests` differs from a real cluster.
+
+The built-in properties are decided with all of them. For an invariant there are three cases:
+
+- `LIFTED`: its search does without the simplification, as far as it reads the fields (`detail.py`).
+- `BLINDING`: no search has the real values. If it reads one of the fields, it is `unknown` (`search/blind_spots.py`).
+- `OTHERS`: they change no field. A limit that has omitted a step is named in the result.
+"""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
+
+STATUS_FIELDS = {
+    "deployments": (
+        *("observedGeneration", "replicas", "updatedReplicas", "readyReplicas", "availableReplicas", "unavailableReplicas"),
+        *("terminatingReplicas", "conditions"),
+    ),
+    "replicasets": (
+        *("observedGeneration", "replicas", "fullyLabeledReplicas", "readyReplicas", "availableReplicas"),
+        "terminatingReplicas",
+    ),
+    "statefulsets": (
+        *("observedGeneration", "replicas", "readyReplicas", "availableReplicas", "currentReplicas", "updatedReplicas"),
+        *("currentRevision", "updateRevision", "collisionCount"),
+    ),
+    "daemonsets": (
+        *("observedGeneration", "desiredNumberScheduled", "currentNumberScheduled", "updatedNumberScheduled", "numberReady"),
+        *("numberAvailable", "numberUnavailable", "numberMisscheduled"),
+    ),
+    "jobs": (
+        *("active", "ready", "terminating", "succeeded", "failed", "uncountedTerminatedPods", "completedIndexes"),
+        *("failedIndexes", "conditions", "startTime", "completionTime"),
+    ),
+    "poddisruptionbudgets": (
+        *("observedGeneration", "disruptionsAllowed", "currentHealthy", "desiredHealthy", "expectedPods", "disruptedPods"),
+        "conditions",
+    ),
+}
+"""The fields of each resource's status that a search can store."""
+GENERATED = ("deployments", "replicasets", "statefulsets", "daemonsets")
+UNKNOWN = "An invariant that reads one of these fields is `unknown`."
+
+
+def _list_fields(parent: str, *names: str) -> tuple[str, ...]:
+    return tuple([f"{parent}.{name}" for name in names])
+
+
+COMPUTED_STATUSES = Simplification(
+    "computed statuses",
+    "reduction",
+    "Controllers and evictions get statuses that are computed from the present pods. A real status is stored, and lags behind.",
+    fields=tuple([f"{resource}.status.{name}" for resource, names in STATUS_FIELDS.items() for name in names]),
+    steps="the writes of statuses",
+    remedy="The search of an invariant stores the fields that it reads, and each write of them is a step.",
+)
+GENERATIONS = Simplification(
+    "generations",
+    "reduction",
+    "Every workload keeps generation 1, and lacks the annotation with its revision. Real ones count their changes.",
+    fields=(
+        *[f"{resource}.metadata.generation" for resource in GENERATED],
+        *("deployments.metadata.annotations", "daemonsets.metadata.annotations"),
+    ),
+    remedy="The search of an invariant that reads them counts them.",
+)
+PROMPT_REMOVAL = Simplification(
+    "prompt removal",
+    "reduction",
+    "A deleted pod is removed immediately if no controller and no placement rule reads it. A real one terminates first.",
+    fields=("pods",),
+    steps="the termination of such a pod",
+    remedy="The search of an invariant that lists pods other than `readyPods` keeps each deleted pod until it is removed.",
+)
+POD_PHASES = Simplification(
+    "pod phases",
+    "reduction",
+    "A pod becomes ready as it starts, and a deleted one runs until it is removed. A real one may run before its probe passes, "
+    "and reaches the phase Failed or Succeeded before it is removed.",
+    fields=("pods.status.phase",),
+    steps="the start of a pod that is not yet ready, and the terminal phase of a deleted pod",
+    remedy="The search of an invariant that reads the phase has these steps.",
+)
+POD_REPORTS = Simplification(
+    "pod conditions",
+    "reduction",
+    "A pod has only the condition Ready, which it loses as it is deleted or as its node is found unreachable. In a real cluster, "
+    "the scheduler, the kubelet, evictions and the node controller each write its status in steps of their own.",
+    fields=_list_fields("pods.status", "conditions", "containerStatuses", "startTime", "hostIP", "hostIPs", "podIP", "podIPs"),
+    steps="the writes of a pod's status that change neither its phase nor what a Service has",
+    remedy="The search of an invariant that reads one of these fields has these steps.",
+)
+NODE_STEPS = Simplification(
+    "prompt taints",
+    "reduction",
+    "A node gets its taints as it is cordoned or found unreachable, and all nodes of a zone are found so together. The real "
+    "node controller writes each of these separately.",
+    fields=("nodes.spec.taints", "nodes.status.conditions"),
+    steps="the separate writes of the node controller",
+    remedy="The search of an invariant that reads one of these fields has these steps.",
+)
+FINISHED_JOBS = Simplification(
+    "finished Jobs",
+    "reduction",
+    "A Job completes during the installation, and nothing counts a disruption of its pods. A real one may run during any event.",
+    fields=("jobs", "pods"),
+    steps="the disruption of a running Job, and the removal of its pods' finalizers",
+    remedy="For an invariant that lists Jobs or pods, a Job starts with the event, unless it is a hook or from a dump.",
+)
+WHOLE_RECONCILES = Simplification(
+    "whole reconciles",
+    "reduction",
+    "All writes of a reconcile are one step, except in a failover. A real controller sends them one by one.",
+    steps="the states between two writes of a reconcile",
+    remedy="The search of an invariant that must always hold can stop a reconcile after each write.",
+)
+RESTARTS = Simplification(
+    "restarts",
+    "invented value",
+    "Without `--from`, a rollout changes only an annotation of the template, as `kubectl rollout restart` does. Most real "
+    "rollouts change the image.",
+    remedy="In the search of an invariant, a rollout also gives each image its next tag: `web:1` becomes `web:2`.",
+)
+LIFTED = (
+    COMPUTED_STATUSES,
+    GENERATIONS,
+    PROMPT_REMOVAL,
+    POD_PHASES,
+    POD_REPORTS,
+    NODE_STEPS,
+    FINISHED_JOBS,
+    WHOLE_RECONCILES,
+    RESTARTS,
+)
+
+INVENTED_VALUES = Simplification(
+    "times and addresses",
+    "invented value",
+    "The search has no clock and no network. It knows whether an object has one of these fields, and invents the value.",
+    fields=(
+        *_list_fields("*.metadata", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "resourceVersion"),
+        *_list_fields("*.status", "startTime", "completionTime"),
+        *_list_fields("*.status.conditions", "lastTransitionTime", "lastUpdateTime", "lastProbeTime", "lastHeartbeatTime"),
+        *_list_fields("pods.status", "hostIP", "hostIPs.ip", "podIP", "podIPs.ip", "conditions.message"),
+        *_list_fields("pods.status.containerStatuses", "containerID", "imageID", "state.running.startedAt"),
+        *_list_fields("pods.status.containerStatuses.state.terminated", "exitCode", "startedAt", "finishedAt"),
+        "nodes.spec.taints.timeAdded",
+    ),
+    remedy="An invariant may test such a field with `has()`. One that reads its value is `unknown`.",
+)
+UNWRITTEN_FIELDS = Simplification(
+    "unwritten fields",
+    "limit",
+    "No component of the search writes these fields, although real ones do.",
+    fields=(
+        "*.metadata.managedFields",
+        "pods.metadata.generation",
+        *_list_fields("pods.status", "observedGeneration", "conditions.observedGeneration", "initContainerStatuses"),
+        *_list_fields("pods.status.containerStatuses", "resources", "allocatedResources", "user", "volumeMounts"),
+        *_list_fields("nodes.status", "images", "volumesAttached", "volumesInUse"),
+        *_list_fields("persistentvolumeclaims", "status", "spec.volumeName"),
+        *_list_fields("persistentvolumes", "status", "spec.claimRef"),
+        *[f"{resource}.status" for resource in ("services", "resourcequotas", "horizontalpodautoscalers", "cronjobs")],
+    ),
+    remedy=UNKNOWN,
+)
+CONTAINERS = Simplification(
+    "containers",
+    "limit",
+    "All containers of a pod start, become ready and stop together. Real ones do so one by one.",
+    fields=_list_fields("pods.status.containerStatuses", "ready", "started", "state"),
+    remedy="If a pod has several containers, an invariant that must always hold and reads one of these fields is `unknown`.",
+)
+REJECTIONS = Simplification(
+    "rejected pods",
+    "limit",
+    "No status says that a pod was rejected. A real ReplicaSet and its Deployment get the condition ReplicaFailure.",
+    fields=("replicasets.status.conditions", "deployments.status.conditions"),
+    remedy="If the search meets a rejected pod, an invariant that reads one of these fields and is not violated is `unknown`.",
+)
+HOOK_STATUSES = Simplification(
+    "statuses of hooks",
+    "limit",
+    "The status of a hook, of a CronJob's Job and of a Job with pods in a dump is computed from its pods, without a lag.",
+    fields=_list_fields("jobs.status", "active", "ready", "terminating", "failed", "uncountedTerminatedPods"),
+    remedy="If such a Job runs in an event, an invariant that must always hold and reads one of these fields is `unknown`.",
+)
+HISTORY = Simplification(
+    "revision history",
+    "limit",
+    "Old ReplicaSets stay. A real Deployment deletes those beyond its `revisionHistoryLimit`.",
+    fields=("replicasets",),
+    steps="the deletion of old ReplicaSets",
+    remedy="If an event has more rollouts than that limit, an invariant that lists ReplicaSets is `unknown`.",
+)
+EARLY_CLAIMS = Simplification(
+    "early claims",
+    "limit",
+    "The claims of a StatefulSet exist for the most replicas that it may have. A real one creates each with its first pod.",
+    fields=("persistentvolumeclaims",),
+    steps="the creation and deletion of these claims",
+    remedy="If the replicas of a StatefulSet with claims can change, an invariant that lists claims is `unknown`.",
+)
+UNCHANGED_TEMPLATE = Simplification(
+    "unchanged template",
+    "invented value",
+    "Without `--from`, a rollout leaves the rest of the pod template as it is. A real one may change any field of it.",
+    fields=(
+        *_list_fields("pods.metadata", "labels", "annotations"),
+        *_list_fields("pods.spec.containers", "command", "args", "env", "envFrom", "resources", "ports"),
+        *_list_fields("pods.spec", "volumes", "serviceAccountName"),
+    ),
+    remedy="An invariant that compares such a field between objects and is not violated is `unknown`: give the versions with "
+    "`--from`. For any other that reads one, the result names this assumption.",
+)
+BLINDING = (INVENTED_VALUES, UNWRITTEN_FIELDS, CONTAINERS, REJECTIONS, HOOK_STATUSES, HISTORY, EARLY_CLAIMS, UNCHANGED_TEMPLATE)
+
+CURRENT_CACHES = Simplification(
+    "current caches",
+    "limit",
+    "A controller or the scheduler decides on the present objects, except in a failover. A real one decides on a cache that "
+    "lags. That mostly equals an earlier decision, but it may also pick another pod to delete, or a node that was just cordoned.",
+    steps="the choices that only a lagging cache explains",
+)
+TERMINATING_PODS = Simplification(
+    "terminating pods",
+    "limit",
+    "No pod is created while more pods are terminating than the workloads can have otherwise, and a dead node keeps no more "
+    "terminating pods of a workload than it has replicas. In a real cluster they can pile up without bound.",
+    fields=("pods",),
+    steps="further creations and terminating pods",
+    remedy="If this has omitted a step, the result says so, and an invariant that lists pods and is not violated is `unknown`.",
+)
+RELIABLE_PODS = Simplification(
+    "reliable pods",
+    "limit",
+    "New pods become ready, those of Jobs succeed, and deleted ones terminate, after any time. No container crashes, no request "
+    "fails, and no `activeDeadlineSeconds` or `ttlSecondsAfterFinished` passes.",
+    steps="the failures that the event does not name",
+    remedy="The event `bad_rollout` has pods that never become ready.",
+)
+INVENTED_NAMES = Simplification(
+    "names",
+    "invented value",
+    "Generated names, UIDs and the hashes of templates are invented. They are equal where real ones are.",
+)
+EVEN_LOAD = Simplification(
+    "even load",
+    "invented value",
+    "The scheduler picks any of its best-scoring nodes, and all nodes count as equally loaded.",
+    steps="the bindings that only an uneven load explains",
+    remedy="With `--scores any`, a pod may go to any node that fits.",
+)
+NOT_FOR_INVARIANTS = "The search of an invariant does not use it."
+EXACT = (
+    Simplification(
+        "groups",
+        "reduction",
+        "Workloads are explored separately, unless a budget, placement rule, claim, host port, quota, dependency or the capacity "
+        "of nodes connects them. A shared Service joins them only if none keeps it available alone.",
+        steps="the interleavings of independent workloads",
+        remedy="An invariant that relates several workloads joins them.",
+    ),
+    Simplification(
+        "bounds",
+        "reduction",
+        "For one Deployment or StatefulSet of six or more equal pods, counting clears properties of the default events, and "
+        "walks and searches look for the rest. This is not done for dumps, quotas or pod affinity.",
+        remedy=NOT_FOR_INVARIANTS,
+    ),
+    Simplification(
+        "shared budgets",
+        "reduction",
+        "Workloads that share only budgets are searched separately, and their ready pods are added up. This is done only for the "
+        "default events, on nodes with capacity for all pods, and without dumps or dependencies.",
+        remedy=NOT_FOR_INVARIANTS,
+    ),
+    Simplification(
+        "twins",
+        "reduction",
+        "Of such Deployments or StatefulSets without claims, those that differ only by names, labels and what their containers "
+        "run are searched once.",
+        remedy=NOT_FOR_INVARIANTS,
+    ),
+    Simplification(
+        "equal renderings",
+        "reduction",
+        "Applications with equal workloads, Services and policies, down to their names, share all searches.",
+    ),
+    Simplification(
+        "symmetry",
+        "reduction",
+        "Nodes and zones that no rule distinguishes are interchangeable.",
+        fields=("nodes", "pods.spec.nodeName"),
+        remedy="The search of an invariant that mentions nodes tells them all apart.",
+    ),
+    Simplification(
+        "merged nodes",
+        "reduction",
+        "A rollout is first explored with equal nodes as one. A violation must recur on separate nodes.",
+        fields=("nodes", "pods.spec.nodeName"),
+        remedy="The search of an invariant that mentions nodes does not use it.",
+    ),
+    Simplification(
+        "partial order",
+        "reduction",
+        "A step whose timing cannot matter is taken immediately.",
+        steps="the other orders of independent steps",
+        remedy="The search of an invariant uses it only in the installation, and for statuses that it reads only once converged.",
+    ),
+)
+"""The reductions that lose nothing which their search reads. `world/traits.py` has their conditions."""
+OTHERS = (CURRENT_CACHES, TERMINATING_PODS, RELIABLE_PODS, INVENTED_NAMES, EVEN_LOAD, *EXACT)
+
+SIMPLIFICATIONS: tuple[Simplification, ...] = (*LIFTED, *BLINDING, *OTHERS)

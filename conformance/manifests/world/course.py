@@ -1,0 +1,65 @@
+"""`Course`: which of the steps in the life of a pod, a budget and a node a search takes separately.
+
+It follows from what the invariants read (`detail.py`), and from what the statuses that they read depend on. A StatefulSet, for
+example, counts a deleted pod in `readyReplicas` for as long as that is ready, whereas a ReplicaSet does not.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.manifests.cluster.groups import Group
+from kubeproof.conformance.manifests.detail import Detail
+from kubeproof.conformance.manifests.events import Stage
+from kubeproof.conformance.manifests.simplifications import NODE_STEPS
+from kubeproof.conformance.manifests.world.statuses import StoredFields
+
+
+class Course(NamedTuple):
+    """The search of the built-in properties has none of these."""
+
+    is_stepwise: bool = False
+    """An invariant observes every state after the installation."""
+    has_terminating: bool = False
+    """Every deleted pod terminates before it is removed."""
+    has_endings: bool = False
+    """A deleted pod reaches a terminal phase, from which on it no longer keeps its replacement waiting."""
+    has_phases: bool = False
+    """A pod may run before it is ready, and a deleted one keeps its phase until it fails or succeeds."""
+    has_readiness: bool = False
+    """A deleted pod stays ready until its kubelet reports otherwise."""
+    has_reports: bool = False
+    """Each write of a pod's conditions is a step."""
+    marks_pods_singly: bool = False
+    """The pods of an unreachable node lose their readiness one by one."""
+    has_node_steps: bool = False
+    """The nodes of a zone are found unreachable one by one."""
+    has_late_taints: bool = False
+    """A node gets and loses each taint in a step of its own."""
+    stores_budgets: bool = False
+    """Evictions are decided on stored statuses."""
+
+
+def find_course(detail: Detail, stored: StoredFields, group: Group, stages: Sequence[Stage], *, is_awaited: bool) -> Course:
+    """Return the course for a detail. `is_awaited` says that a terminating pod of a ReplicaSet may delay another step."""
+    kinds = {workload.ref.kind for workload in group.workloads}
+    counted = {kind for kind in ("ReplicaSet", "StatefulSet", "DaemonSet") if stored.has_status(kind)}
+    counts_terminating = stored.has_field("ReplicaSet", "terminatingReplicas")
+    reads_budgets = bool(detail.list_status_fields("poddisruptionbudgets"))
+    # A stale status allows an eviction too many only if something else removes pods at the same time.
+    has_races = any(len(stage.events) > 1 and {"drain", "upgrade"} & {*stage.events} for stage in stages)
+    has_terminating = detail.has_pods or counts_terminating or "poddisruptionbudgets.status.expectedPods" in detail.fields
+    is_replaced_early = is_awaited or "DaemonSet" in kinds
+    return Course(
+        is_stepwise=detail.is_stepwise,
+        has_terminating=has_terminating,
+        has_endings=counts_terminating or (has_terminating and is_replaced_early) or "DaemonSet" in counted & kinds,
+        has_phases=detail.has_phases,
+        has_readiness=detail.has_reports or bool(counted & kinds - {"ReplicaSet"}),
+        has_reports=detail.has_reports,
+        marks_pods_singly=detail.has_reports or bool(counted or stored.jobs) or reads_budgets,
+        has_node_steps=not detail.fields.isdisjoint(NODE_STEPS.fields),
+        has_late_taints="nodes.spec.taints" in detail.fields,
+        stores_budgets=reads_budgets or has_races,
+    )

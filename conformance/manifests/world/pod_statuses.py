@@ -1,0 +1,120 @@
+"""The finer state of a pod in the search of an invariant (`Marks`), and the status that the API has for such a pod.
+
+The phases of `state.py` are all that the built-in properties need. An invariant may also read, for example, that a deleted pod is
+still ready, or has failed. Marks belong to a variant of the pod's template, so that a pod remains one integer.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from kubeproof.conformance.manifests.state import (
+    AVAILABLE,
+    COMPLETED,
+    LONG_AGO,
+    NOMINATED,
+    NOW,
+    PREEMPTED,
+    READY,
+    STARTING,
+    TERMINATING,
+)
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.impl.client.times import timestamp
+
+FAILED, SUCCEEDED = "Failed", "Succeeded"
+ACCEPTED, INITIALIZED = 1, 2
+"""The reports of a kubelet before a pod runs: it has accepted the pod, and then the pod has its network and is initialized."""
+ADDRESS = "10.0.0.1"
+KILLED = 137
+
+
+class Marks(NamedTuple):
+    """What has happened to a pod, beyond its phase."""
+
+    is_unschedulable: bool = False
+    """Whether the scheduler has reported that it finds no node."""
+    reports: int = 0
+    """The last report of the kubelet, while the pod is starting."""
+    is_lost: bool = False
+    """Whether the node controller has marked it as not ready. Its containers still count as ready."""
+    is_evicted: bool = False
+    """Whether an eviction has passed its budget, and has yet to delete it."""
+    disruption: str = ""
+    """The reason of its condition DisruptionTarget."""
+    shown: int = TERMINATING
+    """The phase that the status of a deleted pod still shows. TERMINATING stands for one that runs, and is no longer ready."""
+    ending: str = ""
+    """The terminal phase of a deleted pod."""
+    is_expired: bool = False
+    """Whether it was deleted without a grace period, so that its removal needs no kubelet."""
+    listed: str = ""
+    """The list of its Job's `uncountedTerminatedPods` that has it."""
+    is_released: bool = False
+    """Whether its Job has removed the finalizer."""
+
+
+NO_MARKS = Marks()
+
+
+def build_status(spec: Json, phase: int, marks: Marks, node: str) -> Json:
+    """Return the status of a pod with all that the scheduler, its kubelet and the controllers have written."""
+    shown = marks.shown if phase in (TERMINATING, PREEMPTED) else phase
+    ending = SUCCEEDED if phase == COMPLETED else marks.ending
+    disruption = "PreemptionByScheduler" if phase == PREEMPTED else marks.disruption
+    status: Json = {"phase": ending or ("Pending" if shown <= STARTING else "Running")}
+    conditions = [_make_condition("DisruptionTarget", disruption, is_true=True)] if disruption else []
+    if shown == NOMINATED:
+        status["nominatedNodeName"] = node
+    if shown > STARTING or marks.reports:
+        status |= _describe_containers(spec, shown, marks, ending)
+        conditions += _list_kubelet_conditions(spec, shown, marks, ending)
+    if shown >= STARTING:
+        conditions.append(_make_condition("PodScheduled", is_true=True))
+    elif marks.is_unschedulable or shown == NOMINATED:
+        conditions.append(_make_condition("PodScheduled", "Unschedulable", is_true=False))
+    return status | {"conditions": conditions}
+
+
+def _describe_containers(spec: Json, shown: int, marks: Marks, ending: str) -> Json:
+    status: Json = {"startTime": LONG_AGO, "hostIP": ADDRESS, "hostIPs": [{"ip": ADDRESS}]}
+    if shown > STARTING or marks.reports == INITIALIZED:
+        status |= {"podIP": ADDRESS, "podIPs": [{"ip": ADDRESS}]}
+    is_running = shown > STARTING and not ending
+    state: Json
+    if ending:
+        reason, code = ("Completed", 0) if ending == SUCCEEDED else ("Error", KILLED)
+        state = {"terminated": {"exitCode": code, "reason": reason, "startedAt": LONG_AGO, "finishedAt": LONG_AGO}}
+    elif is_running:
+        state = {"running": {"startedAt": LONG_AGO}}
+    else:
+        state = {"waiting": {"reason": "PodInitializing" if spec.get("initContainers") else "ContainerCreating"}}
+    common = {"ready": _are_containers_ready(shown, marks), "started": is_running, "restartCount": 0, "imageID": ""}
+    common |= {"state": state, "lastState": {}} | ({"containerID": "invented"} if shown > STARTING else {})
+    return status | {
+        "containerStatuses": [{"name": each["name"], "image": each["image"]} | common for each in spec["containers"]]
+    }
+
+
+def _list_kubelet_conditions(spec: Json, shown: int, marks: Marks, ending: str) -> list[Json]:
+    has_network = shown > STARTING or marks.reports == INITIALIZED
+    is_initialized = has_network or not spec.get("initContainers")
+    are_ready = _are_containers_ready(shown, marks)
+    reason = "" if are_ready else {SUCCEEDED: "PodCompleted", FAILED: "PodFailed", "": "ContainersNotReady"}[ending]
+    initialization = "PodCompleted" if ending == SUCCEEDED else ""
+    ready = _make_condition("Ready", reason, is_true=shown in (READY, AVAILABLE))
+    return [
+        _make_condition("PodReadyToStartContainers", is_true=has_network and not ending),
+        _make_condition("Initialized", initialization if is_initialized else "ContainersNotInitialized", is_true=is_initialized),
+        ready | {"lastTransitionTime": timestamp(NOW)} if shown == READY else ready,
+        _make_condition("ContainersReady", reason, is_true=are_ready),
+    ]
+
+
+def _are_containers_ready(shown: int, marks: Marks) -> bool:
+    return shown in (READY, AVAILABLE) or marks.is_lost
+
+
+def _make_condition(type_: str, reason: str = "", *, is_true: bool) -> Json:
+    condition = {"type": type_, "status": str(is_true), "lastTransitionTime": LONG_AGO}
+    return condition | {"reason": reason} if reason else condition

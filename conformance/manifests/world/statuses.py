@@ -1,0 +1,121 @@
+"""Decides what the states of a search keep of the workloads' statuses and generations.
+
+The search of the built-in properties keeps next to nothing, and computes a status from the pods when a controller needs it. The
+search of an invariant stores the fields that the invariant reads, together with those from which their controllers derive them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from kubeproof.conformance.manifests.cluster.api import RESOURCES
+from kubeproof.conformance.manifests.cluster.workloads import Workload
+from kubeproof.conformance.manifests.detail import Detail
+from kubeproof.conformance.manifests.simplifications import GENERATED, STATUS_FIELDS
+from kubeproof.conformance.manifests.state import NOW
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
+from kubeproof.impl.client.times import timestamp
+
+SUMMED = {"updatedReplicas": "replicas", "unavailableReplicas": "availableReplicas"}
+"""The counters of a Deployment that come from one with another name in its ReplicaSets."""
+OF_PROGRESS = {"replicas", "updatedReplicas", "readyReplicas", "availableReplicas"}
+"""The counters that a Deployment compares with its former status, to tell whether it makes progress."""
+ONLY_REPORTED = {"active", "ready", "terminating"}
+"""The fields of a Job's status that its controller does not read again."""
+UNCOUNTED = "uncountedTerminatedPods"
+TIMES = ("lastTransitionTime", "lastUpdateTime", "lastProbeTime")
+
+
+class StoredFields:
+    """The fields of a group's workloads that are part of its states."""
+
+    def __init__(self, workloads: Sequence[Workload], detail: Detail | None) -> None:
+        self._statuses: dict[str, set[str]] = {}
+        self._with_generation: set[str] = set()
+        self.is_detailed = detail is not None
+        self._has_revisions = False
+        self.jobs: set[int] = set()
+        """The numbers of the Jobs that run during the event, and count their pods as real ones do."""
+        if detail:
+            self._add_detail(workloads, detail)
+        self._job_refs = {workloads[number].ref for number in self.jobs}
+
+    def has_status(self, kind: str) -> bool:
+        """Whether the statuses of a kind are stored."""
+        return bool(self._statuses.get(RESOURCES[kind].plural))
+
+    def has_field(self, kind: str, name: str) -> bool:
+        """Whether a field of the statuses of a kind is stored."""
+        return name in self._statuses.get(RESOURCES[kind].plural, ())
+
+    def is_stored(self, value: Json) -> bool:
+        """Whether the status of an object is stored."""
+        return make_ref(value) in self._job_refs if value["kind"] == "Job" else self.has_status(value["kind"])
+
+    def is_reported(self, value: Json) -> bool:
+        """Whether the writes of an object's status are steps. Those of a Deployment also set its revision."""
+        return self.is_stored(value) or (self._has_revisions and value["kind"] == "Deployment")
+
+    def reduce(self, value: Json) -> Json:
+        """Return an object without what the states omit."""
+        resource = RESOURCES[value["kind"]].plural
+        generation = value["metadata"].get("generation", 1) if resource in self._with_generation else 1
+        metadata = value["metadata"] | {"resourceVersion": "1", "generation": generation}
+        if value["kind"] == "Deployment" and not self._has_revisions:
+            metadata.pop("annotations", None)  # the revision, which its ReplicaSets have, too
+        given = value.get("status", {})
+        names = {"currentRevision", *self._statuses[resource]} if self.is_stored(value) else {"currentRevision"}
+        status = {name: _normalize(name, field) for name, field in given.items() if name in names and field != ""}
+        return value | {"metadata": metadata, "status": {"replicas": 0} | status}
+
+    def _add_detail(self, workloads: Sequence[Workload], detail: Detail) -> None:
+        statuses = self._statuses = {resource: detail.list_status_fields(resource) for resource in (*GENERATED, "jobs")}
+        self._has_revisions = "deployments.metadata.annotations" in detail.fields
+        for resource in GENERATED:
+            if "observedGeneration" in statuses[resource] or f"{resource}.metadata.generation" in detail.fields:
+                self._with_generation.add(resource)
+        if "daemonsets.metadata.annotations" in detail.fields:
+            self._with_generation.add("daemonsets")
+        if "conditions" in statuses["deployments"]:
+            statuses["deployments"] |= OF_PROGRESS
+        summed = {SUMMED.get(name, name) for name in statuses["deployments"]} - {"observedGeneration", "conditions"}
+        if statuses["deployments"] or statuses["replicasets"]:
+            statuses["replicasets"] |= {*summed, "availableReplicas"}
+            specs = [version["spec"] for workload in workloads for version in workload.versions]
+            if any(spec.get("strategy", {}).get("type") == "Recreate" for spec in specs):
+                statuses["replicasets"].add("replicas")
+        statuses["jobs"] |= {*STATUS_FIELDS["jobs"]} - ONLY_REPORTED
+        if detail.has_pods or "jobs" in detail.fields:
+            self.jobs = {number for number, workload in enumerate(workloads) if runs_with_event(workload)}
+
+
+def runs_with_event(workload: Workload) -> bool:
+    """Whether a workload is a Job that the search of an invariant can follow from its start."""
+    return workload.ref.kind == "Job" and not (workload.is_recurring or workload.pods) and workload.updated is not None
+
+
+def describe_change(old: Json, new: Json) -> str:
+    """Return in words how one status differs from another, as in `readyReplicas 2, Available=True (MinimumReplicasAvailable)`."""
+    parts = []
+    for name in sorted(old.keys() | new.keys()):
+        value = new.get(name, 0)
+        if value == old.get(name, 0):
+            continue
+        if name == "conditions":
+            changed = [each for each in value or () if each not in old.get(name, ())]
+            parts += [f"{each['type']}={each['status']} ({each['reason']})" for each in changed]
+        elif name == UNCOUNTED:
+            parts.append(f"{name} {sum(map(len, value.values()))}")
+        else:
+            parts.append(name if name.endswith("Time") else f"{name} {value}")
+    return ", ".join(parts)
+
+
+def _normalize(name: str, field: Any) -> object:
+    """Return a field of a status without times and UIDs, which states do not have."""
+    if name == "conditions":
+        return [each | {time: timestamp(NOW) for time in TIMES if time in each} for each in field]
+    if name == UNCOUNTED:
+        return {outcome: [f"{outcome}-{index}" for index in range(len(uids))] for outcome, uids in field.items()}
+    return field
