@@ -86,7 +86,7 @@ def test_the_plan_of_a_component(terminal):
 def test_generated_plans(terminal):
     link(terminal, "old/kube-scheduler", "kube-scheduler")
     link(terminal, "my-scheduler", "kube-scheduler")
-    for command in (read_block("docs/generated-plans.md", "--out"), read_block("docs/generated-plans.md", "--baseline")):
+    for command in (read_block("docs/conform.md", "--out"), read_block("docs/conform.md", "--baseline")):
         assert PASSED.search(terminal.run(fill_in(command, {"300": 2})))
 
 

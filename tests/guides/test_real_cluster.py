@@ -110,7 +110,7 @@ def test_the_decisions_of_the_scheduler(administrator):
 
 
 def test_recorded_responses(administrator):
-    assert "HOLDS" in administrator.run(read_block("docs/recorded-answers.md", "record kubernetes-answers"))
+    assert "HOLDS" in administrator.run(read_block("docs/conform-apiserver.md", "record kubernetes-answers"))
 
 
 def test_servers_that_already_run(administrator):

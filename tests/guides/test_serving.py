@@ -82,5 +82,5 @@ def test_an_etcd_that_requires_a_client_certificate(terminal):
     places = {"/etc/kubernetes/pki/etcd": ".", "https://127.0.0.1:2379": url, "/tmp/run.ndjson": "run.ndjson"}
     with terminal.start(server):
         wait_until(lambda: "serving client" in terminal.read("etcd.log"))
-        terminal.run(fill_in(read_block("docs/recording-etcd.md", "--cacert"), places))
+        terminal.run(fill_in(read_block("docs/client-histories.md", "--cacert"), places))
     assert terminal.run("kubeproof check run.ndjson").startswith("HOLDS")

@@ -1,4 +1,4 @@
-"""A recording of kine, as docs/recording-etcd.md describes it."""
+"""A recording of kine, as docs/client-histories.md describes it."""
 
 from __future__ import annotations
 

@@ -9,6 +9,9 @@ otherwise by the member's step. Time passes for each member separately, and once
 
 A member that became primary after it had been deposed is not mapped to a primary: it reads older checkpoints than the
 specification's, and its proposals have no effect.
+
+The specification clears the checkpoint of a revoked lease, which is safe because that lease gets no more time. It proposes the
+revocation of an expired lease only after the leader was confirmed, which is safe because the entry is appended in the same term.
 """
 
 from __future__ import annotations

@@ -11,6 +11,12 @@ which is just index and term, is sufficient.
 Pending writes ("in hand") complete later and in order. Each contains the member's state at the time of the request. The
 messages that a write releases depend on that state, although the member may have entered a newer term meanwhile. So a pending
 write is mapped to its data, its vote, and whether it releases requests for votes.
+
+The specification is more liberal than the code in three ways. A vote may be stored after the term and the log of the same write:
+it is sent only once it is stored. A pending write may be skipped or complete twice, but not if its term is older than the stored
+one, or if it removes stored entries of its own term. A request for votes may be sent after its campaign was abandoned, since a
+member never campaigns twice in a term. The guard `end_write.justification` depends on history, and `every_write_is_justified`
+proves that such a history exists.
 """
 
 from __future__ import annotations

@@ -11,6 +11,14 @@ checked for one member at a time, from three ingredients:
   specification.
 
 This mapping requires synchronous writes and a fixed membership. `membership` covers the other cases.
+
+A member keeps no history, so it cannot satisfy the guards that depend on one. Instead it is proven that a suitable history
+always exists: `every_commitment_is_justified` for the guards `justification`, and `logs_have_no_gaps` with
+`leader_log_is_history` for `send_snapshot.state`.
+
+The specification allows two steps only because etcd takes them. A follower whose commit index is beyond an append acknowledges
+that index and ignores the entries, which is safe because every later leader has its committed entries. A member grants a
+pre-vote for its own term to the candidate that it has voted for, which is safe because pre-votes elect no leader.
 """
 
 from __future__ import annotations

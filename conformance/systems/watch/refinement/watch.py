@@ -10,6 +10,9 @@ revision are constants, since the log is a fixed script.
 The specification identifies a response in flight by its position ("place") on the stream, of which only the order matters. So
 within one step the waiting responses are numbered from 1, and new ones follow. The last section converts these numbers into
 ones that are stable across steps.
+
+The specification has a channel for each watcher, which may be full at any moment (`stall`). Here the watches of a stream share
+one, so a watch may also get capacity because its client has received the responses of others (`make_room`).
 """
 
 from __future__ import annotations
