@@ -29,7 +29,7 @@ def generate_stages(pod: Object, reported: Object) -> Iterator[Stage]:
         case "Pending", "Running":
             yield Stage(_make_unready(reported))
             yield Stage(_make_waiting(reported), has_containers_changed=False)
-        case "Running", "Failed" | "Succeeded":
+        case "Running", "Failed" | "Succeeded" if "terminated" in reported["containerStatuses"][0]["state"]:
             yield Stage(_make_unready(reported))
             # A Job would count that as a success, which its container has not had.
             if is_deleted(pod) and reported["phase"] == "Failed" and not is_tracked(pod):

@@ -76,6 +76,7 @@ from kubeproof.impl.controllers.node_lifecycle import node_lifecycle
 from kubeproof.impl.controllers.pods import is_deleted
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.node.bugs import Bugs as NodeBugs
+from kubeproof.impl.node.containers import TERMINATED
 
 MANAGER = "controller-manager"
 SCHEDULER = "scheduler"
@@ -283,6 +284,8 @@ class Syncs:
 
     def _generate_stages(self, items: Items, sync: Sync) -> Iterator[Sync]:
         """Yield the syncs in which a kubelet reports one of the `pod_stages` instead."""
+        # The kubelet forgets stopped containers only once it has reported the end of their pod.
+        outside = tuple([(before, after or _make_exited(before)) for before, after in sync.effect.outside])
         for request, pod, _, _ in sync.effect.exchanges:
             if pod is None or request.value["method"] != "PUT":
                 continue
@@ -290,7 +293,7 @@ class Syncs:
             for status, has_containers_changed in pod_stages.generate_stages(pod.value, body["status"]):
                 exchange = self.serve(items, Item.intern(request.value | {"body": body | {"status": status}}))
                 if exchange.has_changed:
-                    yield sync._replace(effect=compute_effect((exchange,), sync.effect.outside if has_containers_changed else ()))
+                    yield sync._replace(effect=compute_effect((exchange,), outside if has_containers_changed else ()))
 
     def _sync_stale(self, items: Items, task: Task, collection: str, cached: Items) -> tuple[Sync, ...]:
         collections = _group_by_collection(items)
@@ -400,6 +403,10 @@ class Syncs:
             has_timeouts=has_timeouts,
             keeps_counts=keeps_counts,
         )
+
+
+def _make_exited(containers: Item | None) -> Item | None:
+    return containers and Item.intern(containers.value | {"status": {"exitCode": TERMINATED}})
 
 
 def _creates_pod(exchange: Exchange) -> bool:
