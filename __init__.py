@@ -5,7 +5,7 @@ Each command with a verdict, such as `check`, `failover` or `verify`, has a func
 `operator_model` makes a model of an operator, which `explore` takes; `Model`, `Step`, `Event`, `Message` and `Property` make a
 model of any other system. Bad input raises `InvalidInput`.
 
-docs/reference/python.md lists all that is public. Modules that have moved keep their old names through `_moved.py`.
+docs/reference/python.md lists all that is public. Modules that have moved keep their old names through conformance/compatibility.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import time
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from kubeproof._moved import install_finder
+from kubeproof.conformance.compatibility.imports import install_finder
 
 if TYPE_CHECKING:
     from kubeproof.conformance.explore.system import (

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof._moved import moved_to
+from kubeproof.conformance.compatibility.imports import moved_to
 from kubeproof.conformance.run.details.kinds import KINDS
 
 ROOT = Path(__file__).parent.parent
@@ -21,7 +21,7 @@ PACKAGES = ("kubeproof.impl", "kubeproof.conformance", "kubeproof.conformance.sy
 CODE = re.compile(r'"(conformance(?:\.\w+)+(?::\w+)?)"')
 MODELS_MAY_IMPORT = {"z3"}
 
-ENGINES = {"run", "explore", "refinement", "proofs", "histories", "workers", "validation"}
+ENGINES = {"run", "explore", "refinement", "proofs", "histories", "workers", "validation", "compatibility"}
 ABOVE_SUBJECTS = {"catalogue", "check", "scenarios", "failover", "manifests", "interactive", "commands", "cli"}
 SHARED_BY_KUBERNETES = {f"systems/kubernetes/{folder}" for folder in ("objects", "rules", "host", "inputs")}
 
@@ -182,6 +182,7 @@ def circles(arrows: Mapping[str, set[str]]) -> list[str]:
 def test_folders_depend_on_each_other_one_way() -> None:
     files = sorted((ROOT / "conformance").rglob("*.py"))
     modules = {".".join(("kubeproof", *file.relative_to(ROOT).with_suffix("").parts)): file.read_text() for file in files}
+    del modules["kubeproof.conformance.compatibility.modules"]  # It only lists names, and imports none of them.
     folders = dependencies(modules.items())
     assert {"systems/raft", "systems/store", "catalogue", *ENGINES} <= folders.keys() | {"run"}
     assert not wrong_ways(folders)

@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 
 import kubeproof
-from kubeproof._moved import MOVED, RENAMED
 from kubeproof.conformance import systems
+from kubeproof.conformance.compatibility.modules import MOVED, RENAMED
 from kubeproof.impl import election, raft, store
 
 SPLIT = "conformance.systems.kubernetes.manifests"

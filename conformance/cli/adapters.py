@@ -17,11 +17,11 @@ from kubeproof.conformance.cli.table import print_text
 @click.command(cls=Command, manual="exploring-nodes.md")
 @click.argument("names", metavar="[NAME]...", nargs=-1)
 def adapters(names: tuple[str, ...]) -> int:
-    """Install third-party implementations of Raft.
+    """Install third-party implementations of Raft, for `explore` and `compare`.
 
-    `--node NAME` and the scenarios about them use these: releases of PySyncObj, raftos, and wrappers of go.etcd.io/raft
-    and hashicorp/raft, which need Go 1.26, and of tikv's raft, which needs Rust. Without NAME all are installed; for those
-    that cannot be installed, the reason is printed.
+    You can then select one with `--node NAME`. They are releases of PySyncObj and raftos, wrappers of go.etcd.io/raft and
+    hashicorp/raft, which need Go 1.26, and a wrapper of tikv's raft, which needs Rust. Without NAME, all are installed. If
+    one cannot be installed, the reason is printed.
 
     \b
     Examples:

@@ -15,6 +15,7 @@ import click
 
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.options import InvalidOptions
+from kubeproof.conformance.compatibility.spellings import FORMER_OPTIONS
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -29,12 +30,11 @@ WHOLE_HELP = object()
 class Option(click.Option):
     """An option that may have `aliases`, or be itself an alias for what `stands_for` says. Commands share the common ones."""
 
-    def __init__(
-        self, *declarations: Any, aliases: Sequence[str] = (), stands_for: str = "", is_common: bool = False, **attributes: Any
-    ) -> None:
+    aliases: Sequence[str] = ()
+
+    def __init__(self, *declarations: Any, stands_for: str = "", is_common: bool = False, **attributes: Any) -> None:
         super().__init__(*declarations, **attributes)
         self.hidden = self.hidden or bool(stands_for)
-        self.aliases = aliases
         self.stands_for = stands_for
         self.is_common = is_common
 
@@ -52,6 +52,9 @@ class Command(click.Command):
     def __init__(self, *arguments: Any, manual: str, **attributes: Any) -> None:
         super().__init__(*arguments, **attributes)
         self.manual = manual
+        options = {option.opts[0]: option for option in self.params if isinstance(option, Option)}
+        for flag, former in FORMER_OPTIONS.get(str(self.name), {}).items():
+            options[flag].aliases = [former]
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Warn where one value of an option replaces another.
@@ -65,12 +68,17 @@ class Command(click.Command):
                     # The values are not repeated, since one may have a password.
                     print_text([f"Warning: {flag} is given {times}, and only its last value counts"], sys.stderr)
         ctx.allow_extra_args = True  # click's own error could not name the command that reads them.
+        words = [*args]  # The parser consumes its list.
         flags = {word.partition("=")[0] for word in args}
         try:
             surplus = super().parse_args(ctx, args)
         except click.BadParameter as error:
             if isinstance(error.param, Option) and (typed := flags.intersection(error.param.aliases)):
                 error.param_hint = f"'{min(typed)}', an alias of '{error.param.opts[0]}'"
+            values, surplus, _ = self.make_parser(ctx).parse_args(words)
+            ctx.params = values | ctx.params  # click has stopped before it assigned the others.
+            if not ctx.resilient_parsing and (hints := _list_hints(ctx, surplus)):
+                ctx.fail("; ".join([error.format_message().removesuffix("."), *hints]))
             raise
         if surplus and not ctx.resilient_parsing:
             problem = f"Got unexpected extra argument ({make_printable(' '.join(surplus))})"
@@ -151,9 +159,18 @@ class Command(click.Command):
         text = point_to_manual(self.manual)
         if not shows_all(ctx) and any(self._describe_rest(ctx).values()):
             name = ctx.command_path.removeprefix(f"{ctx.find_root().info_name} ")
-            text += f"\nAll options:        kubeproof help --all {name}"
+            text += f"\nList the rare options, too:       kubeproof help --all {name}"
         formatter.write_paragraph()
         formatter.write_text(text)
+
+
+class Group(click.Group):
+    """Several commands. A file in the place of a command gets the command line that reads it."""
+
+    def resolve_command(self, ctx: click.Context, args: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
+        if args[0] not in self.commands and not ctx.resilient_parsing and (hints := _list_hints(ctx, args[:1])):
+            ctx.fail("; ".join(["expected a command", *hints]))
+        return super().resolve_command(ctx, args)
 
 
 def shows_all(context: click.Context) -> bool:
@@ -193,4 +210,4 @@ def is_common(option: click.Parameter) -> bool:
 
 def point_to_manual(page: str) -> str:
     """Return the last lines of a help text. The backspace keeps click from wrapping them."""
-    return f"\b\nAny id in a result: kubeproof help ID\nThe manual:         kubeproof help {page}"
+    return f"\b\nExplain a word or id of a result: kubeproof help WORD\nRead the manual:                  kubeproof help {page}"

@@ -36,7 +36,7 @@ PROGRAMS = {
 @click.command(cls=Command, manual="install.md")
 @json_option
 def doctor(as_json: bool) -> int:
-    """List optional parts of kubeproof, and how to get them.
+    """List the optional parts of kubeproof that are installed, and say how to get the others.
 
     Everything else works without them.
     """

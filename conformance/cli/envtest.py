@@ -22,10 +22,11 @@ from kubeproof.impl.release import DEFAULT_RELEASE, Release
 @click.argument("folder", required=False, type=click.Path(file_okay=False, path_type=Path))
 @release_option
 def envtest(folder: Path | None, release: Release | None) -> int:
-    """Print a folder for KUBEBUILDER_ASSETS, to run envtest suites on kubeproof's API server.
+    """Run the envtest suites of controller-runtime on kubeproof's API server.
 
-    The folder has `kube-apiserver`, `etcd`, and a `kubectl` that runs yours. It is FOLDER, or one in your cache. Each suite gets
-    a new API server, which needs the extra `server`.
+    This prints a folder, to which you set KUBEBUILDER_ASSETS. The folder contains `kube-apiserver`, `etcd`, and a `kubectl`
+    that runs yours. Without FOLDER, it is created in your cache. Each suite gets a new API server, which needs the optional
+    dependencies `kubeproof[server]`.
 
     \b
     These environment variables change it. Each takes a list:

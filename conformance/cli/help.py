@@ -1,4 +1,4 @@
-"""`kubeproof help`: explains a command, an id from a result, or a page of the manual, without a network.
+"""`kubeproof help`: explains a command, a word or an id from a result, or a page of the manual, without a network.
 
 One id may be declared in several places, such as a property that is both proven and checked in traces. They share a paragraph.
 """
@@ -18,6 +18,7 @@ from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.manual import Entry
 from kubeproof.conformance.cli.options import json_option
 from kubeproof.conformance.cli.table import print_text
+from kubeproof.conformance.cli.words import MEANING, find_words, list_words
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -62,7 +63,8 @@ MEANINGS = {
 """What the kinds are whose names an engineer may not know."""
 CATALOGUES = (manual.PROPERTIES, manual.HAZARDS, manual.BUGS, manual.SCENARIOS, manual.SPECIFICATIONS)
 """The pages that define ids. Others may only add a detail."""
-WHERE_LISTED = "; `kubeproof help --all` lists the commands, and `kubeproof help README.md` the pages"
+WHERE_LISTED = "; `kubeproof help --all` lists the commands, `help words` the words, and `help README.md` the pages"
+ALL_WORDS = "words"
 GROUP_SUFFIX = re.compile(r"-[0-9a-f]{6}(@.*)?$")
 """What follows the property in the id of a group of failed tests."""
 
@@ -70,22 +72,26 @@ GROUP_SUFFIX = re.compile(r"-[0-9a-f]{6}(@.*)?$")
 def _list_topics() -> list[str]:
     from kubeproof.conformance.cli.main import cli
 
-    return [*cli.commands, *manual.list_pages(), *[id_ for entry in manual.read_entries() for id_ in entry.ids]]
+    ids = [id_ for entry in (*list_words(), *manual.read_entries()) for id_ in entry.ids]
+    return [*cli.commands, *manual.list_pages(), *dict.fromkeys(ids)]
 
 
 @click.command("help", cls=Command, manual="command-line.md")
-@click.argument("words", metavar="[COMMAND|ID|PAGE]", nargs=-1, shell_complete=make_completer(_list_topics))
+@click.argument("words", metavar="[COMMAND|WORD|PAGE]", nargs=-1, shell_complete=make_completer(_list_topics))
 @click.option("--all", "is_whole", is_flag=True, help="List every command, or every option of one, with their other spellings.")
 @json_option
 @click.pass_context
 def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_json: bool) -> int:
-    """Explain a command, or any id in a result.
+    """Explain a command, any word or id in a result, or a page of the manual.
 
-    ID is a property, hazard, bug, scenario, specification, fault or setting, or a key or value of a cluster's description.
-    PAGE is one of the manual, which README.md lists.
+    WORD is what a result has printed: a word such as hazard or scope, the name of a failure, or the id of a property. It may
+    also be a bug, a scenario, a specification, a setting, or a key in the description of a cluster. `kubeproof help words`
+    lists the words, and `kubeproof help README.md` the pages.
 
     \b
     Examples:
+      kubeproof help hazard
+      kubeproof help node_loss
       kubeproof help durable_state
       kubeproof help raft.leader_completeness
       kubeproof help conform store
@@ -96,20 +102,26 @@ def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_
     assert isinstance(root.command, click.Group)
     topic = ".".join(words)
     is_command = not words or words[0] in root.command.commands
-    entries = [] if is_command and len(words) != 1 else find_entries(topic)
+    entries = [] if is_command and len(words) != 1 else [*find_words(" ".join(words)), *find_entries(topic)]
+    if topic == ALL_WORDS:
+        entries = [*list_words()]
     if is_command and not (as_json and entries):
         root.command.main([*words, "--help"], root.info_name, standalone_mode=False, obj=WHOLE_HELP if is_whole else None)
         if entries:  # `failover` is also a scenario, and `replay` a property.
-            click.echo(f"\n{topic} is also {'a key' if entries[0].kind == 'key' else 'an id in results'}:\n")
+            click.echo(f"\n{topic} is also {'a key' if entries[0].kind == 'key' else 'a word in results'}:\n")
     elif page := manual.find_page(topic):
         text = _format_page(page)
         click.echo(json.dumps({"page": page, "text": text}) if as_json else text.rstrip())
     elif not entries:
         hint = suggest_similar(topic, sorted(set(_list_topics()))) or WHERE_LISTED
-        raise InvalidInput("help", None, f"expected a command, an id or a page of the manual, got {' '.join(words)!r}{hint}")
+        raise InvalidInput(
+            "help", None, f"expected a command, a word of a result or a page of the manual, got {' '.join(words)!r}{hint}"
+        )
     if as_json:
         for entry in entries:
             click.echo(json.dumps({"ids": entry.ids, "kind": entry.kind, "page": entry.page, "text": entry.cells}))
+    elif topic == ALL_WORDS:
+        print_text(f"{entry.ids[0]}: {entry.cells[MEANING]}" for entry in entries)
     elif entries:
         print_text([line for group in _group_namesakes(entries) for line in ("", *_format_entries(*group))][1:])
     return 0

@@ -61,11 +61,11 @@ EXAMPLES = Path(__file__).with_name("examples")
     "--examples", is_flag=True, help="Only write the folder `examples`: a cluster, a chart, an operator, electors, logs, a trace."
 )
 def init(examples: bool) -> int:
-    """Set up kubeproof in your repository.
+    """Set up kubeproof in your repository. It finds your charts and manifests, and writes the configuration for `verify`.
 
-    It writes what `kubeproof verify` checks here: Helm charts, kustomizations and plain manifests; an operator, with a first
-    plan; the files of `failover` and `conform`; and the traces in the folder `traces`. That goes into the table [tool.kubeproof]
-    of pyproject.toml, or without that file into kubeproof.toml.
+    It looks for Helm charts, kustomizations and plain manifests, for the files of `failover` and `conform`, and for traces in
+    the folder `traces`. If it finds an operator, it also writes a first test plan. The configuration goes into the table
+    [tool.kubeproof] of pyproject.toml, or into kubeproof.toml if you have no such file.
 
     \b
     Example:

@@ -20,11 +20,12 @@ from typing import Any
 import click
 from click.shell_completion import CompletionItem
 
-from kubeproof.conformance.cli.command import shows_all
+from kubeproof.conformance.cli.command import Group, shows_all
 from kubeproof.conformance.cli.completion import register_shells
 from kubeproof.conformance.cli.output import INTERNAL_ERROR
 from kubeproof.conformance.cli.progress import open_command_progress
 from kubeproof.conformance.cli.table import print_text
+from kubeproof.conformance.compatibility.spellings import FORMER_COMMANDS
 from kubeproof.conformance.report.headings import COLOURED
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.collector import postpone_collector
@@ -48,53 +49,70 @@ WRITE_FAILURES = (
     errno.EPIPE,
 )
 """These errors come from the machine, such as a full disk, and are no bugs."""
+FORMER = "Former spellings"
+"""Only `help --all` lists this group."""
 GROUPS = {
     "The three jobs": {
-        "verify": "Check a repository, or what ships with kubeproof.",
-        "check": "Check traces and logs against the specification.",
-        "failover": "What each failure does to your control plane, and for how long.",
+        "verify": "Verify invariants in CI. Check that your manifests survive rollouts, drains and the loss of a node "
+        "or a zone, or run all the checks that kubeproof.toml names.",
+        "check": "Check traces and logs. Learn what happened in the audit logs, component logs or etcd logs of a "
+        "cluster, or in the trace of a Raft library or a Jepsen test, and whether it was allowed.",
+        "failover": "Explore failovers. Learn how long the API and your pods are down when a control-plane node, etcd or "
+        "a zone fails, what a change of leader can do to your workloads, and whether your lease timers are "
+        "safe.",
     },
-    "More commands": {
-        "init": "Set up kubeproof in your repository.",
-        "manifests": "Find what rollouts, drains and failures do to your workloads.",
-        "operator": "Test your operator with crashes, stale caches and failovers.",
-        "conform": "Test a cluster, a control-plane component, or a leader elector.",
-        "record": "Record what a running cluster or etcd does.",
-        "replay": "Reproduce a counterexample, or another saved execution.",
-        "explore": "Try every order of events in a model of a small system.",
-        "prove": "Prove the specifications, whatever the cluster's size.",
-        "help": "Explain a command, or any id in a result.",
+    "More for your cluster and workloads": {
+        "init": "Set up kubeproof in your repository. It finds your charts and manifests, and writes the "
+        "configuration for `verify`.",
+        "manifests": "Check manifests as `verify` does, with options. Choose the events, such as a drain, the nodes, the "
+        "Helm values, the deployed version or an invariant of your own.",
+        "schedule": "Predict where kube-scheduler places a pod, or explain why the pod stays Pending.",
+        "record": "Record what a running cluster or etcd does, as a trace for `check`.",
+        "replay": "Repeat a counterexample that kubeproof has saved, on its model or on real Kubernetes components.",
     },
-    "Clusters and tools": {
-        "schedule": "Predict where kube-scheduler places a pod, or all pods of a workload, and why not elsewhere.",
-        "simulate": "Simulate a cluster or a specification, and check its run.",
-        "serve": "Serve a small cluster over HTTPS, for kubectl and other clients.",
-        "envtest": "Print a folder for KUBEBUILDER_ASSETS, to run envtest suites on kubeproof's API server.",
+    "Test your own components": {
+        "operator": "Test your operator or controller with crashes, stale caches and changes of leader.",
+        "conform": "Test whether a scheduler, controller manager, API server, etcd replacement, leader election library "
+        "or running cluster behaves as Kubernetes requires.",
+        "serve": "Serve a small test cluster without containers, for kubectl and other clients. It can inject faults.",
+        "envtest": "Run the envtest suites of controller-runtime on kubeproof's API server.",
+    },
+    "Models and proofs": {
+        "simulate": "Run a built-in cluster, etcd or Raft under random faults, and check what it does.",
+        "explore": "Model-check a small system by trying every order of its steps. It can be a built-in scenario, your "
+        "own model in Python, or your implementation of Raft.",
+        "prove": "Prove the properties of a specification for clusters of any size.",
+        "spec": "Print a specification in readable form.",
+        "bugs": "Check that kubeproof finds each documented bug of Raft, etcd and Kubernetes.",
+    },
+    "Tools for Raft libraries": {
+        "recorder": "Copy a recorder into your project, so that your Raft library writes a trace for `check`.",
+        "compare": "Compare your implementation of Raft step by step with kubeproof's, which follows etcd's.",
+        "adapters": "Install third-party implementations of Raft, for `explore` and `compare`.",
+        "interaction": "Run the datadriven test files of etcd-io/raft on kubeproof's Raft.",
+    },
+    "Utilities": {
+        "help": "Explain a command, any word or id in a result, or a page of the manual.",
         "show": "Print the events of a trace that kubeproof has saved.",
         "export": "Convert a saved trace for another viewer.",
-        "doctor": "List optional parts of kubeproof, and how to get them.",
+        "doctor": "List the optional parts of kubeproof that are installed, and say how to get the others.",
     },
-    "Specifications and Raft libraries": {
-        "spec": "Print a specification in readable form.",
-        "bugs": "Check that each documented bug is found.",
-        "recorder": "Copy the recorder of a Raft library into your project.",
-        "compare": "Compare a Raft implementation with the reference.",
-        "adapters": "Install third-party implementations of Raft.",
-        "interaction": "Run etcd-io/raft's datadriven test files on kubeproof's Raft.",
-    },
-    "Other spellings": {
-        "report": "Check traces and logs, and write an HTML report.",
-        "failover-time": "Time without a leader after each kind of failure, for the timing of your control plane.",
-    },
+    FORMER: FORMER_COMMANDS,
 }
-"""The commands with the first sentences of their help, so that listing them imports none."""
-FIRST_SCREEN = ("The three jobs", "More commands")
-"""Only `help --all` lists the other groups."""
+"""The commands with the first paragraphs of their help, so that listing them imports none."""
 EPILOG = """\
-Exit codes: 0 holds, 1 violated, 2 unknown, 3 invalid input, 4 internal error.
-Try it:       kubeproof init --examples, then kubeproof help start.md
-Explain:      kubeproof help COMMAND, or kubeproof help ID for an id in a result
-All commands: kubeproof help --all
+Examples:
+  kubeproof verify deploy/         Can a rollout or a drain take my app down?
+  kubeproof check logs/            What happened during the incident?
+  kubeproof failover cluster.yaml  How long is the API down after each failure?
+  kubeproof failover app.yaml      What can a failover do to my workloads?
+  kubeproof failover --lease 15s   Can these timers give me two leaders?
+
+`kubeproof init --examples` writes files to try, and `kubeproof help start.md`
+leads you through one. `kubeproof COMMAND --help` lists a command's options.
+
+The exit code is 0 if everything holds, 1 for a violation, 2 if the result is
+unknown, 3 for invalid input, and 4 for an internal error.
 """
 MODULES = {"spec": "conformance.commands.prove.cli", "report": "conformance.commands.check.cli", "export": "conformance.cli.show"}
 """The other commands have a module of their name here, or else a folder in commands/."""
@@ -158,7 +176,7 @@ def _name_module(command: str) -> str:
     return f"conformance.commands.{command}.cli"
 
 
-class _Commands(click.Group):
+class _Commands(Group):
     """click's group, with sections in the help, suggestions for typos, and a quiet end on a closed pipe."""
 
     def invoke(self, ctx: click.Context) -> object:
@@ -173,7 +191,7 @@ class _Commands(click.Group):
         return result
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        titles = [*GROUPS] if shows_all(ctx) else FIRST_SCREEN
+        titles = [title for title in GROUPS if title != FORMER or shows_all(ctx)]
         widest = max(len(name) for title in titles for name in GROUPS[title])
         for title in titles:
             with formatter.section(title):
@@ -189,12 +207,15 @@ class _Commands(click.Group):
         formatter.write(EPILOG)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
-        commands = chain(*[summaries.items() for summaries in GROUPS.values()])
+        commands = [
+            (name, text.partition(". ")[0]) for title in GROUPS if title != FORMER for name, text in GROUPS[title].items()
+        ]
         items = [CompletionItem(name, help=summary) for name, summary in commands if name.startswith(incomplete)]
         return items + click.Command.shell_complete(self, ctx, incomplete)
 
     def resolve_command(self, ctx: click.Context, args: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
-        if args[0] not in self.commands and (close := difflib.get_close_matches(args[0], self.commands, 1)):
+        is_known = args[0] in self.commands or os.path.isfile(args[0])
+        if not is_known and (close := difflib.get_close_matches(args[0], self.commands, 1)):
             ctx.fail(f"No such command {args[0]!r}. Did you mean {close[0]}?")
         if not ctx.resilient_parsing:
             ctx.with_resource(open_command_progress(args[0]))
@@ -208,4 +229,7 @@ class _Commands(click.Group):
 )
 @click.version_option(package_name="kubeproof")
 def cli() -> None:
-    """Find what rollouts, crashes and changes of leader can do to your cluster."""
+    """kubeproof finds what rollouts, crashes and changes of leader can do to your Kubernetes cluster.
+
+    The three jobs work on your files, and need no running cluster.
+    """

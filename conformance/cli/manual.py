@@ -19,6 +19,7 @@ GLOSSARY = Path(__file__).with_name("glossary.ndjson")
 SCENARIOS = "reference/scenarios.md"
 PROPERTIES = "reference/properties.md"
 HAZARDS = "reference/hazards.md"
+FAILURES = "reference/failures.md"
 BUGS = "reference/bugs.md"
 SIMULATIONS = "reference/simulations.md"
 SPECIFICATIONS = "specifications/README.md"

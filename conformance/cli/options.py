@@ -155,21 +155,19 @@ def add_acceptance_options(command: Callable[..., int]) -> Callable[..., int]:
     return accepted(update(command))
 
 
-def make_jobs_option(default: str = "one for each processor", aliases: Sequence[str] = ()) -> Decorator:
+def make_jobs_option(default: str = "one for each processor") -> Decorator:
     """Return `--jobs`, for a command whose work is parallel. Without it, the command receives None."""
     help_ = f"Do N parts of the work at a time. Default: {default}."
-    return _common_option("--jobs", aliases=aliases, type=click.IntRange(1, 1024), metavar="N", help=help_)
+    return _common_option("--jobs", type=click.IntRange(1, 1024), metavar="N", help=help_)
 
 
-def make_list_option(flag: str, help_: str, complete: Complete, aliases: Sequence[str] = ()) -> Decorator:
+def make_list_option(flag: str, help_: str, complete: Complete) -> Decorator:
     """Return an option such as `--faults`, whose names may be separated by commas or given one by one."""
 
     def split(_context: click.Context, _parameter: click.Parameter, texts: Sequence[str]) -> tuple[str, ...]:
         return tuple(name.strip() for text in texts for name in text.split(",") if name.strip())
 
-    return click.option(
-        flag, cls=Option, aliases=aliases, multiple=True, metavar="NAME,...", callback=split, shell_complete=complete, help=help_
-    )
+    return click.option(flag, cls=Option, multiple=True, metavar="NAME,...", callback=split, shell_complete=complete, help=help_)
 
 
 def add_pairs_option(command: Callable[..., int]) -> Callable[..., int]:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from kubeproof.conformance.cli.command import Command, Option, point_to_manual
+from kubeproof.conformance.cli.command import Command, Group, Option, point_to_manual
 from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import make_list_option
@@ -40,12 +40,12 @@ def ask_for_user(user: str | None) -> User | None:
     return User(*user.split(":", 1)) if user else None
 
 
-@click.group(epilog=point_to_manual("reference/recordings.md"))
+@click.group(cls=Group, epilog=point_to_manual("reference/recordings.md"))
 def record() -> None:
-    """Record what a running cluster or etcd does."""
+    """Record what a running cluster or etcd does, as a trace for `check`."""
 
 
-@record.command("etcd", cls=Command, manual="recording-etcd.md")
+@record.command("etcd", cls=Command, manual="client-histories.md")
 @click.option("--out", metavar="FILE", required=True, help="The file to write, or - for standard output.")
 @click.option("--etcd", "binary", metavar="BINARY", help="The etcd to start. Default: the installed one.")
 @click.option("--endpoint", metavar="URL", help="Record this running store instead, under a key prefix of its own.")
@@ -124,7 +124,6 @@ def record_etcd(
     "--duration",
     "seconds",
     cls=Option,
-    aliases=["--seconds"],
     type=Seconds(0, YEAR_S),
     help="Stop after this time. Default: at Ctrl-C or SIGTERM.",
 )
@@ -153,7 +152,7 @@ def record_control_plane(
     return 0
 
 
-@record.command("kubernetes-answers", cls=Command, manual="recorded-answers.md")
+@record.command("kubernetes-answers", cls=Command, manual="conform-apiserver.md")
 @click.option("--kubeconfig", metavar="FILE", required=True, help="The test server, and the credentials for it.")
 @click.option("--context", metavar="NAME", help="The context to use. Default: the current one.")
 @click.option("--story", metavar="FILE", help="The request script, or a trace, to send. Default: everyday requests.")

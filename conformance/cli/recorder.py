@@ -22,10 +22,9 @@ from kubeproof.conformance.report.lines import make_printable
 @click.argument("library", type=click.Choice(list(RECORDERS)))
 @click.argument("folder", type=click.Path(file_okay=False, path_type=Path))
 def recorder(library: str, folder: Path) -> int:
-    """Copy the recorder of a Raft library into your project.
+    """Copy a recorder into your project, so that your Raft library writes a trace for `check`.
 
-    A recorder is a small wrapper around the published library. It writes a trace that `kubeproof check` reads. No file in
-    FOLDER is overwritten.
+    A recorder is a small wrapper around the published library. No file in FOLDER is overwritten.
 
     \b
     Examples:

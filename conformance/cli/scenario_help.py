@@ -10,11 +10,12 @@ from textwrap import wrap
 import click
 
 from kubeproof.conformance.cli import manual
-from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.command import Command, shows_all
 from kubeproof.conformance.cli.manual import Entry
 from kubeproof.conformance.cli.options import print_listing
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_table
+from kubeproof.conformance.run.failures import SEARCH, list_failures
 from kubeproof.conformance.run.verdict import InvalidInput
 
 PAGES = {"failover": "reference/failover.md"}
@@ -38,7 +39,7 @@ class ExploringCommand(Command):
         for scenario in manual.list_scenarios():
             if scenario.ids[0] in self.list_scenarios(ctx.meta.get(__name__, ())):
                 self.introduce(scenario, formatter)
-                write_settings(scenario, formatter)
+                write_settings(scenario, formatter, has_aliases=shows_all(ctx) or self.name == "explore")
         super().format_epilog(ctx, formatter)
 
     def introduce(self, scenario: Entry, /, formatter: click.HelpFormatter) -> None:
@@ -82,8 +83,8 @@ def _print_overview(rows: Iterable[dict[str, str]]) -> None:
     click.echo("\n`kubeproof explore --list WORD` describes those that mention WORD, and -v all.")
 
 
-def write_settings(scenario: Entry, formatter: click.HelpFormatter) -> None:
-    """Write a scenario's settings, and its faults and workloads if it has a choice of them."""
+def write_settings(scenario: Entry, formatter: click.HelpFormatter, *, has_aliases: bool) -> None:
+    """Write a scenario's settings, and for a failover its faults and workloads."""
     explained = _list_explained(scenario.section)
     with formatter.section("Settings (--set KEY=VALUE)"):
         meanings = explain_settings(scenario.section)
@@ -94,10 +95,19 @@ def write_settings(scenario: Entry, formatter: click.HelpFormatter) -> None:
         formatter.write_dl(
             [(line, meaning) for meaning, keys in by_meaning.items() for line in wrap(", ".join(keys), KEYS_WIDTH)], KEYS_WIDTH
         )
-    for key in ("fault", "workload"):
-        if rows := [(", ".join(entry.ids), _read_meaning(entry)) for entry in explained if entry.kind == key]:
-            with formatter.section(f"--set {key}=NAME"):
-                formatter.write_dl(rows)
+    if scenario.section in PAGES:
+        with formatter.section("--set fault=NAME"):
+            formatter.write_dl(_list_faults(has_aliases=has_aliases))
+        with formatter.section("--set workload=NAME"):
+            formatter.write_dl([(", ".join(entry.ids), _read_meaning(entry)) for entry in explained if entry.kind == "workload"])
+
+
+def _list_faults(*, has_aliases: bool) -> list[tuple[str, str]]:
+    rows = []
+    for kind in list_failures(SEARCH):
+        aliases = f" Formerly: {', '.join(kind.aliases)}." if has_aliases and kind.aliases else ""
+        rows.append((kind.name, kind.meaning + aliases))
+    return [*rows, ("none", "No failure happens, but caches still lag and writes still arrive late.")]
 
 
 def explain_settings(system: str) -> dict[str, str]:

@@ -175,7 +175,6 @@ class _Serve(Command):
     "--faults",
     "With --masters: faults, such as pause and partition.",
     make_id_completer("fault", manual.SIMULATIONS),
-    aliases=["--chaos"],
 )
 @click.option("--seed", type=int, default=1, show_default=True, metavar="S", help="With --masters: seed of all random choices.")
 @click.option("--etcd", is_flag=True, help="Serve only the store, to clients of etcd such as a real API server.")
@@ -231,12 +230,13 @@ def serve(
     feature_gates: str,
     release: Release | None,
 ) -> int:
-    """Serve a small cluster over HTTPS, for kubectl and other clients.
+    """Serve a small test cluster without containers, for kubectl and other clients. It can inject faults.
 
-    It prints one line when it is ready, and exits on Ctrl-C or SIGTERM. It needs the extra `server`. No container runs.
+    It prints one line when it is ready, and exits on Ctrl-C or SIGTERM. It needs the optional dependencies
+    `kubeproof[server]`.
 
-    With a COMMAND, it runs that with KUBECONFIG and USE_EXISTING_CLUSTER=true, checks the recorded requests, and exits with
-    the command's code.
+    If you give a COMMAND, kubeproof runs it with KUBECONFIG and USE_EXISTING_CLUSTER=true, checks the requests that it has
+    recorded, and exits with the command's code.
 
     \b
     Examples:

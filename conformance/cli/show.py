@@ -22,8 +22,8 @@ from kubeproof.conformance.run.files import write_atomically
 def show(run: str, line: int | None, as_json: bool) -> int:
     """Print the events of a trace that kubeproof has saved.
 
-    RUN is such a file, for example from --out. Of each state, only the changes are printed. With --json each event is whole,
-    and has its line and its sentence.
+    RUN is such a file, for example one that --out has written. Only what changes in each state is printed. With --json, each
+    event is printed whole, with its line number and a sentence that describes it.
 
     \b
     Example:

@@ -31,7 +31,6 @@ def make_timer_options(*, hides_rare: bool = False) -> Decorator:
             "--step-down",
             "step_down",
             cls=Option,
-            aliases=["--releases"],
             is_flag=True,
             help="The leader releases its Lease when it exits, as kube-scheduler does.",
         ),

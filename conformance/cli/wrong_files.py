@@ -11,6 +11,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -43,13 +44,13 @@ class Kind(NamedTuple):
     """Further advice."""
 
 
-OF_OBJECTS = ("manifests", "manifests --from", "schedule --pod", "schedule --cluster", "serve --apply")
+OF_OBJECTS = ("verify", "manifests", "manifests --from", "schedule --pod", "schedule --cluster", "serve --apply")
 OF_TRACES = ("check", "report")
 OF_RUNS = (*OF_TRACES, "replay", "show", "export")
 OF_PLANS = ("conform controller-manager", "conform cluster", "conform scheduler")
 SAMPLE_FACT = '{"node":"a","fact":"vote","term":1,"vote":"b"}'
 
-MANIFESTS = Kind("Kubernetes manifests", "try `kubeproof manifests FILE`", OF_OBJECTS, ("failover",))
+MANIFESTS = Kind("Kubernetes manifests", "try `kubeproof manifests FILE`", (*OF_OBJECTS, "failover"))
 APPLICATION = Kind("a part of a chart or a kustomization", "try `kubeproof manifests FOLDER`")
 DUMP = Kind(
     "the dump of a cluster", "try `kubeproof manifests FILE` or `kubeproof failover FILE`", (*OF_OBJECTS, "failover"), OF_TRACES
@@ -125,8 +126,6 @@ WORDS_OF_LOGS = {
     ELECTOR_LOG: {"acquire", "acquired", "holder", "lease", "renew", "renewed"},
 }
 """The words that tell what has written a custom log. Other components have an elector, too, so that comes last."""
-OTHER_FILES = {"command", "folder", "more", "words", "library", "system", "names"}
-"""The arguments that are no input of kubeproof."""
 FILE_OPTIONS = {"--from", "--pod", "--cluster", "--apply", "--scheduler-config", "--model"}
 
 
@@ -198,14 +197,16 @@ def _list_inputs(context: click.Context) -> list[tuple[str, str]]:
     command = context.command_path.removeprefix(f"{context.find_root().command_path} ")
     inputs = []
     for parameter in context.command.params:
-        if isinstance(parameter, click.Argument) and parameter.name not in OTHER_FILES:
-            reader = command
-        elif parameter.opts[0] in FILE_OPTIONS:
-            reader = f"{command} {parameter.opts[0]}"
-        else:
-            continue
-        value = context.params[str(parameter.name)] or ()
-        inputs += [(reader, path) for path in ([value] if isinstance(value, str) else value)]
+        value = context.params.get(str(parameter.name))
+        paths = [*map(str, value)] if isinstance(value, list | tuple) else [str(value)] if isinstance(value, str | Path) else []
+        if parameter.opts[0] in FILE_OPTIONS:
+            inputs += [(f"{command} {parameter.opts[0]}", path) for path in paths]
+        elif parameter.name == "more":  # These are further files of `schedule --cluster`.
+            inputs += [(f"{command} --cluster", path) for path in paths]
+        elif parameter.name == "command":  # The arguments of a user's program are no inputs of kubeproof.
+            inputs += [(command, path) for path in paths[:1] if not shutil.which(path)]
+        elif isinstance(parameter, click.Argument) and not (parameter.name == "folder" and all(map(os.path.isdir, paths))):
+            inputs += [(command, path) for path in paths]
     return inputs
 
 

@@ -46,12 +46,14 @@ def read_project(folder: Path) -> Project | None:
     if table is None:
         return None
     from kubeproof.conformance.commands.verify.project import Project, check_releases  # It has all commands' options.
+    from kubeproof.conformance.commands.verify.slipped_keys import explain_slip, reject_slipped_invariants
 
     try:
         project = convert(table, Project)
         check_releases(project)
+        reject_slipped_invariants(project)
     except InvalidKey as error:
-        raise locate_error(folder, error) from None
+        raise locate_error(folder, explain_slip(error, table)) from None
     return project
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Annotated, Any, ClassVar
 
 from msgspec import Meta, Struct
@@ -44,6 +44,12 @@ def list_assignments(given: Mapping[str, object] | list[str]) -> list[str]:
     if isinstance(given, list):
         return [*given]
     return [f"{key}={str(value).lower() if isinstance(value, bool) else value}" for key, value in given.items()]
+
+
+def split_settings(arguments: Sequence[str], settings: Sequence[str]) -> tuple[list[str], list[str]]:
+    """Return the arguments and the settings of a command line, on which further settings may follow one `--set`."""
+    further = [argument for argument in arguments if settings and "=" in argument]
+    return [argument for argument in arguments if argument not in further], [*settings, *further]
 
 
 def require_distinct_settings(settings: Iterable[str]) -> None:

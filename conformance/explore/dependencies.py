@@ -15,10 +15,10 @@ from collections.abc import Iterable, Iterator
 from importlib.util import find_spec
 from pathlib import Path
 
-from kubeproof._moved import moved_to
+from kubeproof.conformance.compatibility.imports import moved_to
 
 PACKAGE = Path(__file__).parents[2]
-START = (PACKAGE / "__init__.py", PACKAGE / "_moved.py")
+START = (PACKAGE / "__init__.py", PACKAGE / "conformance/compatibility/imports.py")
 """These import by computed names, but only commands, which no system calls, and moved modules, which `moved_to` finds."""
 ENGINE = PACKAGE / "conformance/explore"
 EVERYTHING = tuple(PACKAGE / name for name in ("impl", "conformance/nodes", "conformance/scenarios", "conformance/systems"))

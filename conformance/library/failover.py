@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any, Literal, overload
 
 from kubeproof.conformance.commands.failover.options import DEFAULTS as FAILOVER
@@ -62,11 +63,13 @@ def failover(
         return Outcomes([_search(files, {"release": release, **limits, **of_search})])
     if of_search:
         raise TypeError(f"failover() takes {min(of_search)!r} only with search=True")
-    from kubeproof.conformance.commands.failover.job import make_jobs
+    from kubeproof.conformance.commands.failover.job import make_outage_jobs, tabulate
 
     options = read_arguments(FailoverOptions, "failover", files=list_names(files), pairs=pairs, seeds=seeds, release=release)
+    if not files:
+        raise InvalidInput("files", None, "expected the files of a control plane")
     with open_execution(time_limit_s, memory_limit_mb) as execution:
-        return run_jobs(Outages, make_jobs(options, execution), execution)
+        return run_jobs(Outages, make_outage_jobs(options, partial(tabulate, options)), execution)
 
 
 def _search(files: Sequence[Path], arguments: dict[str, Any]) -> Explored:

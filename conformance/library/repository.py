@@ -5,14 +5,14 @@ from __future__ import annotations
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.commands.verify.job import Verification, check_shipped, choose_project
 from kubeproof.conformance.commands.verify.options import VerifyOptions
-from kubeproof.conformance.library.arguments import Path, open_execution
+from kubeproof.conformance.library.arguments import Path, list_names, open_execution
 from kubeproof.conformance.library.outcomes import Outcome, Outcomes, make_ci_outcome
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import exit_code
 
 
 def verify(
-    *,
+    *files: Path,
     base: str | None = None,
     release: GivenRelease = None,
     keep_steps: bool = False,
@@ -24,13 +24,14 @@ def verify(
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Outcomes[Outcome]:
-    """Check all that the configuration in the current folder names. The time limit is for all.
+    """Check all that the configuration in the current folder names, or only the manifests in `files`. The time limit is for all.
 
     With `base`, a commit, only what is new in manifests fails. Raises InvalidInput if there is no valid configuration.
     With `shipped`, what ships with kubeproof is checked instead, or with `quick` a part of it.
     """
     chosen = None if release is None else read_release(release)
     options = VerifyOptions(quick, shipped, not shipped, base, chosen, keep_steps, time_limit_s, memory_limit_mb)
+    options.files = list_names(files)
     project = choose_project(options)
     with open_execution(time_limit_s, memory_limit_mb, jobs, ray, out) as execution:
         if project is None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from enum import Enum
+from functools import cache
 from typing import NamedTuple
 
 from kubeproof.conformance.run.names import suggest_similar
@@ -25,7 +26,6 @@ class Engine(Enum):
 
 
 MANIFESTS, OUTAGES, SEARCH, SIMULATION = Engine
-TITLES = {MANIFESTS: "`manifests`", OUTAGES: "`failover`", SEARCH: "`failover --search`", SIMULATION: "`simulate`"}
 
 
 class FailureKind(NamedTuple):
@@ -42,7 +42,8 @@ class FailureKind(NamedTuple):
     @property
     def aliases(self) -> list[str]:
         """Its former names."""
-        return [alias for alias in dict.fromkeys([*self.ids.values(), *self.other_aliases]) if alias != self.name]
+        own = [id_ for engine, id_ in self.ids.items() if name_failure(engine, id_) == self.name]  # Two may share an id.
+        return [alias for alias in dict.fromkeys([*own, *self.other_aliases]) if alias != self.name]
 
     def list_command_lines(self) -> list[str]:
         """Return how each command that can model it is run."""
@@ -154,13 +155,12 @@ FAILURES = (
     _simulate_only("silent_watch", "A component receives no watch events of one resource for 35 to 50 seconds."),
     _simulate_only("unfinished_work", "A leader crashes right after it has changed an object, and restarts later."),
 )
-_BY_SPELLING = {spelling: kind for kind in reversed(FAILURES) for spelling in (kind.name, *kind.aliases)}
-"""Where two failures share an id, it stands for the first."""
 
 
+@cache
 def find_failure(spelling: str) -> FailureKind | None:
-    """Return the failure with this name or alias."""
-    return _BY_SPELLING.get(spelling)
+    """Return the failure with this name or alias. An id that two failures share stands for the first."""
+    return next((kind for kind in FAILURES if spelling in (kind.name, *kind.ids.values(), *kind.other_aliases)), None)
 
 
 def list_failures(engine: Engine) -> list[FailureKind]:
@@ -174,6 +174,7 @@ def find_id(engine: Engine, spelling: str) -> str:
     return kind.ids.get(engine, spelling) if kind else spelling
 
 
+@cache
 def name_failure(engine: Engine, id_: str) -> str:
     """Return the name that users read for an engine's id. What is no failure, such as `none`, is returned as it is."""
     return next((kind.name for kind in FAILURES if kind.ids.get(engine) == id_), id_)

@@ -45,7 +45,7 @@ def test_nothing_is_missing(site: Path) -> None:
     files = {path.relative_to(ROOT) for name in PACKAGES for path in (ROOT / name).rglob("*.*")}
     wanted = {str(path) for path in files if (ROOT / path).is_file() and "__pycache__" not in path.parts}
     wanted |= {str(page.relative_to(ROOT)) for page in (ROOT / "docs").rglob("*.md")}
-    wanted |= {"__init__.py", "__main__.py", "_moved.py", "py.typed", "spec.py"}
+    wanted |= {"__init__.py", "__main__.py", "py.typed", "spec.py"}
     assert {str(path.relative_to(site / "kubeproof")) for path in (site / "kubeproof").rglob("*.*") if path.is_file()} == wanted
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator
 
 import click
@@ -13,8 +12,13 @@ from tools.manual.markdown import code, table
 
 def tabulate_commands() -> str:
     """Return a row for each command."""
-    rows = [(code(name), command.get_short_help_str(sys.maxsize)) for name, command in sorted(list_commands(cli))]
+    rows = [(code(name), summarize(command)) for name, command in sorted(list_commands(cli))]
     return table(("command", "what it does"), rows)
+
+
+def summarize(command: click.Command) -> str:
+    """Return the first paragraph of a command's help."""
+    return " ".join(str(command.help).partition("\n\n")[0].split())
 
 
 def list_commands(group: click.Group, prefix: str = "") -> Iterator[tuple[str, click.Command]]:

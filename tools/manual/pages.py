@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from functools import cache, partial
 from pathlib import Path
 
+from kubeproof.conformance.run.failures import SIMULATION, name_failure
 from kubeproof.conformance.systems.election.trace.causes import CAUSES
 from kubeproof.conformance.systems.election.trace.hazards import HAZARDS as OF_ELECTORS
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, OF_TESTS
@@ -19,6 +20,7 @@ from kubeproof.models import catalogue
 from tools.manual import (
     commands,
     entries,
+    failures,
     glossary,
     ids,
     language,
@@ -69,6 +71,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     "reference/elector-tests.md": {
         "causes": partial(table, ("id", "cause", "fix"), [(code(cause.id), cause.title, cause.fix) for cause in CAUSES.values()])
     },
+    "reference/failures.md": {"failures": failures.tabulate_failures, "aliases": failures.tabulate_aliases},
     "reference/language.md": {"language": language.sections},
     "reference/packages.md": {folder: partial(packages.list_tree, folder) for folder in packages.FOLDERS}
     | {"entry points": entries.tabulate_entry_points},
@@ -84,7 +87,9 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     "reference/python.md": {section: partial(python.tabulate, section) for section in python.SECTIONS},
     "reference/results.md": {"common fields": results.tabulate_common_fields, "kinds": results.tabulate_kinds},
     "reference/simulations.md": {
-        "cluster faults": _glossary(("`--faults`", "what happens"), FAULTS),
+        "cluster faults": _glossary(
+            ("`--faults`", "what happens"), {name_failure(SIMULATION, id_): sentence for id_, sentence in FAULTS.items()}
+        ),
         "workloads": _glossary(("`--workload`", "what happens"), {name: each.sentence for name, each in WORKLOADS.items()}),
         "raft faults": _glossary(("`--faults`", "what happens"), raft.FAULTS),
         "raft options": _glossary(("`--set`", "default"), raft.OPTIONS),

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from kubeproof.conformance.commands.bugs.references import spell_out
 from kubeproof.conformance.explore.system import Model
+from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.scenarios.scenario import Scenario, list_shipped, load, read_comment
 from kubeproof.conformance.scenarios.track_record import get_bug_reference
 from kubeproof.conformance.systems.election import takeover
@@ -58,7 +59,10 @@ def _list_settings(scenario: Scenario) -> Iterator[tuple[str, str, str]]:
     for key, parameter in inspect.signature(maker).parameters.items():
         if type(parameter.default) in (int, bool, str):
             default = as_typed(parameter.default) if isinstance(parameter.default, int) else parameter.default
-            yield code(key), default, code(*filter(None, getattr(maker, "choices", {}).get(key, ())))
+            choices = [*filter(None, getattr(maker, "choices", {}).get(key, ()))]
+            if key in getattr(maker, "names_failures", ()):
+                choices = [*map(name_faults, choices)]
+            yield code(key), default, code(*choices)
 
 
 @cache

@@ -31,10 +31,10 @@ if TYPE_CHECKING:
 @cluster_option
 @add_common_options
 def bugs(ids: tuple[str, ...], list_: bool, jobs: int | None, cluster: Cluster | None, report: Report) -> int:
-    """Check that each documented bug is found.
+    """Check that kubeproof finds each documented bug of Raft, etcd and Kubernetes.
 
-    With the bug its property must be violated; without it all properties must hold. Without ID, all bugs are checked.
-    -v prints the steps of each counterexample.
+    Each bug is injected into kubeproof's own implementation. A property must then be violated, and without the bug all
+    properties must hold. If you give no ID, all bugs are checked. -v prints the steps of each counterexample.
 
     \b
     Examples:

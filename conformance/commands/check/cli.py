@@ -110,11 +110,13 @@ def _print_audit_policy(context: click.Context, _parameter: click.Parameter, is_
 )
 @add_check_options
 def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
-    """Check traces and logs against the specification.
+    """Check traces and logs. Learn what happened in the audit logs, component logs or etcd logs of a cluster, or in the trace
+    of a Raft library or a Jepsen test, and whether it was allowed.
 
-    PATH is a file (compressed, too), a folder, or - for standard input. Formats are recognised by content: logs of Kubernetes
-    and etcd, traces of any Raft library, client histories of Jepsen and etcd, recorded answers, and every trace that kubeproof
-    has saved. For the logs of a control plane, it also prints the timeline of the incident.
+    PATH is a file, which may be compressed, a folder, or - for standard input. kubeproof recognises each format by its
+    content, and also reads every trace that it has saved itself. Give all logs of one cluster together, because some
+    violations only appear when logs are compared. For the logs of a control plane, it also prints the timeline of the
+    incident, and --report draws that as an HTML page.
 
     \b
     Examples:
@@ -132,10 +134,10 @@ def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: A
 @click.option("--out", cls=Option, stands_for="--report", metavar="FILE")
 @add_check_options
 def report(out: str | None, jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
-    """Check traces and logs, and write an HTML report.
+    """This is a former spelling of `kubeproof check --report report.html`.
 
-    This is another spelling of `kubeproof check --report report.html`. A saved trace gets a diagram, and the logs of a control
-    plane get a time axis. The page needs no network.
+    It checks traces and logs, and writes an HTML page that needs no network. A saved trace gets a diagram, and the logs of a
+    control plane get a time axis.
 
     \b
     Examples:

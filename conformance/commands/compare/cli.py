@@ -12,27 +12,27 @@ import click
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.completion import complete_scenario
-from kubeproof.conformance.cli.options import add_engine_options, fill_options, make_jobs_option, set_option
+from kubeproof.conformance.cli.options import add_engine_options, fill_options, jobs_option, set_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.compare.job import make_jobs
 from kubeproof.conformance.commands.compare.options import DEFAULTS, CompareOptions
 
 
-@click.command(cls=Command, manual="comparing.md")
+@click.command(cls=Command, manual="exploring-nodes.md")
 @click.argument("scenarios", metavar="SCENARIO...", nargs=-1, shell_complete=complete_scenario, required=True)
 @click.option("--node", required=True, metavar="NODE", help="The implementation to compare: a name or a command.")
 @click.option("--observable", is_flag=True, help="Compare only messages and public state, which any node has.")
 @set_option
-@make_jobs_option(aliases=["--threads"])
+@jobs_option
 @click.option("--steps", type=click.IntRange(min=1), metavar="N", help="Compare N steps of random walks instead, without bounds.")
 @click.option("--seed", type=click.IntRange(min=0), default=DEFAULTS.seed, help="Seed of the random walks.")
 @add_engine_options
 def compare(jobs: int | None, report: Report, **values: Any) -> int:
-    """Compare a Raft implementation with the reference.
+    """Compare your implementation of Raft step by step with kubeproof's, which follows etcd's.
 
-    Both take the same steps in every local state that a scenario reaches.
-
-    SCENARIO is one of the system raft. Without --observable, the implementation must report its state in the reference's terms.
+    Both implementations get the same input in every state that a member reaches in a scenario, and must react alike. SCENARIO
+    is one of the scenarios of Raft. Without --observable, your implementation must report its state in the same terms as
+    kubeproof's.
 
     \b
     Examples:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from kubeproof.conformance.cli.command import point_to_manual
+from kubeproof.conformance.cli.command import Group, point_to_manual
 from kubeproof.conformance.commands.conform.apiserver.cli import apiserver
 from kubeproof.conformance.commands.conform.cluster.cli import cluster
 from kubeproof.conformance.commands.conform.component.cli import make_command
@@ -12,9 +12,11 @@ from kubeproof.conformance.commands.conform.elector.cli import elector
 from kubeproof.conformance.commands.conform.store.cli import store
 
 
-@click.group(epilog=point_to_manual("conform.md"))
+@click.group(cls=Group, epilog=point_to_manual("conform.md"))
 def conform() -> None:
-    """Test a cluster, a control-plane component, or a leader elector."""
+    """Test whether a scheduler, controller manager, API server, etcd replacement, leader election library or running cluster
+    behaves as Kubernetes requires.
+    """
 
 
 conform.add_command(make_command("controller-manager", "statefulset-rollout"))

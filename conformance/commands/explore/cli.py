@@ -5,7 +5,6 @@ The input is a scenario, which names a system with its size and faults, or a use
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -21,8 +20,8 @@ from kubeproof.conformance.cli.options import (
     cluster_option,
     fill_options,
     forbid_option,
+    jobs_option,
     keep_steps_option,
-    make_jobs_option,
     out_option,
     release_option,
     set_option,
@@ -33,7 +32,7 @@ from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.explore.inputs import FAILOVER, allow_all_faults, load_input, split_arguments
 from kubeproof.conformance.commands.explore.job import collect_inputs, make_jobs, resolve_options
 from kubeproof.conformance.commands.explore.options import DEFAULTS, ExploreOptions
-from kubeproof.conformance.commands.options import list_assignments
+from kubeproof.conformance.commands.options import list_assignments, split_settings
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -50,7 +49,7 @@ if TYPE_CHECKING:
 @set_option
 @click.option("--faults", cls=Option, stands_for="--set fault=NAME", multiple=True, metavar="NAME")
 @release_option
-@make_jobs_option(aliases=["--threads"])
+@jobs_option
 @click.option("--exact", is_flag=True, help="Store complete states instead of fingerprints.")
 @click.option(
     "--checkpoint",
@@ -95,13 +94,14 @@ def explore(
     report: Report,
     **values: Any,
 ) -> int:
-    """Try every order of events in a model of a small system.
+    """Model-check a small system by trying every order of its steps. It can be a built-in scenario, your own model in Python,
+    or your implementation of Raft.
 
-    A violated property comes with a shortest counterexample.
+    If a property is violated, the result has a shortest counterexample.
 
-    SCENARIO is the name of one that ships, or a YAML file with a custom one. With --model, a function in a Python file returns
-    the model. After a name, --help also lists its settings. `explore failover FILE...` is
-    `kubeproof failover FILE... --search` with fewer kinds of fault.
+    SCENARIO is the name of a built-in scenario, which --list describes, or a YAML file with your own. After a name, --help
+    also lists its settings. With --model, a function in a Python file returns the model. To search the failovers of your own
+    cluster or workloads, run `kubeproof failover FILE --search`.
 
     \b
     Examples:
@@ -120,9 +120,10 @@ def explore(
         print_scenarios(options.scenarios, options.group, report)
         return 0
     execution = report.make_execution(jobs, cluster, out)
-    options = take_settings(options, faults)
-    scenarios, files = split_arguments(options.scenarios)
-    options = structs.replace(options, scenarios=[*scenarios], files=[*files])
+    arguments, settings = split_settings(options.scenarios, list_assignments(options.settings))
+    settings += [f"fault={fault}" for fault in faults]
+    scenarios, files = split_arguments(arguments)
+    options = structs.replace(options, scenarios=[*scenarios], files=[*files], settings=settings)
     return run_exploration(options, execution, report, is_interactive=interactive)
 
 
@@ -132,17 +133,6 @@ def run_exploration(options: ExploreOptions, execution: Execution, report: Repor
     if is_interactive:
         return _serve(options)
     return report.run_all(*make_jobs(options, execution))
-
-
-def take_settings(options: ExploreOptions, faults: Sequence[str] = ()) -> ExploreOptions:
-    """Separate the arguments from the further settings that may follow one `--set`."""
-    arguments = options.scenarios
-    settings = list_assignments(options.settings)
-    if settings:
-        settings += [argument for argument in arguments if "=" in argument]
-        arguments = [argument for argument in arguments if "=" not in argument]
-    settings += [f"fault={fault}" for fault in faults]
-    return structs.replace(options, scenarios=arguments, settings=settings)
 
 
 def _serve(options: ExploreOptions) -> int:

@@ -1,7 +1,7 @@
 """`kubeproof failover`: what each failure does to the user's own control plane (conformance/failover).
 
-Programs get one result for each failure. People get one table for each cluster. --search and --interactive are other spellings
-of `explore failover`, and the timers of `failover-time`. Those commands are imported only on use, so that this one starts fast.
+Programs get one result for each failure. People get one table for each cluster. --search and --interactive run the scenario
+`failover` of `explore`, and the timers are checked by failover_time/. Those are imported only on use, so that this starts fast.
 """
 
 from __future__ import annotations
@@ -29,17 +29,22 @@ from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.progress import show_preview
 from kubeproof.conformance.cli.scenario_help import ExploringCommand
 from kubeproof.conformance.cli.timers import make_timer_options
-from kubeproof.conformance.commands.failover.job import describe_cluster, list_clusters
+from kubeproof.conformance.commands.execution import Execution
+from kubeproof.conformance.commands.failover.job import (
+    describe_cluster,
+    has_only_workloads,
+    make_outage_jobs,
+    make_search_options,
+    tabulate_or_search,
+)
 from kubeproof.conformance.commands.failover.options import DEFAULTS, FailoverOptions
 from kubeproof.conformance.commands.failover.outages import tabulate_outages
-from kubeproof.conformance.commands.job import split_job
-from kubeproof.conformance.commands.options import list_assignments
-from kubeproof.conformance.report.presenter import AnyPresenter
+from kubeproof.conformance.commands.options import split_settings
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.failover import FailoverDetails
-from kubeproof.conformance.run.limits import LimitReached
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.progress import is_progress_shown
-from kubeproof.conformance.run.releases import read_release
+from kubeproof.conformance.run.verdict import Result
 
 _TIMERS = "--lease", "--renew", "--retry", "--clock-ratio", "--step-down", "--component", "--coordinated"
 _OF_PAGE = "--search", "--set", "--release", "--always", "--eventually"
@@ -75,8 +80,8 @@ class _Failover(ExploringCommand):
     help="Simulate each failure N times.",
 )
 @click.option("--release", metavar="VERSION", help="Your version of Kubernetes. Default: that of the files, or 1.36.")
-@click.option("--describe", is_flag=True, help="Only print what was understood, and from where, as a file for this command.")
-@click.option("--search", is_flag=True, help="Try each kind of fault at every moment, and print what it does to workloads.")
+@click.option("--describe", is_flag=True, help="Check nothing, but print the description that was read from your files.")
+@click.option("--search", is_flag=True, help="Try each failure at every moment, and print what it can do to your workloads.")
 @interactive_option
 @set_option
 @forbid_option
@@ -89,23 +94,32 @@ class _Failover(ExploringCommand):
 @jobs_option
 @add_engine_options
 def failover(search: bool, interactive: bool, describe: bool, report: Report, **values: Any) -> int:
-    """What each failure does to your control plane, and for how long.
+    """Explore failovers. Learn how long the API and your pods are down when a control-plane node, etcd or a zone fails, what
+    a change of leader can do to your workloads, and whether your lease timers are safe.
 
-    FILE describes its zones, etcd, endpoint, workloads and limits; `kubeproof init --examples` writes one. Or give a dump of the
-    cluster, and the files of kubeadm, Cluster API, k3s, RKE2, Talos, kube-vip, HAProxy, keepalived or etcdctl.
+    If FILE describes a control plane, you get a table with the length of the outage after each failure. `kubeproof init
+    --examples` writes such a description. You can also give a dump of the cluster, or the files of kubeadm, Cluster API, k3s,
+    RKE2, Talos, kube-vip, HAProxy, keepalived or etcdctl.
 
-    --search and --interactive also take your manifests, or no file; `--search --help` lists their settings. Without a file,
-    --lease, --renew and --retry check whether the timers of a leader election allow two leaders.
+    With --search, or if the files contain only workloads, kubeproof tries each failure at every moment and reports the races
+    that can harm these workloads, such as a pod that is created twice. Without a description it uses a default control plane.
+    `--search --help` lists the settings.
+
+    Without FILE, --lease, --renew and --retry check whether the timers of a leader election allow two leaders.
 
     \b
     Examples:
       kubeproof failover examples/cluster.yaml
       kubectl get nodes,pods,deploy,sts,ds,pvc,pv,sc -A -o yaml | kubeproof failover - kubeadm.yaml
+      kubeproof failover examples/chart.yaml
       kubeproof failover examples/cluster.yaml --search
       kubeproof failover --interactive
       kubeproof failover --lease 15s --renew 10s --retry 2s
     """
     given = list_given_options()
+    values["files"], values["settings"] = split_settings(values["files"], values["settings"])
+    if not (search or interactive or describe) and any(flag in given for flag in _OF_SEARCH):
+        search = has_only_workloads(values["files"], report.make_limits())
     if search or interactive:
         if interactive:
             reject_other_options(*_OF_PAGE)
@@ -115,7 +129,7 @@ def failover(search: bool, interactive: bool, describe: bool, report: Report, **
     if values["files"]:
         _reject(given, _TIMERS, "expected no FILE with {}; in a description, the timers are among the `flags`")
         options = _select_options(FailoverOptions, values)
-        return _describe(options, report) if describe else _print_outages(options, report)
+        return _describe(options, report) if describe else _print_outages(options, report.make_execution(values["jobs"]), report)
     _reject(given, (*_OF_TABLE, "--pairs", "--faults", "--release"), "expected a FILE with {}")
     if not any(flag in given for flag in _TIMERS):
         raise click.UsageError("expected a FILE (`kubeproof init --examples` writes one), or --search, --interactive or --lease")
@@ -133,15 +147,13 @@ def _select_options(type_: type[OptionsT], values: Mapping[str, Any]) -> Options
 
 
 def _search(values: Mapping[str, Any], report: Report, *, is_interactive: bool) -> int:
-    """Run `explore failover`, by default with all kinds of fault."""
-    from kubeproof.conformance.commands.explore.cli import run_exploration, take_settings
-    from kubeproof.conformance.commands.explore.inputs import FAILOVER, allow_all_faults
-    from kubeproof.conformance.commands.explore.options import ExploreOptions
+    """Run the search, or serve its page."""
+    from kubeproof.conformance.commands.explore.cli import run_exploration
 
-    release = None if values["release"] is None else read_release(values["release"], "--release")
-    options = take_settings(_select_options(ExploreOptions, {**values, "scenarios": values["files"], "release": release}))
-    settings = options.settings if options.all else allow_all_faults(list_assignments(options.settings))
-    options = structs.replace(options, scenarios=[FAILOVER], files=options.scenarios, settings=settings)
+    given = _select_options(FailoverOptions, values)
+    options = structs.replace(make_search_options(given), all=values["all"], pairs=given.pairs)
+    if options.all:  # Its table has a column for each fault anyway.
+        options.settings = given.settings
     execution = report.make_execution(values["jobs"], out=values["out"])
     return run_exploration(options, execution, report, is_interactive=is_interactive)
 
@@ -154,19 +166,18 @@ def _check_timers(values: Mapping[str, Any], report: Report) -> int:
     return report.run_all(*make_jobs(_select_options(TimingOptions, values), report.make_execution()))
 
 
-def _print_outages(options: FailoverOptions, report: Report) -> int:
+def _print_outages(options: FailoverOptions, execution: Execution, report: Report) -> int:
     previews = ExitStack()
 
     def show_bounds(rows: list[FailoverDetails]) -> None:
         previews.enter_context(show_preview("The longest possible outages; typical times follow.", tabulate_outages(rows)))
 
-    presenters: list[AnyPresenter] = []
-    for subject, check in list_clusters(options, show_bounds if options.seeds and is_progress_shown() else None):
-        limits = report.make_limits()
+    def check(paths: Sequence[str], limits: Limits) -> list[Result]:
         with previews:
-            own = [job.run(limits) for job in split_job(options.kind, subject, check)]
-        presenters += map(report.take, own)
-    return report.end(presenters)
+            return tabulate_or_search(options, execution, paths, limits, show_bounds if shows_bounds else None)
+
+    shows_bounds = options.seeds and is_progress_shown()
+    return report.end(report.take(job.run(report.make_limits())) for job in make_outage_jobs(options, check))
 
 
 def _describe(options: FailoverOptions, report: Report) -> int:

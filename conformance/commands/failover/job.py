@@ -1,37 +1,105 @@
-"""The jobs of `kubeproof failover`."""
+"""The jobs of `kubeproof failover`: the table of outages, or the search for what faults do to workloads."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+import os
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import partial
+from typing import TYPE_CHECKING
+
+from msgspec import structs
 
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.failover.options import FailoverOptions
 from kubeproof.conformance.commands.job import Job, split_job
+from kubeproof.conformance.commands.options import list_assignments, reject_option
 from kubeproof.conformance.run.details.failover import FailoverDetails
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
+if TYPE_CHECKING:
+    from kubeproof.conformance.commands.explore.options import ExploreOptions
 
-def make_jobs(options: FailoverOptions, _execution: Execution) -> Iterator[Job]:
-    """Yield a job for each failure of each control plane."""
-    for subject, check in list_clusters(options):
-        yield from split_job(options.kind, subject, check)
+Preview = Callable[[list[FailoverDetails]], None]
+ONLY_WORKLOADS = (
+    "The files have workloads but no control plane, so kubeproof searches them on a default control plane, as with --search. "
+    "To learn how long each outage lasts, add a description of your cluster (`kubeproof help failover.md`)."
+)
 
 
-def list_clusters(
-    options: FailoverOptions, preview: Callable[[list[FailoverDetails]], None] | None = None
-) -> Iterator[tuple[str, Callable[[Limits], list[Result]]]]:
-    """Yield the name of each control plane, and the function that returns a result for each of its failures."""
+def make_jobs(options: FailoverOptions, execution: Execution) -> Iterable[Job]:
+    """Return the job of the search, or a job for each failure of each control plane. Raises InvalidInput."""
+    options.require_valid()
+    if options.search:
+        return _make_search_jobs(options, execution)
+    if flags := options.list_search_flags():
+        if not has_only_workloads(options.files, execution.limits()):
+            raise reject_option(flags[0], "only the search takes this key: add `search = true`")
+        return _make_search_jobs(options, execution)
+    return make_outage_jobs(options, partial(tabulate_or_search, options, execution))
+
+
+def make_outage_jobs(options: FailoverOptions, check: Callable[[Sequence[str], Limits], list[Result]]) -> Iterator[Job]:
+    """Yield a job for each result that `check` returns for the files of each control plane."""
     from kubeproof.conformance.failover.inputs.reading import group_paths
+
+    for paths in group_paths(options.files):
+        yield from split_job(options.kind, " ".join(paths), partial(check, paths))
+
+
+def tabulate(options: FailoverOptions, paths: Sequence[str], limits: Limits, preview: Preview | None = None) -> list[Result]:
+    """Return a result for each failure of one control plane. Raises InvalidInput."""
     from kubeproof.conformance.failover.result import check_failover
 
-    if not options.files:
-        raise InvalidInput("files", None, "expected the files of a control plane")
     faults = 2 if options.pairs else 1
-    for paths in group_paths(options.files):
-        check = partial(check_failover, paths, faults=faults, seeds=options.seeds, release=options.release, preview=preview)
-        yield " ".join(paths), check
+    return check_failover(paths, limits, faults=faults, seeds=options.seeds, release=options.release, preview=preview)
+
+
+def tabulate_or_search(
+    options: FailoverOptions, execution: Execution, paths: Sequence[str], limits: Limits, preview: Preview | None = None
+) -> list[Result]:
+    """Do the same, or search the files if they have only workloads. That is decided last, so that others are read once."""
+    try:
+        return tabulate(options, paths, limits, preview)
+    except InvalidInput:
+        if options.pairs or not has_only_workloads(paths, limits):
+            raise
+    execution.tell(ONLY_WORKLOADS)
+    return [job.run(limits) for job in _make_search_jobs(structs.replace(options, files=[*paths]), execution)]
+
+
+def has_only_workloads(paths: Sequence[str], limits: Limits) -> bool:
+    """Return whether some files have workloads, but no control plane. A pipe is not read, since it could not be read again."""
+    from kubeproof.conformance.failover.search.reading import lacks_only_plane
+
+    with suppress(InvalidInput, LimitReached):
+        return all(os.path.isfile(path) or os.path.isdir(path) for path in paths) and lacks_only_plane(paths, limits)
+    return False
+
+
+def make_search_options(options: FailoverOptions) -> ExploreOptions:
+    """Return the options of the search, which by default tries all kinds of fault. Raises InvalidInput."""
+    from kubeproof.conformance.commands.explore.inputs import FAILOVER, allow_all_faults
+    from kubeproof.conformance.commands.explore.options import ExploreOptions
+
+    return ExploreOptions(
+        scenarios=[FAILOVER],
+        files=options.files,
+        settings=allow_all_faults(list_assignments(options.settings)),
+        release=None if options.release is None else read_release(options.release, "--release"),
+        forbid=options.forbid,
+        always=options.always,
+        eventually=options.eventually,
+        no_suggestions=options.no_suggestions,
+    )
+
+
+def _make_search_jobs(options: FailoverOptions, execution: Execution) -> list[Job]:
+    from kubeproof.conformance.commands.explore import job
+
+    return job.make_jobs(make_search_options(options), execution._replace(cluster=None))  # Workers lack the user's files.
 
 
 def describe_cluster(options: FailoverOptions, limits: Limits) -> list[str]:

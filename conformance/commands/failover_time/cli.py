@@ -18,11 +18,11 @@ from kubeproof.conformance.commands.failover_time.options import TimingOptions
 @make_timer_options()
 @add_common_options
 def failover_time(report: Report, **values: Any) -> int:
-    """Time without a leader after each kind of failure, for the timing of your control plane.
+    """This is a former spelling of `kubeproof failover --lease DURATION`.
 
-    It is `violated` if this timing allows two leaders of kube-controller-manager or of kube-scheduler. After a pause no timing
-    prevents that. Durations are written as for Kubernetes (15s, 500ms, 1m30s), or in seconds. `kubeproof failover` takes the
-    same options.
+    It computes how long a component has no leader after each kind of failure. The verdict is `violated` if these timers allow
+    two leaders of kube-controller-manager or of kube-scheduler. No timers can prevent that after a pause. Write durations as
+    for Kubernetes (15s, 500ms, 1m30s), or in seconds.
 
     \b
     Examples:

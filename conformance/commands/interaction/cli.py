@@ -22,12 +22,12 @@ from kubeproof.conformance.commands.interaction.options import InteractionOption
 @click.option("--rewrite", is_flag=True, help="Replace the expected output in the files by the actual output.")
 @add_engine_options
 def interaction(report: Report, **values: Any) -> int:
-    """Run etcd-io/raft's datadriven test files on kubeproof's Raft.
+    """Run the datadriven test files of etcd-io/raft on kubeproof's Raft.
 
-    Interaction, confchange and quorum files are recognised by content; a failing directive is shown as a diff.
+    kubeproof recognises interaction, confchange and quorum files by their content, and shows a failing directive as a diff.
 
-    With --rewrite the output after each `----` is replaced. So a file of directives, each followed by a line `----`, shows what
-    they do.
+    With --rewrite, it replaces the output after each `----`. So you can write a file of directives, each followed by a line
+    `----`, to learn what they do.
 
     \b
     Examples:

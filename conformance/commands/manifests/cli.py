@@ -34,23 +34,22 @@ COUNT = click.IntRange(min=1)
     "--event",
     "events",
     cls=Option,
-    aliases=["--faults"],
     multiple=True,
     metavar="EVENT",
     shell_complete=make_id_completer("event", "manifests.md"),
-    help="install, rollout, next_rollout, bad_rollout, undo, drain, upgrade, node_loss, zone_loss, scale or failover (crash); "
-    "A+B concurrently, A,B in turn. "
+    help="What happens to the cluster: install, rollout, next_rollout, bad_rollout, undo, drain, upgrade, scale, node_loss, "
+    "zone_loss, or a crash of a leader (crash). Write A+B for events at the same time, and A,B for one after the other. "
     "Repeatable. Default: install, rollout, drain, upgrade, node_loss and zone_loss; with --from, also next_rollout.",
 )
-@click.option("--from", "deployed", multiple=True, metavar="OLD", help="The deployed version or a dump: explore the change.")
+@click.option("--from", "deployed", multiple=True, metavar="OLD", help="Check the change from this deployed version or dump.")
 @click.option("--values", "-f", multiple=True, metavar="FILE", help="Render charts with these values. Repeatable.")
 @click.option("--charts", multiple=True, metavar="DIR", help="Look for remote charts in DIR, besides Helm's cache. Repeatable.")
 @click.option("--exclude", multiple=True, metavar="PATTERN", help="Omit these paths or applications of a folder. Repeatable.")
 @click.option("--only-new", is_flag=True, help="With --from: fail only on violations that the deployed version lacks.")
 @click.option("--nodes", type=COUNT, metavar="N", help="Invent N nodes. Default: what the pods need, and one to spare a zone.")
 @click.option("--zones", type=COUNT, metavar="N", help="Spread them over N zones. Default: 3.")
-@click.option("--node-size", metavar="cpu=4,memory=16Gi", help="What each offers to pods. Default: capacity for all pods.")
-@click.option("--namespace", "-n", metavar="NAME", help="For objects without one. Default: that of their chart, or default.")
+@click.option("--node-size", metavar="cpu=4,memory=16Gi", help="The capacity of each node. Default: enough for all pods.")
+@click.option("--namespace", "-n", metavar="NAME", help="Put objects without one here. Default: their chart's, or default.")
 @click.option("--wait", is_flag=True, help="Helm runs with --wait, so post hooks follow the readiness of the workloads.")
 @click.option("--helm", type=click.IntRange(3, 4), metavar="3|4", help="The Helm that deploys. Default: the installed one.")
 @click.option("--always", multiple=True, metavar="NAME=CEL", help="An invariant of every state. Repeatable.")
@@ -71,7 +70,7 @@ COUNT = click.IntRange(min=1)
     help="Pods go to the best nodes of an evenly loaded cluster (default), or to any node that fits.",
 )
 @click.option("--ignore-unknown-fields", is_flag=True, help="Name unknown fields and omit them, instead of rejecting the input.")
-@click.option("--seed", type=int, metavar="S", help="For the random walks that follow an unfinished search.")
+@click.option("--seed", type=int, metavar="S", help="Seed the random walks that follow an unfinished search.")
 @click.option(
     "--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Write a Run of each violation to DIR."
 )
@@ -81,12 +80,16 @@ COUNT = click.IntRange(min=1)
 @cluster_option
 @add_engine_options
 def manifests(out: Path | None, jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
-    """Find what rollouts, drains and failures do to your workloads.
+    """Check manifests as `verify` does, with options. Choose the events, such as a drain, the nodes, the Helm values, the
+    deployed version or an invariant of your own.
 
-    FILE has manifests or the dump of a cluster, in YAML or JSON; it may be - for standard input, or a folder, whose charts
-    and kustomizations are rendered and explored one by one, as Flux or Argo CD deploys them. No cluster is called.
-    Invariants and accepted violations are also read from kubeproof.toml or pyproject.toml. The limits are for all events.
-    For paused leaders and other faults of the control plane, run `kubeproof failover FILE --search`.
+    kubeproof runs your workloads on a model of Kubernetes, and tries every order of steps during each event. It reports what
+    can go wrong, such as a rollout that never finishes or a Service without a ready pod. No cluster is needed.
+
+    FILE contains manifests or the dump of a cluster, in YAML or JSON, or is - for standard input. In a folder, each chart and
+    kustomization is rendered and checked by itself, as Flux or Argo CD deploys them. The invariants and accepted violations
+    in kubeproof.toml apply, too. For paused leaders and other failures of the control plane, run `kubeproof failover FILE
+    --search`.
 
     \b
     Examples:

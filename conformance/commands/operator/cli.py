@@ -95,11 +95,11 @@ def add_campaign_options(command: Callable[..., int]) -> Callable[..., int]:
 )
 @add_campaign_options
 def operator(groups: tuple[str, ...], execution: Execution, report: Report, **values: Any) -> int:
-    """Test your operator with crashes, stale caches and failovers.
+    """Test your operator or controller with crashes, stale caches and changes of leader.
 
-    PLAN is a YAML file with the setup of the cluster and the steps of a user. COMMAND starts the operator, with your rights and a
-    kubeconfig of a new cluster. Each test has one fault, and must converge to the state that the steps have without it.
-    Without COMMAND, the entry of `operators` in the repository's configuration counts.
+    PLAN is a YAML file that sets up a cluster and lists what a user does in it. COMMAND starts your operator, which runs with
+    your rights and gets the kubeconfig of a new test cluster. Each test injects one fault, and passes if the cluster ends in
+    the same state as without that fault. If you omit COMMAND, it is taken from the entry `operators` of kubeproof.toml.
 
     \b
     Examples:

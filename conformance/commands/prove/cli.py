@@ -58,10 +58,11 @@ complete_specification = make_id_completer("specification", manual.SPECIFICATION
 @cluster_option
 @add_engine_options
 def prove(list_: bool, jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
-    """Prove the specifications, whatever the cluster's size.
+    """Prove the properties of a specification for clusters of any size.
 
-    The proofs hold for any number of members, terms and writes. SPEC is the name of a specification that ships (default: all),
-    or FILE.py[:NAME], which is run as a program. With --mutants the exit code is 0 if every verdict is the expected one.
+    SPEC is the name of a built-in specification, or FILE.py[:NAME] for your own, which is run as a program. Without SPEC, all
+    built-in ones are proven. With --mutants, kubeproof instead checks that deliberate mistakes break the proofs, and the exit
+    code is 0 if each has the expected verdict.
 
     \b
     Examples:
@@ -99,7 +100,8 @@ def prove(list_: bool, jobs: int | None, cluster: Cluster | None, report: Report
 def spec(name: str, folder: Path | None, as_json: bool) -> int:
     """Print a specification in readable form.
 
-    It shows the state, the actions with their guards and updates, and the properties. SPEC is a name, or FILE.py[:NAME].
+    It shows the state, the actions with their conditions and updates, and the properties. SPEC is the name of a built-in
+    specification, or FILE.py[:NAME].
 
     \b
     Examples:

@@ -28,15 +28,14 @@ from kubeproof.conformance.commands.replay.options import ReplayOptions
 @interactive_option
 @add_engine_options
 def replay(interactive: bool, report: Report, **values: Any) -> int:
-    """Reproduce a counterexample, or another saved execution.
+    """Repeat a counterexample that kubeproof has saved, on its model or on real Kubernetes components.
 
-    Runs of the simulator and of the explorer are compared event by event. RUN is a file (compressed, too)
-    or - for standard input. The verdict is about the reproduction: a violation that occurs again is headed
-    REPRODUCED, with exit code 0.
-    A recording of live clients cannot be repeated, and gets the verdict of `check`.
+    RUN is a saved trace, which may be compressed, or - for standard input. kubeproof repeats its steps and compares each
+    event with the file. If the violation occurs again, the result starts with REPRODUCED and the exit code is 0. A recording
+    of live clients cannot be repeated, so it gets the verdict of `check`.
 
-    With --real the verdict is about Kubernetes: violated if the counterexample is confirmed, holds if it is
-    refuted, and unknown if a component has not done a step in time.
+    With --real, the verdict is about Kubernetes. It is violated if the real components confirm the counterexample, holds if
+    they refute it, and unknown if one of them has not taken its step in time.
 
     \b
     Example:

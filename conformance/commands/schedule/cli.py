@@ -35,18 +35,18 @@ from kubeproof.conformance.commands.schedule.options import ScheduleOptions
 @click.option(
     "--scheduler-config",
     cls=Option,
-    aliases=["--config"],
     metavar="FILE",
     help="A KubeSchedulerConfiguration. Default: that of Kubernetes.",
 )
-@click.option("--scheduler-plugins", cls=Option, aliases=["--plugins"], metavar="FILE.py", help="Custom plugins.")
+@click.option("--scheduler-plugins", cls=Option, metavar="FILE.py", help="Custom plugins.")
 @click.option("--without-bugs", is_flag=True, help="Decide as kube-scheduler would without its known bugs.")
 @release_option
 @add_common_options
 def schedule(more: tuple[str, ...], report: Report, **values: Any) -> int:
-    """Predict where kube-scheduler places a pod, or all pods of a workload, and why not elsewhere.
+    """Predict where kube-scheduler places a pod, or explain why the pod stays Pending.
 
-    It reads files only, and never calls a cluster. FILE is compressed or not, or - for standard input.
+    It also places all pods of a workload, and says why each other node was not chosen. It only reads files, and never calls a
+    cluster. FILE may be compressed, or - for standard input.
 
     \b
     Examples:

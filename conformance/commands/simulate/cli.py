@@ -44,9 +44,9 @@ def _complete_setting(_context: click.Context, _parameter: click.Parameter, inco
     shell_complete=make_id_completer("specification", manual.SPECIFICATIONS, or_files=True),
     help="Instead of a system, take random steps of this specification: a name, or FILE.py[:NAME].",
 )
-@click.option("--masters", type=int, metavar="N", help="cluster: control-plane nodes (3).")
-@click.option("--nodes", type=int, metavar="N", help="raft, etcd: number of members (3). cluster: number of nodes (10).")
-@click.option("--topology", metavar="NAME", help="cluster: etcd is `stacked` on the control plane (default), or `external`.")
+@click.option("--masters", type=int, metavar="N", help="The number of control-plane nodes of `cluster`. Default: 3.")
+@click.option("--nodes", type=int, metavar="N", help="The number of members (default: 3), or of workers in `cluster` (10).")
+@click.option("--topology", metavar="NAME", help="Whether the etcd of `cluster` is `stacked` (the default) or `external`.")
 @click.option(
     "--seed", type=int, default=DEFAULTS.seed, show_default=True, metavar="S", help="Seed of all random choices, 64 bits."
 )
@@ -57,14 +57,16 @@ def _complete_setting(_context: click.Context, _parameter: click.Parameter, inco
     metavar="N",
     help="Simulate N clusters: this seed and the next.",
 )
-@click.option("--events", type=int, metavar="N", help="raft: run at least N events (10000). --spec: run N steps (100).")
+@click.option("--events", type=int, metavar="N", help="Run at least N events of `raft` (10000), or N steps of --spec (100).")
 @make_list_option(
     "--faults",
-    "Faults of the environment: crash, partition and others. cluster, etcd: or `all`.",
+    "Inject these faults, such as crash, partition or node_loss. For cluster and etcd, you can also write `all`.",
     make_id_completer("fault", manual.SIMULATIONS),
 )
 @make_list_option(
-    "--workload", "cluster: what users do besides running applications.", make_id_completer("workload", manual.SIMULATIONS)
+    "--workload",
+    "What the users of `cluster` do besides running applications.",
+    make_id_completer("workload", manual.SIMULATIONS),
 )
 @click.option(
     "--bug",
@@ -78,29 +80,30 @@ def _complete_setting(_context: click.Context, _parameter: click.Parameter, inco
     "--set",
     "settings",
     cls=Option,
-    aliases=["--option"],
     multiple=True,
     metavar="KEY[=VALUE]",
     shell_complete=_complete_setting,
-    help="raft: a setting of the members. --spec: the size or the elements of a sort, or a constant. Repeatable.",
+    help="Change a setting of the members of `raft`, or a sort or constant of --spec. Repeatable.",
 )
-@click.option("--liveness", is_flag=True, help="raft: at the end, stop all faults and check for progress. Others: always.")
+@click.option("--liveness", is_flag=True, help="Finally stop all faults and check that `raft` recovers. The others always do.")
 @click.option(
     "--out",
     type=click.Path(dir_okay=False),
     metavar="FILE",
-    help="Write the Run to FILE. --spec: as ITF if it ends in .itf.json; {seed} stands for the seed.",
+    help="Write the trace to FILE. With --spec, {seed} stands for the seed, and a name that ends in .itf.json selects ITF.",
 )
 @make_release_option(f"{DEFAULT_RELEASE}, and `mixed` with --bug")
 @jobs_option
 @cluster_option
 @add_engine_options
 def simulate(jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
-    """Simulate a cluster or a specification, and check its run.
+    """Run a built-in cluster, etcd or Raft under random faults, and check what it does.
 
-    `raft` is a cluster of Raft members, `etcd` one of etcd with its clients, `cluster` a whole control plane with its nodes and
-    users. The same arguments give the same Run, byte for byte. A violation is kept: at --out, or else in a temporary folder. For
-    an unknown fault, bug or option the error lists the known ones.
+    `cluster` is a whole control plane with its nodes and users, `etcd` is etcd with its clients, and `raft` is a group of
+    Raft members. To simulate your own cluster, run `kubeproof failover FILE` instead.
+
+    The same arguments always give the same trace, so a seed reproduces a violation. The trace of a violation is saved at
+    --out, or else in a temporary folder. `kubeproof help reference/failures.md` lists the faults.
 
     \b
     Examples:

@@ -1,4 +1,4 @@
-"""`kubeproof verify`: the one command for CI, which runs every check that a repository's configuration names.
+"""`kubeproof verify`: the one command for CI. It checks some manifests, or all that a repository's configuration names.
 
 job.py makes the jobs. Without a configuration, it checks kubeproof's own proofs, scenarios and traces instead (shipped.py),
 and overview.py sums them up.
@@ -45,11 +45,16 @@ UNCONFIGURED = "found no configuration, so this checks kubeproof itself, not you
 
 
 @click.command(cls=Command, manual="ci.md")
-@click.option("--quick", is_flag=True, help="Of what ships, run all proofs, and the checks that notice mistakes soonest.")
-@click.option("--shipped", is_flag=True, help="Check what ships with kubeproof, whatever the configuration says.")
-@click.option("--no-shipped", is_flag=True, help="Fail without a configuration, instead of checking what ships.")
+@click.argument("files", metavar="[FILE]...", nargs=-1)
 @click.option(
-    "--base", metavar="REF", help="Explore only the manifests that differ from this commit, and fail only on what is new."
+    "--quick", is_flag=True, help="Of kubeproof's own checks, run only the proofs and those that find mistakes soonest."
+)
+@click.option("--shipped", is_flag=True, help="Check kubeproof itself, even if there is a configuration.")
+@click.option("--no-shipped", is_flag=True, help="Fail if there is no configuration, instead of checking kubeproof itself.")
+@click.option(
+    "--base",
+    metavar="REF",
+    help="For a pull request: check the manifests that differ from this commit, and fail only on new problems.",
 )
 @click.option("--summary", type=click.Path(dir_okay=False), metavar="FILE", help="Also write the failures to FILE, as Markdown.")
 @click.option(
@@ -73,15 +78,20 @@ def verify(
     report: Report,
     **values: Any,
 ) -> int:
-    """Check a repository, or what ships with kubeproof.
+    """Verify invariants in CI. Check that your manifests survive rollouts, drains and the loss of a node or a zone, or run
+    all the checks that kubeproof.toml names.
 
-    In a folder with a kubeproof.toml, or whose pyproject.toml has a table [tool.kubeproof], this is what that names: manifests,
-    control planes, operators, components, traces, and custom scenarios, models, specifications and nodes (`kubeproof init`
-    creates it). Elsewhere it is what ships with kubeproof: recorded runs, proofs, interaction files, the quick scenarios and
-    simulated seeds. The time limit is for all.
+    FILE is a file or a folder with manifests, a Helm chart, a kustomization, or - for standard input. No cluster is needed.
+    The invariants in kubeproof.toml apply to these files, too. To choose the events or the nodes, or to give an invariant on
+    the command line, use `kubeproof manifests`.
+
+    Without FILE, it runs every check in kubeproof.toml, or in the table [tool.kubeproof] of pyproject.toml. `kubeproof init`
+    writes that configuration. If there is none, it checks kubeproof's own proofs, models and traces instead. The time limit
+    is for all checks together.
 
     \b
     Examples:
+      kubeproof verify deploy/web.yaml
       kubeproof verify --out evidence --junit results.xml
       kubeproof verify --base origin/main
       kubeproof verify --shipped --quick

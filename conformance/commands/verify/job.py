@@ -5,7 +5,7 @@ All jobs share one time limit. After an interruption, unchanged traces and scena
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain, groupby, starmap
 from pathlib import Path
@@ -16,6 +16,7 @@ from kubeproof.conformance.commands.configuration import (
     HERE,
     OWN_FILE,
     TABLE,
+    expand_patterns,
     locate_error,
     name_configuration,
     read_project,
@@ -24,13 +25,14 @@ from kubeproof.conformance.commands.execution import Execution, connect_to_ray
 from kubeproof.conformance.commands.explore.options import ExploreOptions
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.manifests.job import generate_event_jobs
+from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.commands.options import InvalidOptions, reject_option
 from kubeproof.conformance.commands.replay.options import ReplayOptions
 from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.commands.verify.entries import Entry, list_entries, make_entry_jobs
 from kubeproof.conformance.commands.verify.manifests import check_entries, list_skippable_properties
 from kubeproof.conformance.commands.verify.options import VerifyOptions
-from kubeproof.conformance.commands.verify.project import Project
+from kubeproof.conformance.commands.verify.project import SHARED_KEYS, Project
 from kubeproof.conformance.commands.verify.project_errors import attribute_result, point_at_key
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.limits import Limits
@@ -45,6 +47,8 @@ def choose_project(options: VerifyOptions) -> Project | None:
     """Return the configuration to check, or None for what ships. Raises InvalidInput."""
     options.require_valid()
     project = None if options.shipped else read_project(HERE)
+    if options.files and not (project and [*map(Path, options.files)] == [HERE]):
+        return _select_manifests(project or Project(), options.files)
     if project is not None:
         return project
     if options.no_shipped:
@@ -56,6 +60,17 @@ def choose_project(options: VerifyOptions) -> Project | None:
         advice = "--shipped uses none, so omit one of the two options" if options.shipped else "run `kubeproof init` first"
         raise reject_option("--release", f"--release needs a configuration: {advice}")
     return None
+
+
+def _select_manifests(project: Project, files: Sequence[str]) -> Project:
+    """Return a configuration that checks only these manifests. If it has entries for just them, their settings apply."""
+
+    def names_them(entry: str | ManifestsOptions) -> bool:
+        patterns = [entry] if isinstance(entry, str) else entry.files
+        return {*map(Path, expand_patterns(patterns, HERE))} == {*map(Path, files)}
+
+    shared = {key: getattr(project, key) for key in SHARED_KEYS}
+    return Project(manifests=[*filter(names_them, project.manifests)] or [ManifestsOptions(files=[*files])], **shared)
 
 
 def check_shipped(options: VerifyOptions, execution: Execution) -> Iterator[tuple[str, Iterable[Result]]]:

@@ -20,6 +20,8 @@ class VerifyOptions(Options):
     memory_limit: float | None = None
     tests_edits: bool = False
     """Whether edits are searched for with which a blocked change passes."""
+    files: list[str] = []
+    """Manifests that are checked instead of the entries of the configuration."""
 
     def require_valid(self) -> None:
         """Raise InvalidInput for options that exclude each other."""
@@ -27,5 +29,9 @@ class VerifyOptions(Options):
             raise reject_option("--shipped", "--shipped and --no-shipped exclude each other")
         if self.shipped and self.base:
             raise reject_option("--shipped", "--shipped and --base exclude each other")
+        if self.files and (self.shipped or self.quick):
+            raise reject_option("--shipped", "--shipped and --quick check kubeproof itself, and take no FILE")
+        if self.files and self.base:
+            raise reject_option("--base", "--base finds the changed manifests itself: omit either it or FILE")
         if self.tests_edits and not self.base:
             raise reject_option("--diff", "--diff needs the commit to compare with: add --base REF")

@@ -104,6 +104,10 @@ class Project(msgspec.Struct, forbid_unknown_fields=True):
     keep_steps: bool = False
 
 
+SHARED_KEYS = ("download_from", "invariants", "accept", "kinds", "release", "time_limit", "memory_limit", "jobs", "ray", "out")
+"""The keys that also apply to the manifests which `verify` gets on its command line."""
+
+
 def check_releases(project: Project) -> None:
     """Raise InvalidKey for an unsupported release, before any entry has run."""
     given: dict[tuple[str | int, ...], GivenRelease] = {(): project.release}

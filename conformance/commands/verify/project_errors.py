@@ -23,7 +23,7 @@ def point_at_key(error: InputError, folder: Path, entry: Keys) -> InvalidInput |
         return None
     culprit = error.where
     values = dict(_list_values(read_table(folder), ()))
-    name = culprit.removeprefix("--").replace("-", "_")
+    name = culprit.removeprefix("--").partition(" ")[0].replace("-", "_")
     # The key of a repeatable option is its plural. An only entry may be written without a list, and then has no position.
     for keys in [(*parent, key) for parent in (entry, entry[:-1]) for key in (name, f"{name}s")]:
         if len(keys) > 1 and keys in values:

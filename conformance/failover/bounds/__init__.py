@@ -15,6 +15,6 @@
 docs/reference/control-plane.md has the formulas.
 """
 
-from kubeproof._moved import forward_names
+from kubeproof.conformance.compatibility.imports import forward_names
 
 __getattr__ = forward_names(f"{__name__}.bounds")

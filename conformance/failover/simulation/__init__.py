@@ -11,6 +11,6 @@
 It shares no formula with the bounds. Its caller uses them only to choose a `Goal`.
 """
 
-from kubeproof._moved import forward_names
+from kubeproof.conformance.compatibility.imports import forward_names
 
 __getattr__ = forward_names(f"{__name__}.simulation")

@@ -65,7 +65,7 @@ def test_a_forbidden_hazard_is_called_a_hazard(tmp_path):
     assert (done.returncode, done.stdout.split()[0]) == (1, "HAZARD")
     assert "FAILED: 1 hazard (" in done.stdout
     assert re.search(r"a paused leader .* \[two_leaders\]\n  --> .*: replicaset\n", done.stdout)
-    assert "controller-manager-0 is paused until controller-manager-1 takes over" in done.stdout
+    assert "controller-manager-1 is paused until controller-manager-2 takes over" in done.stdout
     assert "VIOLATED" not in done.stdout
 
 
@@ -109,7 +109,10 @@ def test_a_mix_is_one_column(tmp_path):
 
 def test_pairs_add_the_hazards_that_neither_fault_causes_alone(tmp_path):
     done = explore_all(tmp_path, "--pairs", *SMALL, "fault=machine,pause", "nodes=1")
-    assert printed_rows(done.stdout) == [["more_pods", "replicaset", "pause, machine"], ["two_leaders", "replicaset", "pause"]]
+    assert printed_rows(done.stdout) == [
+        ["more_pods", "replicaset", "pause, machine_loss"],
+        ["two_leaders", "replicaset", "pause"],
+    ]
     pairs = printed_rows(done.stdout, 1)
     assert pairs == [[hazard, "replicaset", "machine twice"] for hazard in ("outage", "lost_write")]
     assert "a lost control-plane node (2 times) can stop the cluster [lost_write, outage]" in done.stdout

@@ -20,11 +20,13 @@ from kubeproof.conformance.cli import manual, record
 from kubeproof.conformance.cli.completion import register_shells
 from kubeproof.conformance.cli.help import find_entries
 from kubeproof.conformance.cli.main import GROUPS, cli
+from kubeproof.conformance.compatibility.spellings import FORMER_COMMANDS
 from kubeproof.conformance.record.etcd.record import FAULTS as RECORDED_FAULTS
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.coverage import list_property_ids
 from kubeproof.conformance.systems.kubernetes.model.failover import model as failover
 from kubeproof.models import catalogue
+from tools.manual.commands import summarize
 from tools.manual.scenarios import all_scenarios, list_models
 
 ROOT = Path(__file__).parents[3]
@@ -100,7 +102,7 @@ def test_every_id_is_explained(list_ids):
         ("same_state", "example of a violation: after a crash"),
         ("more_pods", "hazard (harm that is possible although"),
         ("writes_are_explained", "other feature gates with --custom-controller"),
-        ("failover", "failover is also an id in results"),
+        ("failover", "failover is also a word in results"),
         ("reference/bugs.md", "vote_granted_twice: bug"),
         ("reference/properties.md", "election_safety: property"),
         ("reference/scenarios.md", "raft-crash: scenario"),
@@ -162,21 +164,19 @@ def test_the_names_in_help_texts_are_those_of_the_engines():
     assert tuple(RECORDED_FAULTS) == record.FAULTS
 
 
-def test_the_list_of_commands_has_their_first_sentences():
+def test_the_list_of_commands_has_their_first_paragraphs():
     for summaries in GROUPS.values():
-        assert summaries == {name: cli.commands[name].get_short_help_str(sys.maxsize) for name in summaries}
+        assert summaries == {name: summarize(cli.commands[name]) for name in summaries}
 
 
 def test_a_group_cuts_off_no_sentence():
     assert "..." not in run("conform --help").partition("Commands:")[2]
 
 
-def test_the_first_screen_has_the_three_jobs_first():
-    lines = run("--help").splitlines()
-    listed = [words[0] for words in map(str.split, lines) if words and words[0] in cli.commands]
+def test_the_help_has_the_three_jobs_first_and_no_former_spelling():
+    listed = [word for word in re.findall(r"^  ([\w-]+)  ", run("--help"), re.MULTILINE) if word in cli.commands]
     assert listed[:3] == ["verify", "check", "failover"]
-    assert len(listed) == 12
-    assert len(lines) <= 24
+    assert {*cli.commands} - {*listed} == {*FORMER_COMMANDS}
 
 
 def test_the_whole_help_lists_every_command():

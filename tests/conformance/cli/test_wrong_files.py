@@ -35,10 +35,14 @@ COMMANDS = {
     **{name: f"{name} FILE" for name in ("check", "explore", "explore --model", "failover", "interaction", "replay", "show")},
     "manifests": "manifests FILE --jobs 1",
     "prove": "prove FILE --jobs 1",
-    "verify": "verify FILE",
+    "verify": "verify FILE --jobs 1",
+    **{name: f"{name} FILE" for name in ("simulate", "compare", "conform", "conform store", "conform elector", "init")},
+    "": "FILE",
     "operator": "operator FILE",
     "export": "export FILE --format itf",
 }
+ALSO_READ = {("verify", "manifests"), ("failover", "manifests"), ("compare", "explore")}
+"""Commands that read the files of another one."""
 
 
 def run(line):
@@ -50,7 +54,7 @@ def run(line):
 @pytest.mark.parametrize("command", COMMANDS)
 def test_each_command_names_the_reader_of_each_other_file(command):
     for path, reader in FILES.items():
-        if reader != command:
+        if reader != command and (command, reader) not in ALSO_READ:
             file = shlex.quote(str(path))
             assert f"`kubeproof {reader} {file}" in run(COMMANDS[command].replace("FILE", file))
 
@@ -70,11 +74,13 @@ def test_a_file_for_another_command_is_explained_once_and_without_the_parser():
     assert "expected one YAML document" in run(f"explore {chart} --json")
 
 
-def test_another_command_is_the_alternative_to_a_missing_file():
-    chart = shlex.quote(str(EXAMPLES / "chart.yaml"))
-    text = run(f"failover {chart}")
+def test_another_command_is_the_alternative_to_a_missing_file(tmp_path):
+    (tmp_path / "pod.yaml").write_text(
+        "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: a, image: a}]}\n"
+    )
+    text = run(f"failover {tmp_path}/pod.yaml")
     assert "also give the output of `kubectl get nodes -o yaml`" in text
-    assert f"if you have no other file to add, try `kubeproof manifests {chart}`" in text
+    assert "if you have no other file to add, try `kubeproof schedule --pod" in text
 
 
 @pytest.mark.parametrize(

@@ -55,8 +55,7 @@ def test_a_change_in_what_a_compiled_function_calls_is_noticed(tmp_path: Path) -
     package = tmp_path / "kubeproof"
     for name in ("conformance", "impl", "models"):
         shutil.copytree(ROOT / name, package / name, ignore=shutil.ignore_patterns("__pycache__"))
-    for name in ("__init__.py", "_moved.py"):
-        shutil.copy(ROOT / name, package)
+    shutil.copy(ROOT / "__init__.py", package)
     explore = f"{ALWAYS_COMPILED}; {COMMAND}", "explore", "--json", "two-phase-commit"
     done = run(tmp_path, *explore)
     assert json.loads(done.stdout)["distinct"] == 288

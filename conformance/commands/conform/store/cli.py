@@ -41,7 +41,6 @@ from kubeproof.conformance.commands.conform.store.options import DEFAULTS, Store
     "--duration",
     "duration",
     cls=Option,
-    aliases=["--race-seconds"],
     type=Seconds(0, 86400),
     default=f"{DEFAULTS.duration}s",
     show_default=True,

@@ -22,6 +22,7 @@ ADVICE = (
     "also give the output of `kubectl get nodes -o yaml`, "
     "or a file that describes the cluster, such as `zones: {a: {control-plane: 3, workers: 2}}`"
 )
+OR_SEARCH = "; or add --search, which searches workloads on a default control plane"
 
 
 class Inventory:
@@ -48,7 +49,7 @@ class Inventory:
         elif facts.recognised:
             self._add_implied()
         if not self.list_running(API_SERVER):
-            raise reject_key((), f"expected control-plane nodes, but the input has none: {ADVICE}")
+            raise reject_key((), f"expected control-plane nodes, but the input has none: {ADVICE}{OR_SEARCH}")
         self._compare_configured()
 
     def list_running(self, component: str) -> list[Machine]:

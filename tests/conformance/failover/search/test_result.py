@@ -62,9 +62,9 @@ def test_the_text_names_the_workload_the_faults_and_the_release():
     done = commands.run(arguments, stdin=text)
     assert done.returncode == 0
     assert "--> standard input:6: StatefulSet prod/db" in done.stdout
-    assert "at most 2 faults (only pause or etcd-leader)" in done.stdout
+    assert "at most 2 faults (only pause or etcd_leader_change)" in done.stdout
     assert "Kubernetes 1.35" in done.stdout.splitlines()[-1]
-    assert "1 of 5" in done.stdout
+    assert "1 of its 5 replicas" in done.stdout
 
 
 def test_an_invariant_is_violated_only_by_a_fault_and_its_run_needs_no_file():

@@ -13,6 +13,6 @@ folder imports from no other folder of logs/.
 - properties.py lists the checked properties, and findings.py collects their violations.
 """
 
-from kubeproof._moved import forward_names
+from kubeproof.conformance.compatibility.imports import forward_names
 
 __getattr__ = forward_names(f"{__name__}.facts")

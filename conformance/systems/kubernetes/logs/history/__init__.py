@@ -15,6 +15,6 @@ The other modules convert it into the stream of writes that the shared rules abo
 - tallies.py runs the rules on each write, and counts their findings.
 """
 
-from kubeproof._moved import forward_names
+from kubeproof.conformance.compatibility.imports import forward_names
 
 __getattr__ = forward_names(f"{__name__}.history")

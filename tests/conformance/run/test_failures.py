@@ -1,0 +1,62 @@
+"""Each failure has one name, which every command takes if it can model that failure, and otherwise refers to one that can."""
+
+import json
+from collections import Counter
+
+import pytest
+from click.testing import CliRunner
+
+from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.failover.inputs import failures as outages
+from kubeproof.conformance.manifests.events import EVENTS, name_event, parse_event
+from kubeproof.conformance.run.failures import FAILURES, MANIFESTS, OUTAGES, SEARCH, SIMULATION, Engine, list_failures
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.systems.kubernetes.model.failover import faults as searched
+from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
+from kubeproof.impl.control_plane.faults import FAULTS as SIMULATED
+
+READERS = {
+    MANIFESTS: lambda name, _: parse_event(name)[-1].name,
+    OUTAGES: lambda name, argument: outages.read_kind(f"{name} {argument}", ("failures", 0)).name,
+    SEARCH: lambda name, _: load("failover", [f"fault={name}"]).options.get("fault", searched.CRASH),
+    SIMULATION: lambda name, _: make_cluster_plan(faults=[name]).faults[0],
+}
+
+
+@pytest.mark.parametrize(("engine", "ids"), [(OUTAGES, outages.KINDS), (SEARCH, searched.KINDS), (SIMULATION, SIMULATED)])
+def test_the_table_has_exactly_the_failures_of_each_engine(engine, ids):
+    assert {kind.ids[engine] for kind in list_failures(engine)} == {*ids}
+
+
+def test_a_spelling_means_one_failure():
+    counts = Counter(spelling for kind in FAILURES for spelling in (kind.name, *kind.aliases))
+    assert [spelling for spelling, count in counts.items() if count > 1] == []
+
+
+@pytest.mark.parametrize("engine", Engine)
+def test_a_command_takes_every_spelling_or_names_the_commands_that_do(engine):
+    for kind in FAILURES:
+        for spelling in (kind.name, *kind.aliases):
+            if engine in kind.ids:
+                assert READERS[engine](spelling, kind.argument) == kind.ids[engine]
+            elif not (engine is MANIFESTS and spelling in EVENTS):
+                with pytest.raises(InvalidInput, match=f"cannot model {kind.name},") as raised:
+                    READERS[engine](spelling, "")
+                assert all(line in str(raised.value) for line in kind.list_command_lines())
+
+
+@pytest.mark.parametrize("engine", Engine)
+def test_a_typo_gets_the_name_and_no_alias(engine):
+    with pytest.raises(InvalidInput, match="did you mean node_loss"):
+        READERS[engine]("node-loss", "")
+
+
+def test_an_event_is_printed_with_the_names_of_its_failures():
+    assert name_event("upgrade+failover,node_loss") == "upgrade+crash,node_loss"
+
+
+def test_people_read_the_name_and_programs_the_former_id():
+    words = ["simulate", "etcd", "--faults", "machine_loss", "--jobs", "1"]
+    assert "machine_loss" in CliRunner().invoke(cli, [*words, "-v"]).stdout
+    assert json.loads(CliRunner().invoke(cli, [*words, "--json"]).stdout)["faults"] == ["machine_crash"]
