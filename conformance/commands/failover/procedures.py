@@ -52,7 +52,7 @@ def _describe_risk(by_clause: dict[str, ProcedureLayout], told: set[str], *, has
         why=(main.risk, *remarks),
         fixes=() if main.proposal in told else make_fixes(main.proposal),
         notes=(Note("risks", tuple(others)),) if others else (),
-        is_common=main.origin == ASSUMED,
+        is_common=main.origin == ASSUMED and not main.is_requested,
     )
 
 

@@ -29,6 +29,7 @@ def walk_through(plane: Plane, failure: Failure, limits: Limits) -> ProcedureLay
         return None
     steps = _lay_out_steps(plane, failure, limits)
     layout = ProcedureLayout(failure.procedure.name, failure.procedure.origin, steps, failure.beside, _describe_risk(steps))
+    layout.is_requested = failure.procedure.is_requested
     if layout.risk and len(failure.parts) == 1 and not failure.is_story:
         risks = _count_risks(steps)
         for sentence, procedure in list_revisions(plane, failure.procedure):

@@ -230,6 +230,8 @@ class ProcedureLayout(Struct):
     """The steps of that."""
     place: Place | None = None
     """The line that has its steps, or that selects it."""
+    is_requested: bool = False
+    """Whether the files ask for it. Otherwise it is one of the usual failures."""
 
 
 class FailoverDetails(Details):

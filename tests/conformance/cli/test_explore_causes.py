@@ -27,7 +27,7 @@ def test_the_cause_is_the_fault_on_the_path(fault):
 def test_the_stages_of_a_restore_are_one_problem_with_its_key_steps():
     [problem] = list_problems("failover", "fault=restore")
     assert problem.ids == ("duplicate_pod", "lost_write", "outage")
-    assert problem.steps[0] == "the restore loses the binding of pod web-1 to node-0"
+    assert problem.steps[0] == "the restore loses the binding of pod web-1 to node-1"
     assert (len(problem.steps), len(problem.all_steps), len(problem.fixes)) == (2, 6, 1)
 
 

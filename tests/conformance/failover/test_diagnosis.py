@@ -43,7 +43,7 @@ def test_failures_with_one_cause_share_a_block_and_each_fix_stands_once():
     assert [(place.line, place.quote) for place in quorum.places] == [(3, zones[2])]
     assert [(place.line, place.quote) for place in connections.places] == [(6, "  closes-connections: false")]
     assert quorum.sentence == "API writes stop permanently if you lose zone a"
-    assert connections.why[1] == "likewise if you lose zone b"
+    assert connections.why[1] == "the same happens if you lose zone b"
     assert quorum.fixes[0].what.endswith('and apply the fix for "cp-1 goes silent"')
     assert format_results(results).count("shutdown-sessions") == 1
     assert all("shutdown-sessions" in format_results([result]) for result in results)
@@ -154,7 +154,7 @@ def test_nodes_that_are_cut_off_permanently_get_one_warning(setting):
     assert {result.verdict for result in results} == {"holds"}
     assert (problem.heading.word, problem.places[0].quote) == ("warning", setting)
     assert problem.sentence == "4 healthy nodes can lose the API permanently if you lose cp-1"
-    assert problem.why[-1] == "likewise if cp-1 goes silent"
+    assert problem.why[-1] == "the same happens if cp-1 goes silent"
     assert "all" not in diagnosis.passed[0].split()
 
 
@@ -201,7 +201,7 @@ def test_a_setting_that_also_spoils_a_procedure_has_one_block_and_so_have_the_ri
     violation, hazard = diagnose(results).problems
     assert [place.quote for place in violation.places] == [setting]
     assert violation.why[-1].endswith("if you replace the member cp-2")
-    assert hazard.why[-1].startswith("likewise if you replace the member cp-2")
+    assert hazard.why[1].startswith("the same happens if you replace the member cp-2")
 
 
 def test_a_warning_does_not_repeat_a_violation():

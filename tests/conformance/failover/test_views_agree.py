@@ -1,5 +1,8 @@
-"""No view of a failover excludes what another shows: the bounds, the simulation, the timers of `--lease`, and the search."""
+"""No view of a failover excludes what another shows: the bounds, the simulation, the timers of `--lease`, the search, and
+`manifests`.
+"""
 
+from dataclasses import replace
 from fractions import Fraction
 from itertools import combinations
 from math import inf
@@ -7,6 +10,7 @@ from random import Random
 
 import pytest
 
+from kubeproof.conformance.commands.failover.remarks import WORST_PLACEMENT
 from kubeproof.conformance.failover.bounds import bounds as of_bounds
 from kubeproof.conformance.failover.bounds.outages import bound_failure
 from kubeproof.conformance.failover.inputs.description import GivenStep
@@ -18,15 +22,17 @@ from kubeproof.conformance.failover.search import control_plane
 from kubeproof.conformance.failover.search.result import Expectations, read_plan
 from kubeproof.conformance.failover.simulation.plane import Goal
 from kubeproof.conformance.failover.simulation.simulation import simulate
+from kubeproof.conformance.manifests import caveats
+from kubeproof.conformance.manifests.explorer import Explorer
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.explore import explore_scenario
 from kubeproof.conformance.scenarios.scenario import list_stated, load
 from kubeproof.conformance.systems.election import takeover
 from kubeproof.conformance.systems.election.failover_time import analyze_component
 from kubeproof.conformance.systems.kubernetes.model.failover import properties
-from tests.conformance.failover.clusters import make_workload, make_zones, read
+from tests.conformance.failover.clusters import check_spec, diagnose, make_workload, make_zones, read
 from tests.conformance.failover.descriptions import draw_description, draw_story, draw_workload
-from tests.conformance.failover.search.files import ZONE, keep_apart
+from tests.conformance.failover.search.files import HOST, ZONE, keep_apart
 from tests.sampling import sample
 
 NEVER_S = 200
@@ -140,6 +146,62 @@ def compare_workloads(folder, workload, keys):
         yield "the search excludes", bound.worst.cause
     if is_stranded and bound.worst.end < inf and not bound.doubt:
         yield "the bounds exclude", "stranded_pod"
+
+
+def draw_placement(seed):
+    """Return the objects of a workload with some rule for its placement, the zones of its cluster, and what is lost."""
+    random = Random(seed)
+    key = random.choice([HOST, ZONE])
+    selector = {"matchLabels": {"app": "web"}}
+    spread = {"maxSkew": random.choice([1, 1, 2]), "topologyKey": key, "labelSelector": selector}
+    spread["whenUnsatisfiable"] = random.choice(["DoNotSchedule", "ScheduleAnyway"])
+    pod = random.choice([{}, keep_apart("web", key), {"topologySpreadConstraints": [spread]}])
+    workload = make_workload("web", random.choice(["Deployment", "StatefulSet"]), random.choice([2, 3]), **pod)
+    service = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"}}
+    service["spec"] = {"selector": {"app": "web"}, "ports": [{"port": 80}]}
+    return [workload, service], make_zones(1, 1, 1, workers=random.choice([1, 2])), random.choice(["node_loss", "zone_loss"])
+
+
+def compare_placements(folder, objects, zones, failure):
+    """A pass of `manifests` says so if the table or another placement loses all pods, and the table excludes no such loss."""
+    spec = read(folder, objects, zones=zones, failures=[failure])
+    rows = check_spec(spec)
+    lost = [times.pods for row in rows for times in row.details.times.values() if times.pods]
+    loses_all = any(pods.most == pods.replicas for pods in lost)
+    usual, strict = (
+        Explorer().explore(replace(spec.workloads.problem, scores=scores), [failure], Limits()) for scores in ("even", "any")
+    )
+    passes, passes_strictly = (
+        not any(each.violation.property == "available" for each in run.outcomes[0].counterexamples) for run in (usual, strict)
+    )
+    names_setting = any("--scores any" in guess for guess in usual.guesses)
+    if passes and not usual.outcomes[0].counterexamples and not names_setting and (loses_all or not passes_strictly):
+        yield "manifests excludes", failure
+    if not passes_strictly and not loses_all:
+        yield "the bounds exclude", failure
+    if passes and loses_all and WORST_PLACEMENT not in diagnose(rows).scope:
+        yield "the table hides its placement", failure
+
+
+@pytest.mark.parametrize("seed", sample(range(60), range(3)))
+def test_manifests_and_the_table_agree_on_placement(tmp_path, seed):
+    assert [*compare_placements(tmp_path, *draw_placement(seed))] == []
+
+
+def test_a_pass_that_hides_the_preference_of_the_scheduler_is_found(tmp_path, monkeypatch):
+    (_, service), *_ = draw_placement(0)
+    inputs = [make_workload("web", **keep_apart("web")), service], make_zones(1, 1, 1), "zone_loss"
+    assert [*compare_placements(tmp_path, *inputs)] == []
+    monkeypatch.setattr(caveats, "state_preference", lambda *_: ())
+    assert [*compare_placements(tmp_path, *inputs)] == [("manifests excludes", "zone_loss")]
+
+
+@pytest.mark.parametrize(
+    ("replicas", "key", "event"), [(2, ZONE, "zone_loss"), (2, HOST, "node_loss"), (2, None, "rollout"), (1, None, "zone_loss")]
+)
+def test_the_preference_is_not_named_where_no_placement_matters(tmp_path, replicas, key, event):
+    spec = read(tmp_path, [make_workload("web", replicas=replicas, **(keep_apart("web", key) if key else {}))])
+    assert not any("--scores" in guess for guess in Explorer().explore(spec.workloads.problem, [event], Limits()).guesses)
 
 
 @pytest.mark.parametrize("seed", sample(range(200), range(8)))

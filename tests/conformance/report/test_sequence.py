@@ -11,6 +11,8 @@ from kubeproof.conformance.report.sequence import draw_sequence
 from kubeproof.conformance.run.run import Event, Header
 
 OLD, NEW = "controller-manager-0", "controller-manager-1"
+OLD_LANE = "controller-manager-1"
+"""A Run numbers processes from 0, and the page from 1."""
 DELETE = {"sender": OLD, "controller": "statefulsets", "method": "DELETE", "path": "/api/v1/namespaces/default/pods/web-0"}
 
 
@@ -64,17 +66,17 @@ def test_a_delayed_request_is_drawn_once_and_again_when_it_arrives():
         ("partition", OLD, {"in_flight": [DELETE], "takeover": takeover}),
         ("late request", "user", {"requests": [DELETE | {"code": 409}]}),
     )
-    assert [(row.kind, row.text) for row in diagram.rows if row.lane == OLD] == [
+    assert [(row.kind, row.text) for row in diagram.rows if row.lane == OLD_LANE] == [
         ("delayed", "deletes pod web-0: delayed"),
         ("note", "is cut off, and exits"),
         ("rejected", "deletes pod web-0: 409 Conflict"),
     ]
-    assert list_phases(diagram, OLD) == ["leader", "down"]
+    assert list_phases(diagram, OLD_LANE) == ["leader", "down"]
 
 
 def test_the_only_leader_holds_the_lease_again_after_its_restart():
     diagram = draw(("crash", OLD, {"takeover": {"old": OLD, "new": OLD, "cause": "crash"}}))
-    assert list_phases(diagram, OLD) == ["leader", "down", "leader"]
+    assert list_phases(diagram, OLD_LANE) == ["leader", "down", "leader"]
 
 
 def test_a_run_without_its_requests_has_no_sequence_diagram():

@@ -102,7 +102,7 @@ def test_a_loss_is_permanent_if_the_other_voters_cannot_form_a_majority(tmp_path
 def test_the_risk_is_named_with_a_safer_order(tmp_path):
     result = replace(tmp_path)
     text = format_results([result])
-    assert "the steps are those of kubeadm (assumed)" in text
+    assert "this assumes the steps of kubeadm" in text
     assert "from step 1 (remove the member cp-1) until step 5 (promote cp-1), with 2 voters, `lose cp-2` or `lose cp-3`" in text
     assert "does not check the tool that performs the maintenance" in text
     assert f"fix:  {ADD_FIRST}" in text

@@ -78,8 +78,16 @@ def test_each_hazard_has_the_timers_of_its_component_and_a_lasting_one_comes_fir
     app = write_objects(tmp_path / "app.yaml", make_workload("Deployment", "web", 2, keep_apart("web")))
     problems = list_problems([describe_plane(tmp_path, flags=flags), app], "fault=pause", "workload=creation")
     assert [(*problem.ids, *problem.when, *problem.harm) for problem in problems] == [
-        ("broken_anti_affinity", "pause over 432 s", "2 pods together; permanent: delete one"),
-        ("more_pods", "pause over 13 s", "4 pods, not 2; heals in about 11 s"),
+        (
+            "broken_anti_affinity",
+            "a leader is paused for more than 432 s (pause)",
+            "2 pods share a node or zone despite their anti-affinity; Kubernetes never repairs this, so delete one of them",
+        ),
+        (
+            "more_pods",
+            "a leader is paused for more than 13 s (pause)",
+            "the workload has 4 pods where it should have at most 2; this heals by itself in about 11 s",
+        ),
     ]
 
 
@@ -130,7 +138,8 @@ def test_a_planted_bug_keeps_a_harm_from_healing(tmp_path):
         explore(name, settings, Limits(), How(explains=True, forbids=("duplicate_pod",))) for name in ("failover", str(scenario))
     ]
     assert [result.details.violation.answer.recovery.heals for result in results] == [True, False]
-    assert state_harm(results[0].details.violation.answer).startswith("at least 2 pod copies; this run heals")
+    harm = state_harm(results[0].details.violation.answer)
+    assert harm.startswith("2 or more copies of one pod run at the same time; in this run, this heals")
 
 
 @pytest.mark.parametrize(("exit_costs", "can_heal"), [(None, True), ("deletions", False)])
@@ -147,7 +156,9 @@ def test_a_harm_does_not_heal_if_another_order_ends_in_a_loop(exit_costs, can_he
 
 def test_a_lag_has_its_time_and_is_named_only_where_it_is_needed():
     answer = find_built_in("replicaset", "crash,pause", "replicas=2", "release=1.34")["overcommitted_node"].answer
-    assert state_causes(answer.causes) == "pause over 13 s; crash with a lag over 13 s"
+    assert state_causes(answer.causes) == (
+        "a leader is paused for more than 13 s (pause), or a leader crashes while a cache lags for more than 13 s (crash)"
+    )
     [cause] = find_built_in("replicaset", "apiserver", "replicas=2")["more_pods"].answer.causes
     assert "5 ms after the error" in cause.timing
 
@@ -162,7 +173,7 @@ def test_a_theorem_is_quoted_only_within_its_assumptions(mode, is_proven, tmp_pa
 def test_fencing_is_no_repair_without_a_node_to_spare(tmp_path):
     app = write_objects(tmp_path / "app.yaml", make_workload("ReplicaSet", "web", 2, keep_apart("web")))
     hazard = find_hazards([describe_plane(tmp_path), app], "fault=node", "workload=creation", "delays=0")["stranded_pod"]
-    assert state_harm(hazard.answer) == "stays without its node: add one"
+    assert state_harm(hazard.answer) == "the pod stays missing because no other node can take it, so add a node"
 
 
 def test_the_causes_in_a_coordinated_election_are_those_of_single_searches():
@@ -177,14 +188,16 @@ def test_the_causes_in_a_coordinated_election_are_those_of_single_searches():
     assert hazard.answer.recovery.heals
 
 
-def test_the_page_for_stepping_has_all_causes_and_the_tested_fix(tmp_path):
+def test_the_page_for_stepping_has_all_causes_and_the_outcome_of_the_trials(tmp_path):
     inputs = UserInputs([write_objects(tmp_path / "app.yaml", make_workload("Deployment", "web", 1))])
     settings = ["fault=pause,etcd-leader"]
     scenario = load_input("failover", settings, inputs)
     lines = answer_hazard(Origin(scenario, "failover", settings, inputs), scenario, "more_pods")
-    assert lines[:2] == ["When: etcd-leader change; pause over 13 s", "Harm: 2 pods, not 1; heals in about 11 s"]
-    assert lines[2].startswith("Fix: make it a StatefulSet")
-    assert lines[2].endswith("(tested)")
+    assert lines[:2] == [
+        "When: etcd elects a new leader (etcd_leader_change), or a leader is paused for more than 13 s (pause)",
+        "Harm: the workload has 2 pods where it should have at most 1; this heals by itself in about 11 s",
+    ]
+    assert lines[2] == "Fix: no tested change prevents this, so let the application tolerate an extra pod"
     *same, untested = answer_hazard(None, scenario, "more_pods")
     assert same == lines[:2]
     assert "tested" not in untested
@@ -197,11 +210,16 @@ def test_two_leaders_are_a_finding_only_with_worse_timers_than_the_defaults(tmp_
     problems = list_problems([describe_plane(tmp_path, flags={"kube-controller-manager": tight})], *settings)
     [overlap] = [problem for problem in problems if problem.ids == ("two_leaders",)]
     assert overlap.sentence == "a leader that is cut off can overlap its successor"
-    assert overlap.when == ("pause or partition over 11 s",)
+    assert overlap.when == (
+        "a leader is paused for more than 11 s (pause), or a leader is cut off for more than 11 s (partition)",
+    )
 
 
 def test_the_page_for_stepping_has_the_times_of_the_run(tmp_path):
     plane = describe_plane(tmp_path, flags={"kube-controller-manager": {"leader-elect-lease-duration": "60s"}})
     run = find_hazards([plane], "fault=pause", "deletions=0")["more_pods"].run
     [goal] = [goal for goal in kubeproof.step(run).make_screen().reached if goal.id == "more_pods"]
-    assert (goal.when, goal.harm) == ("pause over 58 s", "2 pods, not 1; heals in about 11 s")
+    assert (goal.when, goal.harm) == (
+        "a leader is paused for more than 58 s (pause)",
+        "the workload has 2 pods where it should have at most 1; this heals by itself in about 11 s",
+    )

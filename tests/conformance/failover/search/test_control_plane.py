@@ -46,7 +46,7 @@ def invoke(*arguments):
             {"forbid": "outage", "fault": "machine,node", "faults": 2},
             "zone a and zone b are lost",
         ),
-        ({}, {"forbid": "two_leaders", "fault": "partition"}, "scheduler-0 is cut off"),
+        ({}, {"forbid": "two_leaders", "fault": "partition"}, "scheduler-1 is cut off"),
         (
             {"flags": SAFE, "operators": {"billing": {"election": TIGHT}}},
             {"forbid": "two_leaders", "fault": "partition"},

@@ -8,7 +8,8 @@ import yaml
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.failover.search.fixes import advice, workloads
+from kubeproof.conformance.failover.search.fixes import advice, trials, workloads
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.shrinking.deadlines import choose_deadline, measure_slack
 from kubeproof.conformance.systems.kubernetes.shrinking.quotas import Headroom, measure_headroom
 from tests.conformance.failover.search.files import ZONE, keep_apart, make_workload, write_objects
@@ -61,12 +62,10 @@ def make_quota(hard, **spec):
 @pytest.mark.parametrize(
     ("hazard", "workload", "settings"),
     [
-        ("more_pods", WEB, "fault=pause"),
         ("broken_anti_affinity", APART, "fault=pause workload=creation"),
         slow("concurrent_jobs", CRON, "fault=crash delays=0"),
         ("two_leaders", WEB, "fault=partition delays=0"),
         ("stranded_pod", make_workload("StatefulSet", "web", 1), "fault=node delays=0"),
-        slow("more_pods", make_workload("ReplicaSet", "web", 1), "faults=1"),
         slow("concurrent_jobs", CRON, "fault=crash,pause,apiserver,restore"),
         slow("unexpected_job", CRON, "fault=crash"),
         slow("miscounted_job", make_workload("Job", "work"), "fault=pause"),
@@ -88,7 +87,10 @@ def test_a_forbidden_hazard_is_gone_after_its_fix(hazard, workload, settings):
 def test_an_outage_gets_the_machines_that_it_lacks_and_remains_after_a_restore():
     two = {"zones": {"a": {"control-plane": 2, "workers": 2}}}
     _, violation = forbid("outage", [WEB], "fault=machine,restore delays=0", cluster=two)
-    assert violation["remains"] == "run 3 control-plane nodes (tested, except for a restore)"
+    assert violation["remains"] == (
+        "run 3 control-plane nodes (tested, but it does not help against a restore); "
+        "the drawback is that you then pay for more machines"
+    )
     three = merge(two, {"zones": {"a": {"control-plane": 3}}})
     assert forbid("outage", [WEB], "fault=machine delays=0", "--no-suggestions", cluster=three) == ("holds", None)
 
@@ -96,14 +98,15 @@ def test_an_outage_gets_the_machines_that_it_lacks_and_remains_after_a_restore()
 @pytest.mark.parametrize(
     ("hazard", "workload", "settings"),
     [
-        ("more_pods", CRON, "fault=pause"),
+        ("more_pods", WEB, "fault=pause"),
+        slow("more_pods", CRON, "fault=pause"),
         slow("more_pods", make_workload("DaemonSet", "agent"), "fault=pause"),
         ("broken_anti_affinity", make_workload("Deployment", "web", 2, keep_apart("web", ZONE)), "fault=pause workload=creation"),
     ],
 )
 def test_a_workload_that_cannot_have_the_fix_is_told_what_remains(hazard, workload, settings):
     _, violation = forbid(hazard, [workload], settings)
-    assert (violation["fixes"], violation["remains"]) == ([], f"none; {advice.REMAINS[hazard]}")
+    assert (violation["fixes"], violation["remains"]) == ([], f"no tested change prevents this, so {advice.REMAINS[hazard]}")
 
 
 def test_a_useless_change_is_refuted(monkeypatch):
@@ -128,8 +131,29 @@ def test_a_host_port_that_blocks_the_rollout_is_not_advised():
 def test_a_fix_without_enough_states_is_called_untested(monkeypatch, flags):
     if not flags:
         monkeypatch.setattr(advice, "STATES_MIN", 0)
-    _, violation = forbid("more_pods", [APART], "fault=pause workload=creation", *flags)
-    assert violation["remains"] == "make it a StatefulSet (not tested)"
+    _, violation = forbid("broken_anti_affinity", [APART], "fault=pause workload=creation", *flags)
+    assert violation["remains"] == (
+        "give the pods `hostPort: 20000` (not tested); "
+        "the drawback is that the Pod Security level `baseline` forbids a `hostPort`"
+    )
+
+
+def test_a_fix_that_adds_a_lasting_hazard_is_not_tested(monkeypatch):
+    monkeypatch.setattr(trials.Trials, "run", lambda *_: trials.Trial(Verdict.HOLDS, 1, ["stranded_pod"]))
+    app = write_objects(Path("app.yaml"), APART)
+    arguments = ["failover", app, "--search", "--json", "--jobs", "1", "--set", "fault=pause", "workload=creation"]
+    hazards = json.loads(CliRunner().invoke(cli, arguments, catch_exceptions=False).stdout)["observable"]
+    [[fix]] = [hazard["fixes"] for hazard in hazards if hazard["id"] == "broken_anti_affinity"]
+    assert (fix["outcome"], fix["adds"]) == ("remains", ["stranded_pod"])
+
+
+@pytest.mark.parametrize(("limit", "outcome"), [("30s", "remains"), ("60s", "removed")])
+def test_a_longer_lease_is_no_fix_if_the_table_then_exceeds_a_limit(limit, outcome):
+    cluster = THREE | {"failures": ["crash"], "require": {"leader": limit}}
+    _, violation = forbid("two_leaders", [WEB], "fault=partition delays=0", cluster=cluster)
+    [fix] = violation["fixes"]
+    assert fix["outcome"] == outcome
+    assert ("kube-scheduler may then exceed your limit of 30 s" in fix["caveat"]) == (outcome == "remains")
 
 
 def test_a_full_quota_admits_a_surplus_pod_only_after_a_stale_recount():
@@ -171,11 +195,11 @@ def test_a_deadline_counts_only_if_it_leaves_time_in_the_shortest_interval(sched
 
 @pytest.mark.slow
 def test_the_text_says_which_workload_a_fix_is_for():
-    app = write_objects(Path("app.yaml"), WEB, make_workload("DaemonSet", "agent"))
-    arguments = ["failover", app, "--search", "--jobs", "1", "--set", "fault=etcd-leader", "replicas=1"]
+    app = write_objects(Path("app.yaml"), APART, make_workload("Deployment", "zoned", 2, keep_apart("zoned", ZONE)))
+    arguments = ["failover", app, "--search", "--jobs", "1", "--set", "fault=pause", "workload=creation"]
     text = CliRunner().invoke(cli, arguments, catch_exceptions=False).stdout
-    assert "Deployment prod/web: make it a StatefulSet (tested)" in text
-    assert "DaemonSet prod/agent: none; " in text
+    assert "for Deployment prod/web, give the pods `hostPort: 20000` (tested); the drawback is that the Pod Security" in text
+    assert "for Deployment prod/zoned, no tested change prevents this" in text
 
 
 @pytest.mark.parametrize("operators", [{}, {"agent": {"replicas": 2}}])

@@ -76,7 +76,7 @@ def test_a_reached_hazard_offers_its_other_causes(page, failover):
     page.locator("#goal").select_option("more_pods")
     page.locator("#find").click()
     page.locator(".reached", has_text="more_pods").get_by_text("All causes and fixes").click()
-    expect(page.get_by_text("When: etcd-leader change; pause over 13 s")).to_be_visible()
+    expect(page.get_by_text("When: etcd elects a new leader (etcd_leader_change), or a leader is paused")).to_be_visible()
 
 
 def test_a_hazard_is_reached_by_clicks_found_again_reloaded_saved_and_replayed(page, failover, tmp_path):
@@ -88,11 +88,11 @@ def test_a_hazard_is_reached_by_clicks_found_again_reloaded_saved_and_replayed(p
     page.locator("#ordinary .step", has_text="creates pod").locator("button").click()
     take(page, "is delayed before it writes")
     assert "create a pod" in page.inner_text(".write[data-change=added]")
-    take(page, "controller-manager-0 is paused")
-    assert page.locator(".process[data-change] b").all_inner_texts() == ["controller-manager-0", "controller-manager-1"]
-    take(page, "creates pod", actor="controller-manager-1")
+    take(page, "controller-manager-1 is paused")
+    assert page.locator(".process[data-change] b").all_inner_texts() == ["controller-manager-1", "controller-manager-2"]
+    take(page, "creates pod", actor="controller-manager-2")
     take(page, "binds pod")
-    take(page, "resumes", actor="controller-manager-0")
+    take(page, "resumes", actor="controller-manager-1")
     assert list_reached(page) == ["Hazard: more_pods", "Hazard: two_leaders"]
     assert page.locator(".pod-box b").all_inner_texts() == ["web-1", "web-2"]
     by_hand = page.url
@@ -155,10 +155,10 @@ def test_the_keyboard_is_enough(page, failover):
     for key in "Tab", "Tab", "Enter":
         page.keyboard.press(key)
     expect_step(page, 0)
-    page.keyboard.type("/scheduler-0 paused")
+    page.keyboard.type("/scheduler-1 paused")
     for key in "ArrowDown", "Enter":
         page.keyboard.press(key)
-    expect(page.locator(".last-step")).to_contain_text("scheduler-0 is paused")
+    expect(page.locator(".last-step")).to_contain_text("scheduler-1 is paused")
     assert page.locator(".choice:focus").count() == 1
 
     page.keyboard.press("r")
@@ -194,7 +194,7 @@ def test_a_search_says_why_it_finds_nothing_and_takes_other_bounds(page, failove
     page.click("#find")
     expect_step(page, 1)
     assert list_reached(page) == ["Hazard: two_leaders"]
-    assert "controller-manager-0 has no pending work" in page.inner_text("#ordinary .advice")
+    assert "controller-manager-1 has no pending work" in page.inner_text("#ordinary .advice")
     assert "the latest backup lacks that" in page.inner_text("#faults .advice")
 
 
@@ -296,17 +296,17 @@ def test_a_member_is_replaced_by_hand_between_faults(page, failover, tmp_path):
     page.goto(failover)
     page.click("text=Start stepping")
     expect_step(page, 0)
-    for words in ("starts maintenance", "removes the member etcd-0", "scheduler-0 crashes", "creates the machine cp-3"):
+    for words in ("starts maintenance", "removes the member etcd-1", "scheduler-1 crashes", "creates the machine cp-4"):
         take(page, words)
-    take(page, "adds etcd-3 as a learner")
+    take(page, "adds etcd-4 as a learner")
     assert list_reached(page) == []
-    take(page, "cp-1 is lost")
+    take(page, "cp-2 is lost")
     assert list_reached(page) == ["Hazard: outage"]
     assert [" ".join(text.split()) for text in page.locator(".machine").all_inner_texts()] == [
-        "cp-0 API server without etcd etcd-0 is no member",
-        "cp-1 lost etcd-1 lost",
-        "cp-2 API server etcd-2",
-        "cp-3 stopped etcd-3 stopped learner",
+        "cp-1 API server without etcd etcd-1 is no member",
+        "cp-2 lost etcd-2 lost",
+        "cp-3 API server etcd-3",
+        "cp-4 stopped etcd-4 stopped learner",
     ]
     with page.expect_download() as download:
         page.keyboard.press("s")

@@ -18,12 +18,12 @@ from tests.conformance.systems.kubernetes.model.test_failover_workloads import e
 
 CAUSES = {
     "deleted_replacement": "a delayed request of the StatefulSet controller deletes pod web-0",
-    "deleted_claim": "controller-manager-0, with a stale cache of StatefulSets, ",
+    "deleted_claim": "controller-manager-1, with a stale cache of StatefulSets, ",
     "missing_pod": "removes PersistentVolumeClaim data-web-0; no event requeues StatefulSet web",
-    "unexpected_job": "; then controller-manager-0 crashes",
+    "unexpected_job": "; then controller-manager-1 crashes",
     "concurrent_jobs": "the next scheduled time of CronJob web comes",
-    "exceeded_budget": "controller-manager-0, with a stale cache of pods, updates the status of PodDisruptionBudget web",
-    "deleted_orphan": "the garbage collector in controller-manager-0 deletes pod web-1",
+    "exceeded_budget": "controller-manager-1, with a stale cache of pods, updates the status of PodDisruptionBudget web",
+    "deleted_orphan": "the garbage collector in controller-manager-1 deletes pod web-1",
     "remaining_dependent": "with a stale cache of pods, removes ReplicaSet web",
     "repeated_work": "with a stale cache of Jobs, creates pod web-3",
 }

@@ -219,7 +219,7 @@ def test_a_step_names_the_removal_that_follows_it() -> None:
     for name in ("sync", "sync", "sync", "delete pod"):
         way.append(next(each for each in generate_successors(made, state) if each[0].name == name))
         state = way[-1][1]
-    removal = "; then the kubelet on node-0 stops the containers of pod web-1"
+    removal = "; then the kubelet on node-1 stops the containers of pod web-1"
     assert number_steps(describe_steps(made, way))[-1].startswith(f"4. a user deletes pod web-1{removal}")
 
 

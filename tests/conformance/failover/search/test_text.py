@@ -1,0 +1,62 @@
+"""The text of a search has the user's own names, and gives a block only to a hazard that is special about the input."""
+
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.report.screen import format_screen
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.replay import replay
+from tests.conformance.failover.search.files import ZONE, describe_plane, keep_apart, make_workload, search_files, write_objects
+
+SMALL = "delays=0", "deletions=0"
+
+
+@pytest.fixture(autouse=True)
+def _keep_runs_in_the_folder(tmp_path, monkeypatch):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+
+
+def draw(result, *, is_verbose=False):
+    return "\n".join(format_screen(present(result).diagnose(), has_failed=False, is_verbose=is_verbose))
+
+
+def test_common_hazards_share_a_line_and_steps_have_the_nodes_of_the_user(tmp_path):
+    zones = {"a": {"control-plane": 3, "workers": 2}, "b": {"workers": 1}}
+    app = write_objects(tmp_path / "app.yaml", make_workload("Deployment", "web", 2, keep_apart("web", ZONE)))
+    result = search_files([describe_plane(tmp_path, zones=zones), app], "fault=pause", "workload=creation")
+    text = draw(result)
+    assert [line for line in text.splitlines() if line.startswith("HAZARD")] == [
+        "HAZARD  a paused leader can break a required anti-affinity [broken_anti_affinity]",
+        "HAZARD  as in any such cluster, a paused leader can cause surplus pods [more_pods]",
+    ]
+    assert "scheduler-1 is paused until scheduler-2 takes over" in text
+    verbose = draw(result, is_verbose=True)
+    assert "HAZARD  a paused leader can cause surplus pods [more_pods]" in verbose
+    assert " to worker-1" in verbose
+    # The two nodes of the model are in different zones, and worker-2 shares that of worker-1.
+    assert [name for name in ("node-", "worker-2") if name in verbose] == []
+
+
+def test_a_rollout_has_the_container_and_image_of_the_user_but_its_run_has_neither(tmp_path):
+    app = write_objects(tmp_path / "app.yaml", make_workload("Deployment", "web", 1))
+    result = search_files([app], "fault=apiserver")
+    assert "containers.main.image: web:1 -> a new image" in draw(result, is_verbose=True)
+    [run] = [hazard.run for hazard in result.details.observable if hazard.id == "more_pods"]
+    assert "web:1" not in Path(run).read_text().replace("Deployment:web", "")
+    assert '"actor":"controller-manager-0"' in Path(run).read_text()
+    assert replay(run, Limits()).verdict == "holds"
+
+
+@pytest.mark.parametrize(("members", "fault", "is_common"), [(3, "restore", True), (2, "machine", False)])
+def test_lost_writes_are_common_unless_the_cluster_makes_the_restore_necessary(tmp_path, members, fault, is_common):
+    plane = describe_plane(tmp_path, zones={"a": {"control-plane": members, "workers": 2}})
+    [problem] = present(search_files([plane], f"fault={fault}", "deletions=0")).diagnose().problems
+    assert ("lost_write" in problem.ids, problem.is_common) == (True, is_common)
+
+
+@pytest.mark.parametrize(("release", "is_explained"), [("1.29", True), ("1.34", False)])
+def test_a_release_that_the_model_lacks_is_explained(tmp_path, release, is_explained):
+    text = draw(search_files([describe_plane(tmp_path, release=release)], "fault=crash", *SMALL))
+    assert (f"your cluster runs Kubernetes {release}, but the search uses 1.34" in text) == is_explained
