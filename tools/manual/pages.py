@@ -31,6 +31,7 @@ from tools.manual import (
     raft,
     releases,
     results,
+    simplifications,
     specifications,
 )
 from tools.manual.markdown import code, table
@@ -86,6 +87,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     },
     "reference/python.md": {section: partial(python.tabulate, section) for section in python.SECTIONS},
     "reference/results.md": {"common fields": results.tabulate_common_fields, "kinds": results.tabulate_kinds},
+    "reference/simplifications.md": simplifications.list_tables(),
     "reference/simulations.md": {
         "cluster faults": _glossary(
             ("`--faults`", "what happens"), {name_failure(SIMULATION, id_): sentence for id_, sentence in FAULTS.items()}

@@ -1,0 +1,45 @@
+"""Writes the tables of docs/reference/simplifications.md from the declarations of the searches."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+from itertools import groupby
+
+from kubeproof.conformance.manifests.simplifications import SIMPLIFICATIONS as OF_MANIFESTS
+from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
+from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import SIMPLIFICATIONS as OF_FAILOVERS
+from tools.manual.markdown import code, table
+
+HEADS = ("simplification", "what the search does", "what that changes or omits", "what follows for you")
+
+
+def list_tables() -> dict[str, Callable[[], str]]:
+    """Return the function that writes the table of each search."""
+    return {"manifests": partial(_tabulate, OF_MANIFESTS), "failover": partial(_tabulate, OF_FAILOVERS)}
+
+
+def _tabulate(simplifications: Iterable[Simplification]) -> str:
+    rows = [(f"{each.name} ({each.kind})", each.description, _describe_effect(each), each.remedy) for each in simplifications]
+    return table(HEADS, rows)
+
+
+def _describe_effect(simplification: Simplification) -> str:
+    sentences = []
+    if simplification.fields:
+        sentences.append(f"It changes {_name_fields(simplification.fields)}.")
+    if simplification.steps:
+        sentences.append(f"It omits {simplification.steps}.")
+    return " ".join(sentences)
+
+
+def _name_fields(fields: Sequence[str]) -> str:
+    """Name the parent of neighbouring fields only once, as in "`active`, `ready` of `jobs.status`"."""
+    groups = []
+    for parent, group in groupby(fields, key=lambda field: field.rpartition(".")[0]):
+        paths = [*group]
+        if parent and len(paths) > 1:
+            groups.append(f"{code(*[path.removeprefix(f'{parent}.') for path in paths])} of {code(parent)}")
+        else:
+            groups.append(code(*paths))
+    return "; ".join(groups)
