@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.run.failures import SIMULATION, name_failure
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.etcd.simulation.bugs import FOUND, Found
@@ -91,4 +92,4 @@ def test_every_bug_has_a_seed() -> None:
 
 def test_the_manual_names_every_fault() -> None:
     page = (Path(__file__).parents[5] / "docs" / "reference" / "simulations.md").read_text().partition("## etcd faults")[2]
-    assert [name for name in FAULTS if f"`{name}`" not in page] == []
+    assert [name for name in FAULTS if f"`{name_failure(SIMULATION, name)}`" not in page] == []
