@@ -184,7 +184,7 @@ def test_folders_depend_on_each_other_one_way() -> None:
     modules = {".".join(("kubeproof", *file.relative_to(ROOT).with_suffix("").parts)): file.read_text() for file in files}
     del modules["kubeproof.conformance.compatibility.modules"]  # It only lists names, and imports none of them.
     folders = dependencies(modules.items())
-    assert {"systems/raft", "systems/store", "catalogue", *ENGINES} <= folders.keys() | {"run"}
+    assert {"systems/raft", "systems/store", "catalogue", *ENGINES} <= folders.keys() | {"run", "compatibility"}
     assert not wrong_ways(folders)
     layers = re.findall(r"^\| (`[^|]+)", (ROOT / "ARCHITECTURE.md").read_text(), re.MULTILINE)
     order = re.findall(r"\w+", " ".join(layers))

@@ -16,7 +16,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from difflib import get_close_matches
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.manifests.events import generalize_event
+from kubeproof.conformance.manifests.events import generalize_event, resolve_aliases
 from kubeproof.conformance.manifests.settings import Accept
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -61,7 +61,7 @@ class Acceptance(NamedTuple):
         """Whether it accepts a violation that concerns these objects."""
         wanted = self.kind, self.namespace, self.name
         is_meant = any(map(self._matches, refs))
-        is_in_event = self.event in (None, event, generalize_event(event))
+        is_in_event = self.event is None or resolve_aliases(self.event) in (event, generalize_event(event))
         return self.property == property_ and is_in_event and (is_meant or not any(wanted))
 
     def _matches(self, ref: Ref) -> bool:

@@ -115,6 +115,11 @@ def read_chunks(path: str, limits: Limits) -> Iterator[bytes]:
         raise InvalidInput(path, None, f"cannot be read: {getattr(error, 'strerror', None) or error}") from error
 
 
+def is_missing(path: str) -> bool:
+    """Return whether nothing has this path, neither on disk nor in an archive."""
+    return not (path == "-" or os.path.exists(path) or is_regular_file(path))
+
+
 def is_regular_file(path: str | PurePath) -> bool:
     """Return whether a path is a file on disk or in an archive, which unlike a pipe can be read again."""
     try:

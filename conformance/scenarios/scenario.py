@@ -28,6 +28,7 @@ from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.failures import SEARCH, explain_unknown_failure, find_id
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.names import UnknownName, explain_unknown_key, explain_unknown_value, suggest_similar
+from kubeproof.conformance.run.ndjson import is_missing
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.reading import locate_errors, parse
@@ -588,7 +589,10 @@ def _read(path: Path, name: str) -> tuple[Scenario, Mapping[str, int]]:
         scenario = convert(value, Scenario)
         if "expected" not in value and scenario.property is not None:
             raise InvalidInput("property", None, "expected `expected: violated` with the property that must be violated")
-    scenario.files = [str(path.parent / file) for file in scenario.files]
+        scenario.files = [str(path.parent / file) for file in scenario.files]
+        for file in scenario.files:
+            if is_missing(file):
+                raise InvalidInput("files", None, f"{file}: cannot be read: No such file or directory")
     return scenario, lines
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.catalogue import load_known_bugs
 from kubeproof.conformance.commands.bugs.references import spell_out
+from kubeproof.conformance.run.failures import SIMULATION, name_failure
 from kubeproof.conformance.systems.etcd.simulation import bugs as etcd
 from kubeproof.conformance.systems.kubernetes.simulation import bugs as cluster
 from kubeproof.conformance.systems.raft.simulation import registry as raft
@@ -36,12 +37,18 @@ def _simulations(name: str) -> Iterator[str]:
         yield f"{code(' '.join(['raft', *options]))}: {code(bug.breaks)}"
     for row in etcd.FOUND:
         if row.bug == name:
-            arguments = _flags(nodes=row.nodes, faults=row.faults, seed=row.seed) + "".join(_flags(bug=b) for b in row.others)
+            arguments = _flags(nodes=row.nodes, faults=_name_faults(row.faults), seed=row.seed)
+            arguments += "".join(_flags(bug=other) for other in row.others)
             yield f"`etcd{arguments}`: {code(row.property)}"
     for each in cluster.FOUND:
         if each.bug == name:
-            flags = _flags(masters=each.masters, nodes=cluster.NODES, workload=each.workload, faults=each.faults, seed=each.seed)
+            faults = _name_faults(each.faults)
+            flags = _flags(masters=each.masters, nodes=cluster.NODES, workload=each.workload, faults=faults, seed=each.seed)
             yield f"`cluster{flags}`: {code(each.property)}"
+
+
+def _name_faults(ids: str) -> str:
+    return ",".join(name_failure(SIMULATION, id_) for id_ in ids.split(","))
 
 
 def _flags(**values: int | str) -> str:

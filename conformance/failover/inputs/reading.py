@@ -44,7 +44,7 @@ from kubeproof.conformance.manifests.reading import Inputs, NoWorkload, OnlyLeft
 from kubeproof.conformance.manifests.world.topology import iter_strings
 from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import is_regular_file
+from kubeproof.conformance.run.ndjson import is_missing
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import find_applications
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Origin, Printed
@@ -124,7 +124,7 @@ def _require_files(given: Description, folder: str) -> None:
     for key, names in (("from", given.sources), ("workloads", given.workloads)):
         for position, name in enumerate(names):
             path = os.path.join(folder, name)
-            if not (path == "-" or os.path.exists(path) or is_regular_file(path)):
+            if is_missing(path):
                 raise reject_key((key, position), f"{path}: cannot be read: No such file or directory")
 
 

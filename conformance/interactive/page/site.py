@@ -17,6 +17,7 @@ from msgspec import Struct, convert, structs
 from kubeproof.conformance.interactive import documented
 from kubeproof.conformance.interactive.screen import DocumentedHazard, PastStep, Progress, Screen
 from kubeproof.conformance.interactive.stepper import Position, Stepper
+from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
@@ -219,5 +220,8 @@ def list_settings(scenario: Scenario) -> list[Setting]:
             described = {choice: sentences.get(name, {}).get(choice, "") for choice in choices[name] if choice}
             # The page changes these in the middle of a path, whose steps do not depend on them only in a failover.
             is_mixed = scenario.system == FAILOVER and name in getattr(maker, "may_be_mixed", ())
+            if name in getattr(maker, "names_failures", ()):
+                value = name_faults(str(value))
+                described = {name_faults(choice): sentence for choice, sentence in described.items()}
             settings.append(Setting(name, value, described, is_mixed))
     return settings

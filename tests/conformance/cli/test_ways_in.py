@@ -135,3 +135,8 @@ def test_an_invariant_may_be_named_like_a_key():
 def test_a_missing_file_is_reported_with_the_line_that_names_it(key, option):
     Path("cluster.yaml").write_text(f"{CLUSTER}{key}: [web.yaml, missing.yaml]\n")
     assert f"cluster.yaml:2: entry 2 of `{key}`: missing.yaml: cannot be read" in run(f"failover cluster.yaml {option}")
+
+
+def test_a_missing_file_of_a_scenario_is_reported_with_its_line():
+    Path("scenario.yaml").write_text("system: failover\nfiles: [missing.yaml]\n")
+    assert "scenario.yaml:2: files: missing.yaml: cannot be read" in run("explore scenario.yaml")

@@ -8,6 +8,8 @@ from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.failover.inputs import failures as outages
+from kubeproof.conformance.interactive.page.site import list_settings
+from kubeproof.conformance.manifests.accepted import Acceptance
 from kubeproof.conformance.manifests.events import EVENTS, name_event, parse_event
 from kubeproof.conformance.run.failures import FAILURES, MANIFESTS, OUTAGES, SEARCH, SIMULATION, Engine, list_failures
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -60,3 +62,16 @@ def test_people_read_the_name_and_programs_the_former_id():
     words = ["simulate", "etcd", "--faults", "machine_loss", "--jobs", "1"]
     assert "machine_loss" in CliRunner().invoke(cli, [*words, "-v"]).stdout
     assert json.loads(CliRunner().invoke(cli, [*words, "--json"]).stdout)["faults"] == ["machine_crash"]
+
+
+@pytest.mark.parametrize("spelling", ["crash", "failover"])
+def test_a_violation_is_accepted_under_each_spelling_of_its_event(spelling):
+    acceptance = Acceptance("available", "known", f"drain+{spelling}")
+    assert acceptance.covers("available", "drain+failover", [])
+    assert not acceptance.covers("available", "drain", [])
+
+
+def test_the_page_for_stepping_offers_the_names():
+    [setting] = [setting for setting in list_settings(load("failover", ["fault=node"])) if setting.name == "fault"]
+    assert setting.value == "node_loss"
+    assert {*setting.choices} <= {"none", *[kind.name for kind in list_failures(SEARCH)]}

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple, TypedDict
 
 import msgspec
 
+from kubeproof.conformance.run.failures import MANIFESTS, find_id
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description, read_shipped
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
@@ -140,7 +141,8 @@ def _add_stand_ins(expansion: Expansion, owner: Ref, manifest: Manifest, descrip
         if is_true(limitation.when, manifest.value)
     ]
     expansion.left_out += [
-        LeftOut(owner, manifest.origin, limitation.reason, tuple(limitation.events)) for limitation in limitations
+        LeftOut(owner, manifest.origin, limitation.reason, tuple(find_id(MANIFESTS, event) for event in limitation.events))
+        for limitation in limitations
     ]
     applicable = [description for description in descriptions if is_true(description.when, manifest.value)]
     if not applicable and all(limitation.events for limitation in limitations):

@@ -19,7 +19,7 @@ from kubeproof.conformance.run.configuration import convert
 GroupKind = Annotated[
     str, msgspec.Meta(pattern=r"^[A-Z]\w*\.[a-z0-9.-]+$", description="KIND.GROUP, such as Rollout.argoproj.io")
 ]
-Event = Literal["install", "rollout", "drain", "upgrade", "node_loss", "zone_loss", "scale", "failover"]
+Event = Literal["install", "rollout", "drain", "upgrade", "node_loss", "zone_loss", "scale", "crash", "failover"]
 
 
 class Limitation(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
