@@ -10,9 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from kubeproof.conformance.manifests.simplifications import LIFTED, POD_PHASES, POD_REPORTS, STATUS_FIELDS
+from kubeproof.conformance.manifests.simplifications import LIFTED, OF_NODES, POD_PHASES, POD_REPORTS, STATUS_FIELDS
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import PODS
+from kubeproof.conformance.systems.kubernetes.invariants.reads import find_reads
 
 
 class Detail(NamedTuple):
@@ -57,3 +58,14 @@ def lists_pods(invariant: Invariant) -> bool:
     """Whether an invariant reads pods other than the `readyPods` of a workload."""
     has_own_pods = bool(invariant.resources) and PODS in invariant.program.variables
     return has_own_pods or any(kind.name == "Pod" for kind in (*invariant.kinds, *invariant.subjects))
+
+
+def tells_nodes_apart(invariant: Invariant) -> bool:
+    """Whether an invariant may depend on which of two equal nodes a pod is on."""
+    return find_reads(invariant).includes("nodes") or any(reads_value(invariant, field) for field in OF_NODES)
+
+
+def reads_value(invariant: Invariant, field: str) -> bool:
+    """Whether an invariant may read the value of a field, and does not only test that it is present."""
+    # No expression names such a part, so it is read only together with the whole field.
+    return find_reads(invariant).includes(f"{field}.any part")

@@ -10,9 +10,9 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.manifests.cluster.workloads import Workload
+from kubeproof.conformance.manifests.detail import tells_nodes_apart
 from kubeproof.conformance.manifests.events import parse_event
 from kubeproof.conformance.manifests.outcomes import Outcome
-from kubeproof.conformance.manifests.world.traits import MENTIONS_NODES
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -30,7 +30,7 @@ def state_preference(inventory: Inventory, outcomes: Sequence[Outcome]) -> Itera
         return
     passed = [outcome for outcome in outcomes if outcome.checked and not outcome.counterexamples]
     events = {event for outcome in passed for stage in parse_event(outcome.event) for event in stage.events}
-    reads_nodes = any(MENTIONS_NODES.search(each.expression) for each in problem.invariants)
+    reads_nodes = any(map(tells_nodes_apart, problem.invariants))
     domains = {}
     for workload in filter(_has_pods_to_place, inventory.workloads):
         keys = [*DOMAINS] if passed and reads_nodes else _list_lost_domains(inventory, workload, events)

@@ -38,7 +38,10 @@ STATUS_FIELDS = {
     ),
 }
 """The fields of each resource's status that a search can store."""
+GRACE_PERIOD = "pods.metadata.deletionGracePeriodSeconds"
 GENERATED = ("deployments", "replicasets", "statefulsets", "daemonsets")
+OF_NODES = ("pods.spec.nodeName", "pods.status.nominatedNodeName", "pods.spec.affinity")
+"""The fields of a pod that name its node. The last does so for the pod of a DaemonSet."""
 UNKNOWN = "An invariant that reads one of these fields is `unknown`."
 
 
@@ -68,7 +71,7 @@ PROMPT_REMOVAL = Simplification(
     "prompt removal",
     "reduction",
     "A deleted pod is removed immediately if no controller and no placement rule reads it. A real one terminates first.",
-    fields=("pods",),
+    fields=("pods", GRACE_PERIOD),
     steps="the termination of such a pod",
     remedy="The search of an invariant that lists pods other than `readyPods` keeps each deleted pod until it is removed.",
 )
@@ -138,7 +141,7 @@ INVENTED_VALUES = Simplification(
     "invented value",
     "The search has no clock and no network. It knows whether an object has one of these fields, and invents the value.",
     fields=(
-        *_list_fields("*.metadata", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "resourceVersion"),
+        *_list_fields("*.metadata", "creationTimestamp", "deletionTimestamp", "resourceVersion"),
         *_list_fields("*.status", "startTime", "completionTime"),
         *_list_fields("*.status.conditions", "lastTransitionTime", "lastUpdateTime", "lastProbeTime", "lastHeartbeatTime"),
         *_list_fields("pods.status", "hostIP", "hostIPs.ip", "podIP", "podIPs.ip", "conditions.message"),
@@ -154,7 +157,6 @@ UNWRITTEN_FIELDS = Simplification(
     "No component of the search writes these fields, although real ones do.",
     fields=(
         "*.metadata.managedFields",
-        "pods.metadata.generation",
         *_list_fields("pods.status", "observedGeneration", "conditions.observedGeneration", "initContainerStatuses"),
         *_list_fields("pods.status.containerStatuses", "resources", "allocatedResources", "user", "volumeMounts"),
         *_list_fields("nodes.status", "images", "volumesAttached", "volumesInUse"),
@@ -291,15 +293,15 @@ EXACT = (
         "symmetry",
         "reduction",
         "Nodes and zones that no rule distinguishes are interchangeable.",
-        fields=("nodes", "pods.spec.nodeName"),
-        remedy="The search of an invariant that mentions nodes tells them all apart.",
+        fields=("nodes", *OF_NODES),
+        remedy="The search of an invariant that lists nodes, or reads their names in pods, tells them all apart.",
     ),
     Simplification(
         "merged nodes",
         "reduction",
         "A rollout is first explored with equal nodes as one. A violation must recur on separate nodes.",
-        fields=("nodes", "pods.spec.nodeName"),
-        remedy="The search of an invariant that mentions nodes does not use it.",
+        fields=("nodes", *OF_NODES),
+        remedy="The search of an invariant that lists nodes, or reads their names in pods, does not use it.",
     ),
     Simplification(
         "partial order",

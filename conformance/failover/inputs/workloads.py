@@ -18,11 +18,11 @@ from kubeproof.conformance.manifests.caveats import POD_FIELDS
 from kubeproof.conformance.manifests.cluster.groups import list_claims
 from kubeproof.conformance.manifests.cluster.stoppages import is_down
 from kubeproof.conformance.manifests.cluster.workloads import Workload, get_pod_template
+from kubeproof.conformance.manifests.detail import tells_nodes_apart
 from kubeproof.conformance.manifests.events import PARTS_MAX, parse_event
 from kubeproof.conformance.manifests.outcomes import Counterexample, Outcome
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.world.topology import iter_strings
-from kubeproof.conformance.manifests.world.traits import MENTIONS_NODES
 from kubeproof.conformance.manifests.world.world import Cluster
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
@@ -117,7 +117,7 @@ class Workloads:
         nodes = [value for value in self.problem.objects if value["kind"] == "Node"]
         others = [value for value in self.problem.objects if value["kind"] != "Node"]
         words = {*iter_strings([[value.get("spec"), value.get("allowedTopologies")] for value in others])}
-        if any(MENTIONS_NODES.search(invariant.expression) for invariant in self.problem.invariants):
+        if any(map(tells_nodes_apart, self.problem.invariants)):
             words.update(map(fields.name, nodes))
         return {
             fields.name(node): (

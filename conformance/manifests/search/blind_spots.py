@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator
 
 from kubeproof.conformance.manifests import simplifications as declared
 from kubeproof.conformance.manifests.cluster.workloads import Workload, get_pod_template
-from kubeproof.conformance.manifests.detail import lists_pods
+from kubeproof.conformance.manifests.detail import lists_pods, reads_value
 from kubeproof.conformance.manifests.world.statuses import runs_with_event
 from kubeproof.conformance.manifests.world.world import Scope
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
@@ -27,9 +27,7 @@ ADDED_LABELS = ("pod-template-hash", "controller-revision-hash", "pod-template-g
 
 def find_blind_spot(scope: Scope, invariant: Invariant) -> Gap | None:
     """Return the gap for an invariant that reads a field which may be wrong in every state."""
-    reads = find_reads(invariant)
-    # Any part below a time or an address is read only together with its value, and not by has().
-    if invented := [field for field in declared.INVENTED_VALUES.fields if reads.includes(f"{field}.value")]:
+    if invented := [field for field in declared.INVENTED_VALUES.fields if reads_value(invariant, field)]:
         return _make_gap(invariant, declared.INVENTED_VALUES, invented[0])
     for simplification in _list_applicable(scope):
         if fields := simplification.list_read_fields(invariant):

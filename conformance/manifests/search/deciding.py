@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
-from kubeproof.conformance.manifests.detail import Detail, find_detail
+from kubeproof.conformance.manifests.detail import Detail, find_detail, tells_nodes_apart
 from kubeproof.conformance.manifests.search.blind_spots import find_blind_spot, find_omission, list_unchanged_fields
 from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT, Examination, examine
 from kubeproof.conformance.manifests.simplifications import UNCHANGED_TEMPLATE
@@ -61,9 +61,9 @@ def _decide(
 
 
 def _group_by_detail(invariants: Iterable[Invariant]) -> list[list[Invariant]]:
-    groups: dict[Detail, list[Invariant]] = {}
+    groups: dict[tuple[Detail, bool], list[Invariant]] = {}
     for invariant in invariants:
-        groups.setdefault(find_detail([invariant]), []).append(invariant)
+        groups.setdefault((find_detail([invariant]), tells_nodes_apart(invariant)), []).append(invariant)
     return [*groups.values()]
 
 

@@ -26,6 +26,7 @@ from kubeproof.conformance.manifests.state import (
 )
 from kubeproof.conformance.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.manifests.world.budgets import encode_counters
+from kubeproof.conformance.manifests.world.templates import GRACE_S
 from kubeproof.conformance.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import has_kind, is_as_written
 from kubeproof.conformance.systems.kubernetes.invariants.offences import View
@@ -104,6 +105,11 @@ class Observation:
         owner = world.group.workloads[template.workload].ref
         self._owners[Ref("Pod", owner.namespace, name)] = owner
         metadata = value["metadata"] | {"name": name}
+        if "deletionTimestamp" in metadata:
+            grace_s = value["spec"].get("terminationGracePeriodSeconds", GRACE_S)
+            metadata["deletionGracePeriodSeconds"] = 0 if template.marks.is_expired else grace_s
+            if "generation" in metadata:
+                metadata["generation"] += 1
         if template.is_daemon and GENERATION_LABEL in metadata.get("labels", ()):
             metadata["labels"] = metadata["labels"] | {GENERATION_LABEL: str(template.revision + 1)}
         return value | {"metadata": metadata, "status": self._omit_empty(value["status"])}

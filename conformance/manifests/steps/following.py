@@ -127,6 +127,9 @@ def _generate_endings(world: World, state: State, slot: int, pod: int) -> Iterat
     is_removable = marks.is_expired or (is_alive and (marks.ending or not endings))
     if is_removable and (marks.is_released or not is_job):
         yield _make_move(world, state, KUBELET, PodChange("terminated", slot, pod, slot, NO_POD))
+    if is_removable and not marks.is_expired and world.course.has_expiry:
+        after = templates.mark(pod, is_expired=True)
+        yield _make_move(world, state, KUBELET, PodChange("update", slot, pod, slot, after, "its grace period is 0"))
     if marks.ending or not is_alive or marks.shown < STARTING:
         return
 

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from kubeproof.conformance.manifests.cluster.groups import Group
 from kubeproof.conformance.manifests.detail import Detail
 from kubeproof.conformance.manifests.events import Stage
-from kubeproof.conformance.manifests.simplifications import NODE_STEPS
+from kubeproof.conformance.manifests.simplifications import GRACE_PERIOD, NODE_STEPS
 from kubeproof.conformance.manifests.world.statuses import StoredFields
 
 
@@ -25,6 +25,8 @@ class Course(NamedTuple):
     """Every deleted pod terminates before it is removed."""
     has_endings: bool = False
     """A deleted pod reaches a terminal phase, from which on it no longer keeps its replacement waiting."""
+    has_expiry: bool = False
+    """The kubelet sets the grace period of a pod that has ended to 0, and the API server then removes it."""
     has_phases: bool = False
     """A pod may run before it is ready, and a deleted one keeps its phase until it fails or succeeds."""
     has_readiness: bool = False
@@ -55,6 +57,7 @@ def find_course(detail: Detail, stored: StoredFields, group: Group, stages: Sequ
         is_stepwise=detail.is_stepwise,
         has_terminating=has_terminating,
         has_endings=counts_terminating or (has_terminating and is_replaced_early) or "DaemonSet" in counted & kinds,
+        has_expiry=GRACE_PERIOD in detail.fields,
         has_phases=detail.has_phases,
         has_readiness=detail.has_reports or bool(counted & kinds - {"ReplicaSet"}),
         has_reports=detail.has_reports,

@@ -11,7 +11,6 @@ to a score.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
@@ -21,6 +20,7 @@ from kubeproof.conformance.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.manifests.cluster.obstacles import find_obstacles
 from kubeproof.conformance.manifests.cluster.stoppages import is_down
 from kubeproof.conformance.manifests.cluster.webhooks import DELETE_POD
+from kubeproof.conformance.manifests.detail import tells_nodes_apart
 from kubeproof.conformance.manifests.events import DEFAULT_EVENTS, FAULTS, Stage
 from kubeproof.conformance.manifests.world.topology import iter_strings
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
@@ -36,9 +36,6 @@ from kubeproof.impl.scheduler.plugins.claims import claim_names
 from kubeproof.impl.scheduler.plugins.node_ports import host_ports
 from kubeproof.impl.scheduler.plugins.node_selectors import node_affinity
 from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME, constraints_of
-
-MENTIONS_NODES = re.compile(r"(?i)node|topology|[\"']no[\"']")
-"""An invariant that has none of these words cannot tell nodes apart. `no` is short for nodes."""
 
 
 class Reductions(NamedTuple):
@@ -96,7 +93,7 @@ class Traits:
 
     def collect_node_words(self, *, is_hard_only: bool) -> set[str] | None:
         """Return the label keys, values and names by which the group may tell nodes apart, or None if it may use anything."""
-        if any(MENTIONS_NODES.search(f"{invariant.expression} {invariant.resources}") for invariant in self._invariants):
+        if any(map(tells_nodes_apart, self._invariants)):
             return None
         rules: list[object] = [[*_list_node_rules(pod, is_hard_only=is_hard_only)] for pod in self._pods]
         rules += [pod.node_name for pod in self._pods if self._names_nodes]

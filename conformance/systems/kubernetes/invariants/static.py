@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import LIMITS
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words
-from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.invariant import WITH_STATUS, Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import has_kind, is_as_written, is_modelled
 from kubeproof.conformance.systems.kubernetes.invariants.offences import View, find_offences, is_no_worse
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
@@ -29,6 +29,11 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json, Re
 AUTOSCALER = "HorizontalPodAutoscaler"
 CREATORS = {"Job": "CronJob", "PersistentVolumeClaim": "StatefulSet"}
 """Only a search has the objects that these create. An invariant that also reads the creators has their templates instead."""
+CHANGED_BY_CLUSTER = (
+    *("status", "generation", "resourceVersion"),
+    *("deployment.kubernetes.io/revision", "deprecated.daemonset.template.generation"),
+)
+"""The fields and annotations of a workload or a budget that no manifest sets, and that change in an event."""
 
 
 class Written(NamedTuple):
@@ -204,7 +209,12 @@ def _needs_search(invariant: Invariant, present: Collection[str], events: Sequen
     if kinds and len(invariant.written_kinds) == len(kinds):
         return False
     is_scaled = AUTOSCALER in present and any("scale" in event for event in (*events, *invariant.events))
-    return invariant.reads_own_pods or invariant.may_read("status") or (is_scaled and invariant.may_read("replicas"))
+    words = list_words(invariant.program.tree)
+    # A static check would find a status or a generation as it is written, and so no change of it.
+    is_changed = not words.isdisjoint(CHANGED_BY_CLUSTER) and any(kind in WITH_STATUS for kind in kinds)
+    return (
+        invariant.reads_own_pods or invariant.may_read("status") or is_changed or (is_scaled and invariant.may_read("replicas"))
+    )
 
 
 def evaluate(invariant: Invariant, objects: Sequence[Json]) -> list[Finding[Ref, Any]]:
