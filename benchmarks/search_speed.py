@@ -21,6 +21,17 @@ EXAMPLE = str(Path(__file__).resolve().parents[1] / "conformance/cli/examples/cl
 SEARCH = ("failover", "--search")
 NO_FIXES = "--no-suggestions"
 TABLE = ("explore", "failover", "--all")
+ROLLOUT = (
+    *SEARCH,
+    "three.json",
+    NO_FIXES,
+    "--set",
+    "workload=rollout",
+    "replicas=3",
+    "fault=crash,pause,partition,apiserver,etcd-leader",
+)
+STATUS = 'bounded=objects("deployments").all(d, d.status.availableReplicas <= 9)'
+"""It holds, so its search visits all states."""
 
 
 class Case(NamedTuple):
@@ -29,6 +40,8 @@ class Case(NamedTuple):
     own: tuple[str, ...]
     baseline: tuple[str, ...]
     limit: float
+    is_own_baseline: bool = False
+    """Whether this installation also runs the baseline."""
 
 
 CASES = {
@@ -37,6 +50,8 @@ CASES = {
     "example": Case((*SEARCH, EXAMPLE, NO_FIXES), (*SEARCH, EXAMPLE), 2),
     "zones": Case(("failover", "zones.json"), ("failover", "zones.json"), 1.2),
     "table": Case(TABLE, TABLE, 1.2),
+    "rollout": Case(ROLLOUT, ROLLOUT, 1.2),
+    "status": Case((*ROLLOUT, "--always", STATUS), ROLLOUT, 10, is_own_baseline=True),
 }
 
 
@@ -87,7 +102,7 @@ def compare(python: str, names: list[str], folder: Path) -> bool:
     for name in names:
         case = CASES[name]
         own = Command(sys.executable, case.own, folder)
-        baseline = Command(python, case.baseline, folder)
+        baseline = Command(sys.executable if case.is_own_baseline else python, case.baseline, folder)
         ratio = own.seconds / baseline.seconds
         verdicts, replicas = own.read_outcome()
         times = f"{own.seconds:5.1f} s against {baseline.seconds:5.1f} s: {ratio:.2f}, at most {case.limit:g}"

@@ -20,7 +20,7 @@ class Fidelity(NamedTuple):
     fields: frozenset[str] = frozenset()
     """The further fields that states keep, such as `deployments.status.readyReplicas`."""
     keeps_ended_pods: bool = False
-    """Whether the pods stay that a Job has counted, or that a kubelet has rejected."""
+    """Whether pods stay while they terminate, and once a Job has counted them or a kubelet has rejected them."""
     has_phases: bool = False
     """Whether a pod can run before it is ready, and can end in either phase once it is deleted."""
     has_pod_details: bool = False

@@ -149,8 +149,6 @@ class Observer:
             metadata["generateName"] = f"{owner['name']}-"
             if TOKEN.fullmatch(metadata["name"]):
                 metadata["name"] = f"{owner['name']}-{metadata['name']}"
-        if metadata.get("deletionGracePeriodSeconds"):
-            metadata["deletionGracePeriodSeconds"] = template["spec"].get("terminationGracePeriodSeconds", 30)
         status = pod["status"]
         if reported := status.get("containerStatuses"):
             containers = [{name: each[name] for name in ("name", "image")} for each in template["spec"]["containers"]]

@@ -74,9 +74,10 @@ VERSIONS = Simplification(
 ENDED_PODS = Simplification(
     "ended_pods",
     "reduction",
-    "A pod disappears once its Job has counted it, and so does a ReplicaSet's pod that a kubelet has rejected.",
-    ("pods",),
-    remedy="These pods stay if an invariant reads pods.",
+    "A pod disappears once its Job has counted it. So does a ReplicaSet's pod that a kubelet has rejected or, where capacity is "
+    "ample, that has been deleted.",
+    ("pods", "*.status.terminatingReplicas"),
+    remedy="These pods stay if an invariant reads pods, or a count of terminating ones.",
 )
 PHASES = Simplification(
     "phases",
@@ -113,9 +114,8 @@ LIFTED = (
     Simplification(
         "shortcuts",
         "reduction",
-        "Under the loss of a node, under a restore, and where capacity is ample, a kubelet removes a terminating pod of a "
-        "ReplicaSet or Job immediately. Under these faults no creation of such a pod is delayed, and a Job's pod that has ended "
-        "only waits to be counted.",
+        "Under the loss of a node and under a restore, a kubelet removes a terminating pod of a ReplicaSet or Job immediately, "
+        "no creation of such a pod is delayed, and a Job's pod that has ended only waits to be counted.",
         steps="other orders of these steps",
         remedy="A search with any invariant has all orders.",
     ),
@@ -133,9 +133,10 @@ LIFTED = (
 TIMES = Simplification(
     "invented_values",
     "invented value",
-    "Times, addresses, the ids of containers and images, and the messages of pods have fixed values.",
+    "Times, addresses, the ids of containers and images, and the messages of pods have fixed values. A pod is removed in one "
+    "write, so its grace period never becomes 0 first.",
     (
-        *_list_fields("*.metadata", "creationTimestamp", "deletionTimestamp", "resourceVersion"),
+        *_list_fields("*.metadata", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "resourceVersion"),
         *_list_fields("*.status", "startTime", "completionTime", "lastScheduleTime", "lastSuccessfulTime"),
         *_list_fields("*.status.conditions", "lastTransitionTime", "lastUpdateTime", "lastProbeTime"),
         *_list_fields("pods.status", "podIP", "podIPs.ip", "hostIP", "hostIPs.ip", "message", "conditions.message"),

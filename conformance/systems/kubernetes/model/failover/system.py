@@ -239,14 +239,15 @@ def model(
     if any(of_faults.accepts_stale_list(injected.apply_to(ClientBugs()), kind, masters) for kind in kinds):
         keepers += (REPLICA,)
     allowed = frozenset([name for name, count in left._asdict().items() if count])
-    allows_shortcuts = chosen.allows_shortcuts and not invariants
-    has_shortcuts = allows_shortcuts and bool(kinds) and {*kinds}.issubset(WITH_SHORTCUTS)
-    # Stepping by hand has all kinds of fault and a budget of outages, and must not skip a step.
-    removes_pods = has_shortcuts or (allows_shortcuts and ignores_leaving_pods(chosen.given) and not outages)
-    # Alone, the kind `node` has all its faults in the budget of outages.
-    has_node_faults = of_faults.NODE in kinds and not is_node_fault
     checked = _read_invariants(invariants, chosen.given, is_first_revision=revision == 1) if invariants else None
     fidelity = checked.fidelity if checked else Fidelity(is_first_revision=revision == 1)
+    has_shortcuts = chosen.allows_shortcuts and not invariants and bool(kinds) and {*kinds}.issubset(WITH_SHORTCUTS)
+    shows_leaving_pods = fidelity.keeps_ended_pods or (fidelity.is_first_revision and bool(invariants))
+    # Stepping by hand has all kinds of fault and a budget of outages, and must not skip a step.
+    may_remove_pods = chosen.allows_shortcuts and not shows_leaving_pods and not outages
+    removes_pods = has_shortcuts or (may_remove_pods and ignores_leaving_pods(chosen.given))
+    # Alone, the kind `node` has all its faults in the budget of outages.
+    has_node_faults = of_faults.NODE in kinds and not is_node_fault
     if chosen.resource == DEPLOYMENTS and "deployments.status.conditions" in fidelity.fields:
         chosen = add_progress_deadline(chosen)
     settings = Settings(
