@@ -45,7 +45,6 @@ LABELS = {
     "fix": "This is what you can do about the problem. Lines that start with `or` are alternatives.",
     "tested": "kubeproof has applied this fix to a copy of your input and repeated the check, and the problem was gone. "
     "A fix without this mark is only advice.",
-    "explored": "kubeproof has tested this fix on the rendered manifests. You still have to make the change in your templates.",
     "drawback": "This is what a fix costs, or what it may conflict with in your cluster.",
     "replay": "This command line repeats the steps of the problem from a saved trace.",
     "ok": "This was checked, and is right.",

@@ -130,7 +130,9 @@ def _list_assumptions(assumed: RunAssumptions, logs: int) -> str:
     parts = [f"{count:,} {noun}{'s' if count > 1 else ''}" for count, noun in zip(astuple(assumed), nouns, strict=True) if count]
     if logs > 1:
         parts.append(f"an order of the {logs} logs")
-    return f"the trace omits {_enumerate(parts)}, which kubeproof has chosen to fit" if parts else "nothing had to be assumed"
+    if not parts:
+        return "nothing had to be assumed"
+    return f"the trace omits {_enumerate(parts)}, which kubeproof has filled in so that the trace fits"
 
 
 def _reject(trace: Trace, finding: TraceFinding, details: CheckDetails, properties: Sequence[Property]) -> CheckedTrace:

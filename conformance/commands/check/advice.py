@@ -13,7 +13,7 @@ FOR_MODELS = "these steps are from a model, not from a real system: change its c
 FOR_SIMULATIONS = "these events are from a simulation: look for the bug in the simulated code"
 FOR_OWN_SERVER = "this trace is of kubeproof's own API server: unless the file was edited, report this as a bug of kubeproof"
 FOR_COMPONENTS = "look for the bug in the component that has made this write"
-FOR_RAFT = "correct the Raft library or its storage, unless lines are lost or reordered"
+FOR_RAFT = "correct the Raft library or its storage, unless the log has lost or reordered some lines"
 FOR_STORES = "report this to the makers of the store, unless the clients have logged a request or a response wrongly"
 FOR_ANSWERS = (
     "the recording differs from what kubeproof expects of Kubernetes: make sure that the program is of this release, and report "
@@ -55,7 +55,7 @@ def advise_on_trace(result: Result) -> str:
                 'declare that in a header line: {"hidden": ["ACTION"]}'
             )
         case CheckDetails(format="kubernetes"):  # Its built-in properties have advice.
-            return "find out what has made the cited change"
+            return "correct the client that has made this change, or relax your invariant if the change is acceptable"
         case CheckDetails(violations=[ManifestViolation(), *_]):
             return "to search for a fix, run `kubeproof manifests` on the files that are cited above"
     step = BY_FORMAT.get(str(details.format), "look for the bug in the program that has written this trace")

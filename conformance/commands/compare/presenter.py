@@ -51,19 +51,21 @@ class ComparisonPresenter(Presenter[ComparisonDetails]):
 
 
 def _state_difference(cause: DifferenceGroup) -> str:
-    field, *others = cause.fields
+    first, *others = cause.fields
+    fields = f"`{first}`"
     if others:
-        field += f" and {format_count(len(others), 'more field')}"
+        fields += f" and {format_count(len(others), 'more field')}"
+    occasion = f"in {format_step_count(cause.count)}"
     if cause.first.state is None:
-        return f"the library differs in {field} at the start of {format_count(cause.count, 'member')}"
-    return f"the library differs in {field} in {format_step_count(cause.count)}"
+        occasion = f"at the start of {format_count(cause.count, 'member')}"
+    return f"{occasion}, the library and the reference (kubeproof's own Raft) differ in {fields}"
 
 
 def _compare_fields(cause: DifferenceGroup) -> Iterator[str]:
     """Yield each field that differs in the first example, with both values."""
     for field in cause.fields:
         ours, theirs = (_format_value(_get_path(side, field)) for side in (cause.first.ours, cause.first.theirs))
-        yield f"{name_field(field)}: the reference has {ours}, the library {theirs}"
+        yield f"{name_field(field)}: the library has {theirs}, but the reference has {ours}"
 
 
 def _format_value(value: Any) -> str:

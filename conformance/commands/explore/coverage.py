@@ -41,11 +41,13 @@ def state_rejections(details: ExplorationDetails) -> Iterator[str]:
 
 
 def _state_comparison(spec: str, counts: RefinementCounts) -> str:
-    line = f"{counts.local_steps:,} distinct steps were compared with the specification {spec}"
+    verdict = f"rejects {counts.refused:,} of the" if counts.refused else "allows all"
+    line = f"the specification {spec} {verdict} {counts.local_steps:,} distinct steps of this search"
     if counts.without:
         line += f", without assuming {', '.join(counts.without)}"
-    line += f": {counts.refused:,} rejected"
-    return ", ".join([line, *[f"{count:,} by {reason}" for reason, count in counts.refused_by.items()]])
+    if reasons := [f"{count:,} by {reason}" for reason, count in counts.refused_by.items()]:
+        line += f" ({', '.join(reasons)})"
+    return line
 
 
 def state_statistics(details: ExplorationDetails) -> Iterator[str]:

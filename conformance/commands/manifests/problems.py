@@ -159,7 +159,7 @@ def _list_fixes(cause: Cause, places: Sequence[Place]) -> Iterator[Fix]:
         if place and places and _is_same_line(place, places[0]):
             place = None
         is_only_explored = suggestion.explored_with and not suggestion.is_tested
-        remark = " (explored)" if is_only_explored else ""
+        remark = " (tested on the rendered manifests only)" if is_only_explored else ""
         yield Fix(suggestion.state() + remark, place, is_tested=suggestion.is_tested)
     if not suggestions:
         yield from make_fixes(cause.first.violation.advice or "")

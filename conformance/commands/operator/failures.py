@@ -99,7 +99,7 @@ def _quote_log(group: FailureGroup) -> list[str]:
 
 def _list_effects(group: FailureGroup) -> Iterator[str]:
     if group.diff and group.fault:
-        yield "the state without the fault (-), and with it (+):"
+        yield "the objects differ between a run without the fault (-) and the run with it (+):"
     yield from group.diff
     yield from (f"also, {effect}" for effect in group.also)
 

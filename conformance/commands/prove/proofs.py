@@ -16,8 +16,8 @@ from kubeproof.models.catalogue import LINKS, NAMES, THEOREM
 
 NAMES_MAX = 8
 NEEDS = {
-    "needed": "without {}, a run violates it",
-    "unknown": "without {}, neither a counterexample nor a proof was found: `needs` declares a run",
+    "needed": "without the assumption {}, a run violates this property",
+    "unknown": "without the assumption {}, neither a counterexample nor a proof was found; declare a violating run with `needs`",
 }
 PASTE = "# kubeproof has found and proven these helper invariants. Paste them into {} to skip that search."
 
@@ -135,9 +135,9 @@ class Proofs:
         yield f"proven for systems of any size, but about {specs}, not about any code"
         met = [each for each in _list_hypotheses(self._claims) if not each.unmet]
         if names := [each.name for each in met if not each.unproven_link]:
-            yield f"assumes {_shorten(names)}"
+            yield f"the result also rests on {_name_assumptions(names)}"
         if names := [each.name for each in met if each.unproven_link]:
-            yield f"assumes of the underlying systems, without a proof: {_shorten(names)}"
+            yield f"this is assumed of the underlying systems, without a proof: {_shorten(names)}"
         for result in self._claims:
             spec, _ = text.split_subject(result)
             guards = _get_proof(result).ghost_guards
@@ -188,7 +188,7 @@ def _state_proven(result: Result) -> str:
 def _name_releases(proof: ProofDetails) -> Iterator[str]:
     fixed = [each for each in proof.hypotheses or () if not each.unmet]
     if names := [f"{each.name} (since {', '.join(each.fixed_in)})" for each in fixed if each.fixed_in]:
-        yield f"it needs a release that meets {join_with_and(names)}"
+        yield f"it needs a release that meets {_name_assumptions(names)}"
 
 
 def _state_supporting(result: Result) -> str:
@@ -204,6 +204,10 @@ def _list_hypotheses(results: Sequence[Result]) -> list[NamedHypothesis]:
     # A link that proves guards a second time has hypotheses on which no property rests.
     claims = [proof for proof in proofs if proof.spec not in LINKS] or proofs
     return [*{each.name: each for proof in claims for each in proof.hypotheses or ()}.values()]
+
+
+def _name_assumptions(names: Sequence[str]) -> str:
+    return f"the assumption{'s' if names[1:] else ''} {_shorten(names)}"
 
 
 def _shorten(names: Sequence[str]) -> str:

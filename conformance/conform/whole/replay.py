@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.objects.history import Flags, Hist
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
-from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, select_rules_with
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, select_rules_with, state_breach
 from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     CONFORM,
@@ -313,7 +313,8 @@ class Replay:
         evidence = [Evidence(*change.line, "this write")]
         if mismatch.about and uid(mismatch.about) != uid(write.value):
             evidence += self._cite_object(mismatch.about)
-        return Found(finding._replace(sentence=f"{describe(None, write)} wrongly", cause=describe(mismatch)), evidence, change)
+        sentence = state_breach(describe(None, write))
+        return Found(finding._replace(sentence=sentence, cause=describe(mismatch)), evidence, change)
 
     def _describe_state(self, id_: str, mismatch: Mismatch, rest: Rest) -> Found:
         return Found(self._make_finding(id_, mismatch, None), [*self._cite_object(mismatch.about), *_cite_rest(rest)])

@@ -180,7 +180,7 @@ def explain_guards(start: Start, action: Action, known: Values) -> Obstacle | No
             culprits = find_culprits(start, guards[count], values)
             reason = f"guard {name} is false{_name_majorities(start, open_, guards[count])}{quoted}"
             if shortfall := _describe_shortfall(start, open_, guards[count], values):
-                reason += f": {shortfall}"
+                reason = f"guard {name} is false, since {shortfall}{quoted}"
             elif culprits.text:
                 example = f"for example with {_format_values(open_, values)}, " if open_ else ""
                 reason += f": {example}{culprits.text}"
@@ -211,7 +211,7 @@ def _describe_shortfall(start: Start, open_: Iterable[Variable], guard: Formula,
     if admitted in universe:
         return ""
     who = f"only {admitted}" if admitted else "none of them"
-    return f"it holds for {who}, and a majority needs {len(universe.members) // 2 + 1}"
+    return f"it needs a majority ({len(universe.members) // 2 + 1} of {universe.describe_members()}), but holds for {who}"
 
 
 def _explain_step(matcher: Matcher, action: Action | None, arguments: Place, observation: Observation) -> Obstacle | None:

@@ -208,9 +208,9 @@ class _Replay:
             if written and move.action:
                 unexplained -= written.keys()
                 values = ", ".join(
-                    f"{format_cell(symbol.name, place)} {format_value(new)}" for (symbol, place), new in written.items()
+                    f"{format_cell(symbol.name, place)} to {format_value(new)}" for (symbol, place), new in written.items()
                 )
-                what = f"{_describe_move(move)} makes {values}"
+                what = f"{_describe_move(move)} sets {values}"
                 event = move.observation.event if move.observation else None
                 if in_words:
                     what = event.says if event else ""

@@ -24,7 +24,7 @@ def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     done = kubeproof(tmp_path, "explore", "election-failover", "--verbose")
     assert done.returncode == 0, done.stderr
     lines = [line.strip() for line in done.stdout.splitlines()]
-    assert lines[0] == "HOLDS  450 distinct steps were compared with the specification election: 0 rejected"
+    assert lines[0] == "HOLDS  the specification election allows all 450 distinct steps of this search"
     assert sum(line.endswith("]") for line in lines) == 9
     assert lines[-1].startswith("passed (479 states, 10 properties checked, ")
     for fact in " steps deep", "actions of election that none of 450 steps takes: ", "steps left out by the search: ":

@@ -77,9 +77,9 @@ def test_more_than_half_of_the_votes_win_and_no_fewer(total):
     assert check(quota, [header, *elect(nodes[: total // 2 + 1])])[0].verdict == "holds"
     decision, message, _ = check(quota, [header, *elect(nodes[: total // 2])])
     assert decision.verdict == "violated"
-    assert f"guard has_votes is false for each majority of the {total} element" in message
+    assert f"guard has_votes is false, since it needs a majority ({total // 2 + 1} of the {total} element" in message
     assert "win(c=a): " in message
-    assert re.search(rf": it holds for (only {{.*}}|none of them), and a majority needs {total // 2 + 1}", message)
+    assert re.search(r"\), but holds for (only \{.*\}|none of them) \(the specification requires", message)
 
 
 def test_a_later_rejection_does_not_try_each_majority():
@@ -116,7 +116,7 @@ CASES = {
         [NODES, {"state": {"met": [[*"abc"]]}}, {"action": "meet", "changed": {"met": {"{c, d, e}": True}}}],
         "holds: 2 meet",
     ),
-    "quorums are majorities": (council, [NODES, AGREE[0], event("decide")], "violated: each majority of the 5 elements of node"),
+    "quorums are majorities": (council, [NODES, AGREE[0], event("decide")], "violated: a majority .3 of the 5 elements of node"),
     "also with names": (council, [NODES, AGREE[0], event("decide", q="q")], "violated: guard all_agree"),
     "unless they are given": (council, [NODES, {"initial": {"member": [["a", "q"]]}}, AGREE[0], event("decide")], "holds: "),
 }

@@ -114,10 +114,10 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
         if undecided := [row.id for row in details.guarantees if row.verdict == Verdict.UNKNOWN]:
             yield f"there is no verdict on {', '.join(undecided)}"
         if absent := [row.id for row in details.guarantees if row.verdict == Support.ABSENT]:
-            yield f"not checked, for what is absent: {join_names(absent)}"
+            yield f"these guarantees are not checked, since the server lacks a feature that they need: {join_names(absent)}"
         yield from super().list_scope()
         if not details.races:
-            yield "races of two writes were not enumerated"
+            yield "the possible orders of two concurrent writes were not tried one by one"
         if details.faults:
             yield f"the injected faults were {', '.join(dict.fromkeys(details.faults))}"
         else:

@@ -24,7 +24,7 @@ class ClusterPresenter(Presenter[ClusterDetails]):
         if silent := self.details.silent:
             yield Problem(
                 Heading.WARNING,
-                f"no reaction of {join_names(silent)}",
+                f"{join_names(silent)} did not react to the test",
                 why=("a component that does nothing counts as absent and is not tested, but it may be broken",),
                 fixes=make_fixes("if it should run, look at its logs or raise --patience"),
             )
@@ -62,18 +62,18 @@ class ClusterPresenter(Presenter[ClusterDetails]):
         details = self.details
         yield from super().list_scope()
         if details.skipped_plans:
-            yield f"plans that need something absent were skipped: {join_names(details.skipped_plans)}"
+            yield f"these plans were skipped, since the cluster lacks what they need: {join_names(details.skipped_plans)}"
         if details.skipped_steps:
             yield f"{format_count(len(details.skipped_steps), 'optional step')} could not be taken"
         if details.known_flaws:
-            yield f"apart from flaws that Kubernetes has, too: {join_names(details.known_flaws)}"
+            yield f"these flaws do not count, since Kubernetes has them too: {join_names(details.known_flaws)}"
         if details.unrepeated:
             plans = dict.fromkeys(plan for difference in details.unrepeated for plan in difference.plans)
             yield f"a difference did not recur in slower runs of {join_names(plans)}"
         if not details.outages:
             yield "no failover was tested"
         if details.run:
-            yield f"the Run is {details.run}"
+            yield f"the test is recorded in {details.run}"
 
     def list_notes(self) -> Iterator[Note]:
         yield Note("skipped plans", tuple(f"{plan} needs {lack}" for plan, lack in self.details.skipped_plans.items()))

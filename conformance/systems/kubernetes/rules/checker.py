@@ -84,5 +84,10 @@ def describe(result: Check, cause: object = None) -> str:
     return ": ".join(parts)
 
 
+def state_breach(act: str) -> str:
+    """Return the headline for a write that violates a rule. `act` says who has done what to which object."""
+    return f"{act}, which breaks a rule of Kubernetes"
+
+
 def _describe_object(value: Object, kind: str) -> str:
     return f"{value.get('kind', kind)} {namespace(value)}/{name(value)}".replace(" /", " ")

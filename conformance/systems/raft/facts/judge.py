@@ -108,13 +108,13 @@ def _find_misnamed_state(cluster: FactCluster, fact: Fact, unread: UnreadKeys) -
 
 def _explain(cluster: FactCluster, violation: WrongEvent) -> str:
     if violation.property == DURABLE_STATE.id and not cluster.defers_writes:
-        return "Raft needs terms, votes and entries to survive a crash, and a logged one counts as stored"
+        return "Raft needs terms, votes and entries to survive a crash, and kubeproof assumes that a logged one is on disk"
     return ""
 
 
 def _advise(cluster: FactCluster, violation: WrongEvent) -> str:
     if violation.property == DURABLE_STATE.id and not cluster.defers_writes:
-        return "log the fact `stored` after each write, if changes are logged before they are on disk"
+        return "if your library logs a change before it is on disk, also log the fact `stored` after each write"
     if violation.guard == APPLIES_COMMITTED and violation.field == "args.index" and not cluster.has_real_order:
         return "omit the hook for commit, if it may print after that for apply"
     return ""

@@ -142,6 +142,6 @@ def _explain_lost_vote(node: Node, term: int, vote: str | None) -> WrongEvent:
 
 
 def _explain_restart(node: Node, reason: Deed, field: str, expected: str, got: object) -> WrongEvent:
-    what = f"node {node.id} confirms that its state is on disk: a response arrives that it may only send after the write"
+    what = f"node {node.id} confirms that its state is on disk, with a response that it may only send after the write"
     proof = Evidence(node.storage.proof, what) if node.storage.proof else None
     return WrongEvent(DURABLE_STATE, node.id, reason, field, expected, got, (proof,))

@@ -252,7 +252,7 @@ def test_what_is_absent_is_skipped():
         tested = conform("binding", "job", "ordinals", "scaling.yaml", patience_s=8)
         assert not list_leftovers(api)
     assert tested
-    assert "no reaction of kube-scheduler and statefulset-controller" in tested.text
+    assert "kube-scheduler and statefulset-controller did not react" in tested.text
     assert tested.skipped_plans == {
         "binding": "kube-scheduler",
         "job": "job-controller, jobs",

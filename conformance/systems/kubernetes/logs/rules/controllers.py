@@ -56,7 +56,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import (
 from kubeproof.conformance.systems.kubernetes.objects.edges import AT_END, Edges
 from kubeproof.conformance.systems.kubernetes.objects.filters import NO_KUBELETS, Filter
 from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SCHEDULER
-from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_with
+from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_with, state_breach
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.rules.nodes import SUCCESSOR_EVICTED
 from kubeproof.conformance.systems.kubernetes.rules.ownership import SUCCESSOR_LOSES_TOKEN
@@ -75,6 +75,7 @@ RENEW_DEADLINE_S = 10.0
 COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
 NEAR_HANDOVER = "a former leader may still have been active, and may have made this write or confused its sender"
 MAY_BE_STALE = "only an audit log tells whether a stale cache or another client explains it"
+NOT_STALE = "a stale cache cannot explain this write"
 UNORDERED = "GKE does not log when a request began, so concurrent writes have no order: add a recorded watch"
 LOST_WRITES = "the store has lost writes"
 CODED_HAZARDS = ZONE_LABEL_IGNORED, SUCCESSOR_EVICTED, SUCCESSOR_LOSES_TOKEN, SHARED_PORTS_FREED
@@ -284,9 +285,9 @@ class Controllers(of_logs.Rule):
         elif doubt := self._find_doubt(suspect, former_leaders):
             self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=doubt))
         else:
-            justifies = f"no state of the {suspect.lag_s:.0f} s before justifies this write; --cache-lag sets that time"
+            justifies = f"{NOT_STALE}, since no state of the last {suspect.lag_s:.0f} s allows it; --cache-lag sets that time"
             if not suspect.time:
-                justifies = "no earlier state justifies this write"
+                justifies = f"{NOT_STALE}, since no earlier state allows it"
             elif suspect.profile:
                 justifies = f"another scheduler binds the pods of {suspect.profile}"
             elif suspect.code == OTHER_PROFILE:
@@ -294,7 +295,7 @@ class Controllers(of_logs.Rule):
             justifies = self.edges.qualify(justifies, suspect.time)
             finding = make_finding(rule.id, suspect, suspect.sentence, *suspect.about, (suspect.place, justifies))
             cause = "; ".join(filter(None, (suspect.contrast, f'the rule is "{rule.sentence}"')))
-            self.findings.add(finding._replace(sentence=f"{suspect.act} wrongly", cause=cause, variant=suspect.code))
+            self.findings.add(finding._replace(sentence=state_breach(suspect.act), cause=cause, variant=suspect.code))
 
     def _find_excuse(self, id_: str, suspect: Suspect, former_leaders: Mapping[str, Citation]) -> LogFinding:
         """Return the finding of a suspect, with an excuse if a former leader, a webhook or a known flaw has caused it."""

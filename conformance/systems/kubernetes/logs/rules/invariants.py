@@ -73,8 +73,9 @@ class UsersInvariant(Rule):
         if self._invariant.is_eventual and self._last is not None and not self._reduced:
             self.checked(self._invariant.name)
             if not self._holds():
-                why = f"the invariant {self._invariant.name} is still false where the logs end: add later lines"
-                self.findings.obstacles[self._invariant.name] = why
+                name = self._invariant.name
+                advice = "it may become true later, so check logs that cover a longer time"
+                self.findings.obstacles[name] = f"your invariant `{name}` is still false where the logs end; {advice}"
 
     def _evaluate(self, about: Named, at: int, place: int, what: str, only: Sequence[Any] | None = None) -> None:
         """Evaluate the invariant on the current state, or on `only` these objects, and report when it becomes false."""
@@ -94,9 +95,8 @@ class UsersInvariant(Rule):
         if self._is_true or not (was_true or only):
             return
         if is_known:
-            self.violated(
-                name, about, f"the invariant is false {'for' if only else 'after'} {what} at resourceVersion {at}", (place, what)
-            )
+            sentence = f"your invariant `{name}` is false {'for' if only else 'after'} {what} at resourceVersion {at}"
+            self.violated(name, about, sentence, (place, what))
         else:
             why = f"{name} is false at resourceVersion {at} for the objects in these logs; only a recorded watch has all of them"
             self.findings.obstacles.setdefault(name, why)

@@ -29,8 +29,8 @@ from kubeproof.models import nodes as spec
 SHORT_GRACE_S = 25
 """This is half the default of --node-monitor-grace-period, which no log has. A kubelet renews twice within it."""
 CHOICES = (
-    f"the grace period may be as short as {SHORT_GRACE_S} s, or a Lease's duration if that is less, or any time after which a "
-    "renewal is overdue, and the controller may have missed a node's last renewal"
+    f"the grace period may be as short as {SHORT_GRACE_S} s (--node-monitor-grace-period), or shorter still if a Lease "
+    "expires or its renewal is overdue before that; the controller may also have missed a node's last renewal"
 )
 NEEDS = "a node that is declared unreachable, after two renewals of its Lease with their bodies"
 
