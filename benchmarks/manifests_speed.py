@@ -1,8 +1,9 @@
 """Speed of `kubeproof manifests`, in seconds of one processor.
 
 It times each default event for a Deployment and a StatefulSet of 100 replicas, with and without a spread constraint and a
-budget, and drain and zone loss for a dump with 100 nodes and 300 workloads. Arguments are rendered charts, each of which gets
-all default events, on the nodes that are invented for it and on 48.
+budget, and drain and zone loss for a dump with 100 nodes and 300 workloads. Then it times a rollout of three replicas
+without an invariant, and with each of several about a status. `--invariants` runs only that part. Other arguments are rendered
+charts, each of which gets all default events, on the nodes that are invented for it and on 48.
 """
 
 from __future__ import annotations
@@ -20,11 +21,20 @@ from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from tests.conformance.manifests import builders as b
 
 NODES, WORKLOADS = 100, 300
 REPLICAS = 100
+REPETITIONS = 5
+ABOUT_STATUSES = (
+    "object.status.availableReplicas >= object.spec.replicas",
+    "object.status.updatedReplicas <= object.spec.replicas",
+    "object.status.availableReplicas <= readyPods.size()",
+    "object.status.observedGeneration <= object.metadata.generation",
+    'object.status.conditions.exists(c, c.type == "Available" && c.status == "True")',
+)
 
 
 def dump() -> Iterator[Json]:
@@ -66,7 +76,26 @@ def build_preferring(kind: str, keys: Sequence[str], percent: int) -> list[Json]
     return [*b.nodes(6), workload, b.service("web"), b.budget("web", maxUnavailable=f"{percent}%")]
 
 
+def measure_invariants() -> None:
+    """Time a rollout of three replicas with each invariant, relative to the rollout alone. Each time is the least of several."""
+    objects = (*b.nodes(6), b.workload("web", 3), b.service("web"))
+    alone = 0.0
+    for expression in ("", *ABOUT_STATUSES):
+        invariants = (Invariant("status", expression, resources=("deployments",)).resolve(),) if expression else ()
+        times = []
+        for _ in range(REPETITIONS):
+            began = time.process_time()
+            (outcome,) = explore(Problem(objects, invariants=invariants), ["rollout"]).outcomes
+            times.append(time.process_time() - began)
+        alone = alone or min(times)
+        name = f"{expression} ({outcome.properties['status'].value})" if expression else "no invariant"
+        print(f"rollout of 3, {name}: {min(times):.2f} s, {min(times) / alone:.1f} times, {outcome.states:,} states", flush=True)
+
+
 def main(charts: Sequence[str]) -> None:
+    if "--invariants" in charts:
+        measure_invariants()
+        return
     for chart in charts:
         for count in (None, 48):
             objects = read_inputs([chart], Limits(), nodes=Nodes(count)).objects
@@ -80,6 +109,7 @@ def main(charts: Sequence[str]) -> None:
         name = f"{kind} of {REPLICAS}, preferred spread over {' and '.join(keys)}, budget of {percent}%"
         measure(name, build_preferring(kind, keys, percent), DEFAULT_EVENTS)
     measure(f"a dump of {NODES} nodes and {WORKLOADS} workloads", [*dump()], ["drain", "zone_loss"])
+    measure_invariants()
 
 
 if __name__ == "__main__":

@@ -29,6 +29,7 @@ from kubeproof.conformance.manifests.state import (
     TEMPLATE,
     TERMINATING,
     UNREACHABLE,
+    UP,
     Counts,
     Memo,
     Move,
@@ -48,7 +49,8 @@ from kubeproof.conformance.manifests.world.controllers import (
     Update,
     apply_update,
 )
-from kubeproof.conformance.manifests.world.topology import VISIBLE_PHASE
+from kubeproof.conformance.manifests.world.statuses import DESIRED
+from kubeproof.conformance.manifests.world.topology import TAINTS, VISIBLE_PHASE
 from kubeproof.conformance.manifests.world.world import World
 
 Pods = Sequence[tuple[int, int]]
@@ -105,8 +107,28 @@ class Reconciling:
             ]
         if workload in self._world.stored.jobs:
             return self._list_job_reconciles(state, workload, pods)
+        if kind == "DaemonSet" and self._world.stored.has_status(kind):
+            return self._list_daemon_reconciles(state, workload, pods)
         plan = self.plan(state, workload, pods)
         return [] if plan.is_idle else [Reconcile(workload, plan, pods)]
+
+    def _list_daemon_reconciles(self, state: State, workload: int, pods: Pods) -> list[Reconcile]:
+        """Return the reconciles of a DaemonSet whose status is stored.
+
+        The pods of an unreachable node may be marked as not ready before the controller observes its taints. The status tells
+        for how many nodes it has yet to do so.
+        """
+        objects = state.workloads[workload]
+        phases = [VISIBLE_PHASE[self._world.hosts.get_phase(state, node)] for node in range(len(state.nodes))]
+        for node, key, effect in state.late_taints:
+            if (key, effect) == TAINTS[UNREACHABLE][0]:
+                phases[node] = UP
+        plans = [self._of_daemon_set[workload, objects, tuple(pods), tuple(phases)]]
+        unobserved = self._controllers.objects[objects[0]]["status"].get(DESIRED, 0) - plans[0].status[DESIRED]
+        for node in [node for node, phase in enumerate(phases) if phase == UNREACHABLE][: max(0, unobserved)]:
+            phases[node] = UP
+            plans.append(self._of_daemon_set[workload, objects, tuple(pods), tuple(phases)])
+        return [Reconcile(workload, plan, pods) for plan in plans if not plan.is_idle]
 
     def _list_job_reconciles(self, state: State, workload: int, pods: Pods) -> list[Reconcile]:
         """Return the reconciles of a Job that runs during the event. After a failure it may wait before it creates a pod."""
@@ -159,6 +181,10 @@ class Reconciling:
         A part ends with an update, or with the first write of a pod. Only a StatefulSet writes its pods in a fixed order.
         """
         report = reconcile.plan.report
+        if any(isinstance(operation, Listing) for operation in report):
+            # The next reconcile would not count a pod as failed that it has replaced, if that has succeeded meanwhile.
+            yield from [[*operations, *report] for operations in ways]
+            return
         is_ordered = self._kinds[reconcile.workload] == "StatefulSet"
         known: set[tuple[tuple[type, Operation], ...]] = set()
         for operations in ways:
@@ -235,7 +261,7 @@ class Reconciling:
         if isinstance(operation, Listing):
             return PodChange(None, slot, pod, slot, self._templates.mark(pod, listed=operation.outcome))
         after = self._templates.mark(pod, listed="", is_released=True)
-        return PodChange("update", slot, pod, slot, after, "it loses its finalizer")
+        return PodChange("update", slot, pod, slot, after, "to remove the finalizer")
 
     def _has_too_many_terminating(self, state: State) -> bool:
         """Whether creations must wait for pods to terminate. Without this bound, the states could grow without end."""

@@ -204,7 +204,8 @@ class Controllers:
         if not self._stored.has_status("DaemonSet"):
             return plan
         # The status may lack the pods that the same reconcile creates. The next one has them.
-        return plan._replace(report=self._reconcile(workload, owners, 0, values, nodes, controller=COUNTING).report)
+        counted = self._reconcile(workload, owners, 0, values, nodes, controller=COUNTING)
+        return plan._replace(report=counted.report)
 
     def _plan_set(self, key: tuple[int, Objects, int, tuple[int, ...], tuple[int, ...]]) -> Plan:
         workload, objects, position, pods, nodes = key

@@ -23,6 +23,7 @@ OF_PROGRESS = {"replicas", "updatedReplicas", "readyReplicas", "availableReplica
 """The counters that a Deployment compares with its former status, to tell whether it makes progress."""
 ONLY_REPORTED = {"active", "ready", "terminating"}
 """The fields of a Job's status that its controller does not read again."""
+DESIRED = "desiredNumberScheduled"
 UNCOUNTED = "uncountedTerminatedPods"
 TIMES = ("lastTransitionTime", "lastUpdateTime", "lastProbeTime")
 
@@ -85,6 +86,8 @@ class StoredFields:
             specs = [version["spec"] for workload in workloads for version in workload.versions]
             if any(spec.get("strategy", {}).get("type") == "Recreate" for spec in specs):
                 statuses["replicasets"].add("replicas")
+        if statuses["daemonsets"]:
+            statuses["daemonsets"].add(DESIRED)
         statuses["jobs"] |= {*STATUS_FIELDS["jobs"]} - ONLY_REPORTED
         if detail.has_pods or "jobs" in detail.fields:
             self.jobs = {number for number, workload in enumerate(workloads) if runs_with_event(workload)}
