@@ -42,5 +42,5 @@ def tabulate_entry_points() -> str:
     for job in sorted(folder.glob("*/**/job.py")):
         modules = sorted({*re.findall(r"from kubeproof\.conformance\.(?!commands|run|report)(\S+) import", job.read_text())})
         link = f"[{job.parent.relative_to(folder)}](../../{job.relative_to(ROOT)})"
-        rows.append((link, ", ".join(map(code, modules)) or "the jobs of the others"))
-    return table(("job of", "calls, in `conformance`"), rows)
+        rows.append((link, ", ".join(map(code, modules)) or "the jobs of the other commands"))
+    return table(("the job of this command", "calls these modules of `conformance`"), rows)

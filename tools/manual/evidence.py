@@ -1,4 +1,4 @@
-"""Lists what ties each specification to the release, for the index in docs/specifications/."""
+"""Describes what ties each specification to the release, for the pages in docs/specifications/."""
 
 from __future__ import annotations
 
@@ -10,9 +10,51 @@ from kubeproof.conformance.check.coverage.claims import Coverage, Tally, load_cl
 from kubeproof.conformance.proofs.chain import list_direct_links, list_hypotheses
 from kubeproof.conformance.proofs.prove import select_targets
 from kubeproof.models.logic.specification import Specification
-from tools.manual.markdown import code
+from tools.manual.markdown import code, table
 
-HEADS = ("specification", "proven", "on", "hypotheses", "unmet among them", "the reference refines it in", "actions", "guards")
+COLUMNS = {
+    "specification": "The name that `kubeproof prove` and `kubeproof spec` take.",
+    "proven claims": "How many safety properties and liveness theorems are proven. A safety property holds at every moment, and"
+    " a liveness theorem says that something happens in the end.",
+    "builds on": "The lower specifications to which it has a [link](#links).",
+    "hypotheses": "How many [hypotheses](#hypotheses) its proofs need, including those of the lower specifications.",
+    "unmet hypotheses": "Those of them that a real cluster can break.",
+    "code is checked in": "The systems of `kubeproof explore` in which `--refines` checks that the specification allows each step"
+    " of kubeproof's own implementation. [The refinement check](../main-job.md#refinement) explains how.",
+    "covered actions": "How many of its actions occur in"
+    " [recordings of the real components](../../traces/specifications/README.md)."
+    " An action or a guard is *open* if it is not covered, and [no reason](#what-real-traces-do-not-cover) for that is known.",
+    "covered guards": "How many of its guards are tested by these recordings. To test a guard, we falsify a recording in such a"
+    " way that this guard, and no other, rejects it.",
+}
+"""The meaning of each column of the table of evidence."""
+
+
+def describe_all(specs: Sequence[Specification]) -> Iterator[str]:
+    """Yield the last sections of the index page."""
+    yield "## Evidence"
+    yield (
+        "A proof is worth little if its specification does not describe the real component. So each specification is compared"
+        " with code and with recordings of real runs, which `kubeproof verify --shipped` repeats."
+        " The table below has these columns:"
+    )
+    yield "\n".join(f"- **{head.capitalize()}.** {meaning}" for head, meaning in COLUMNS.items())
+    yield table([*COLUMNS], list_evidence_rows(specs)).rstrip()
+    yield "In these recordings, the kubelets and the cloud are not real ones: kubeproof's own implementation stands in for them."
+    yield (
+        "The evidence for `membership` and `reads` is weaker, because their recordings are not checked directly, and"
+        " `check --spec` does not take them. They hold a digest of each step of etcd-io/raft, which ran with kubeproof's storage,"
+        " network and application. kubeproof's own Raft [replays](../../traces/specifications/README.md#replayed-recordings)"
+        " these steps and must reproduce each digest, and its steps are then checked against the specification."
+        " To test a guard, we change what a member has received, held or sent in a single step, and check only that step."
+        " That shows that the guard is needed to reject the step, but not that a whole run can lead there."
+    )
+    yield "## What real traces do not cover"
+    yield (
+        "This table says why no recording covers certain actions and guards. `ACTION.GUARD` names a single guard, and the name"
+        " of an action also stands for all its guards. The reasons are model-labelled."
+    )
+    yield table(("specification", "actions and guards", "why no recording covers them"), list_reason_rows(specs)).rstrip()
 
 
 def list_evidence_rows(specs: Sequence[Specification]) -> Iterator[tuple[str, ...]]:
@@ -23,10 +65,10 @@ def list_evidence_rows(specs: Sequence[Specification]) -> Iterator[tuple[str, ..
         yield (
             f"[{spec.name}]({spec.name}.md)",
             _count_proven(spec),
-            code(*dict.fromkeys(link.lower.name for link in list_direct_links(spec))),
+            code(*dict.fromkeys(link.lower.name for link in list_direct_links(spec))) or "none",
             str(len(hypotheses)),
-            code(*(hypothesis.name for hypothesis in hypotheses if hypothesis.unmet)),
-            code(*(subject.name for subject in SUBJECTS if spec.name in subject.maps)) or "nothing",
+            code(*(hypothesis.name for hypothesis in hypotheses if hypothesis.unmet)) or "none",
+            code(*(subject.name for subject in SUBJECTS if spec.name in subject.maps)) or "none",
             _count_covered(coverage.actions),
             _count_covered(coverage.guards),
         )
@@ -46,13 +88,23 @@ def list_reason_rows(specs: Sequence[Specification]) -> Iterator[tuple[str, ...]
             yield f"`{spec.name}`", _abridge(names, coverage), reason
 
 
-def summarize_evidence(spec: Specification) -> str:
-    """Return the sentences for the page of a specification."""
-    coverage = measure_coverage(spec, load_claims(spec))
-    actions, guards = (f"{len(tally.covered)} of {tally.total}" for tally in (coverage.actions, coverage.guards))
-    return (
-        f"Mutants that must break a property: {len(spec.mutants)}. Runs that must be possible: {len(spec.witnesses)}."
-        f" [Real traces](README.md#evidence) cover {actions} actions and {guards} guards."
+def describe(spec: Specification) -> Iterator[str]:
+    """Yield the section about evidence for the page of a specification."""
+    actions, guards = measure_coverage(spec, load_claims(spec))
+    yield "## Evidence"
+    yield "A proof can succeed because the model is wrong, so the model is tested in three ways:"
+    yield (
+        "- **Would the claims notice a bug?** A *mutant* is a version of the model with a deliberate mistake, such as a missing"
+        f" guard. This specification declares {len(spec.mutants) or 'none'}, and `kubeproof prove {spec.name} --mutants` checks"
+        " that each one violates a claim.\n"
+        "- **Can anything happen at all?** A model that can take no step would keep every property. A *witness* is an example run"
+        f" that the model must allow. This specification has {len(spec.witnesses) or 'none'},"
+        " and `kubeproof prove` checks that each is possible.\n"
+        f"- **Do the real components behave like this?** Recordings of them cover {len(actions.covered)} of the model's"
+        f" {actions.total} actions, and {len(guards.covered)} of its {guards.total} guards."
+        " An action is covered if it occurs in a recording. A guard is covered if it is the only one that rejects a"
+        " deliberately falsified recording. The index"
+        " [describes these recordings](README.md#evidence), and [lists what they miss](README.md#what-real-traces-do-not-cover)."
     )
 
 
