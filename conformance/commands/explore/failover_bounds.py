@@ -78,18 +78,17 @@ def format_bounds(details: ExplorationDetails) -> Iterator[str]:
     yield from format_amounts(list_settings(details), has_sizes=not details.searches)
     yield from format_untried(details)
     if details.limits:
-        # It imports CEL, which takes a while.
-        from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import LIMITS
-
-        for limit in LIMITS:
-            if limit.name in details.limits:
-                yield f"the limit {limit.name} may have left out {limit.steps}"
+        yield f"{_name_limits(details.limits)}; reference/simplifications.md in the manual explains these, and all others"
 
 
 def summarize_limits(details: ExplorationDetails, checked: Iterable[str]) -> Iterator[str]:
     """Yield the limits of the model that have applied, if a user's invariant has passed. They can hide its violation."""
     if details.limits and any(name not in GUARANTEES and name not in HARMS for name in checked):
-        yield f"limits of the model that may have left out steps (-v explains them): {', '.join(details.limits)}"
+        yield _name_limits(details.limits)
+
+
+def _name_limits(names: Sequence[str]) -> str:
+    return f"limits of the model that may have left out steps: {', '.join(names)}"
 
 
 def format_untried(details: ExplorationDetails) -> Iterator[str]:

@@ -37,6 +37,15 @@ def describe_violations(result: Result) -> Iterator[Problem]:
         problem = _describe_violation(result, details, violation)
         yield structs.replace(problem, replay=replay or "", is_similar=violation.property in told)
         told.add(violation.property)
+    if found and details.settings and not details.refines:
+        yield from _describe_others([id_ for id_ in list_violated(result) if id_ not in told])
+
+
+def _describe_others(ids: Sequence[str]) -> Iterator[Problem]:
+    """Yield one problem for the invariants that a search of a failover has refuted after its first violation."""
+    if ids:
+        sentence = f"these properties are false too: {', '.join(ids)}"
+        yield Problem(Heading.VIOLATED, sentence, ids=tuple(ids), fixes=make_fixes("check one of them alone to get its steps"))
 
 
 def _list_violations(searches: Sequence[WorkloadSearch]) -> list[tuple[ExploredViolation, str | None]]:

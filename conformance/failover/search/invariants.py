@@ -77,14 +77,26 @@ def is_changed_by_search(invariant: Invariant, owners: Sequence[UserWorkload], *
     return False
 
 
-def applies(invariant: Invariant, owner: UserWorkload, activity: Activity, *, loses_nodes: bool) -> bool:
-    """Whether a search checks an invariant. As in `manifests`, a scaling does so only on request, and a creation never."""
-    if activity == CREATION or not invariant.may_observe(owner.value):
+def applies(invariant: Invariant, owner: UserWorkload, activity: Activity, *, loses_nodes: bool, is_selected: bool) -> bool:
+    """Whether a search checks an invariant. As in `manifests`, a scaling does so only on request.
+
+    Most invariants are false until the pods run. So a creation checks only options, and only if it `is_selected` by name.
+    """
+    if not invariant.may_observe(owner.value):
+        return False
+    if is_selected and is_option(invariant):
+        return True
+    if activity == CREATION:
         return False
     if not invariant.events:
         return activity != SCALING
     event = f"{EVENTS[activity]}+failover{'+node_loss' if loses_nodes else ''}"
     return includes_any(parse_event(event), invariant.events)
+
+
+def is_option(invariant: Invariant) -> bool:
+    """Whether an invariant was given on the command line."""
+    return invariant.file in (f"--{ALWAYS}", f"--{EVENTUALLY}")
 
 
 def explain_unsearchable(invariant: Invariant, owners: Sequence[UserWorkload]) -> str:

@@ -46,7 +46,7 @@ def merge_accounts(plan: SearchPlan, done: Sequence[SearchResult]) -> Account:
             findings.setdefault((where, result.property), finding)
             for name in [name for name, verdict in properties.items() if verdict is Verdict.VIOLATED]:
                 findings.setdefault((where, name), Finding(name, f"{where}: {name} is violated"))
-        elif not result.gaps:
+        elif result.verdict is Verdict.HOLDS:
             account.outside |= searched.details.not_judged or {}
     account.findings += findings.values()
     account.extend(plan.account)

@@ -34,7 +34,7 @@ from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import assess
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.given import EVICTION, Activity
+from kubeproof.conformance.systems.kubernetes.model.failover.given import CREATION, EVICTION, Activity
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
@@ -223,7 +223,7 @@ class _Planner:
         names = []
         has_match = bool(plan.searches or unmodelled or idle)
         for owner in self._owners:
-            for activity in owner.list_activities():
+            for activity in self._list_activities(owner):
                 names += [owner.ref.name, owner.ref.kind.lower(), activity]
                 if self._is_wanted(owner.ref, activity):
                     has_match = True
@@ -235,6 +235,14 @@ class _Planner:
         for invariant in self._cluster.invariants:
             if invariant.name not in (*searched, *open_, *plan.account.checked):
                 plan.account.outside[invariant.name] = "it applies to none of these workloads and searches"
+
+    def _list_activities(self, owner: UserWorkload) -> list[Activity]:
+        """Return what happens to a workload. A creation that can reach no hazard is searched only for an invariant."""
+        activities = [*owner.list_activities()]
+        is_requested = CREATION in self._wanted and any(map(of_invariants.is_option, self._invariants))
+        if is_requested and CREATION not in activities and owner.ref.kind not in JOBS:
+            activities.append(CREATION)
+        return activities
 
     def _is_wanted(self, ref: Ref, activity: str = "") -> bool:
         return {*self._wanted} <= {ref.name, ref.kind.lower(), ref.namespace, activity}
@@ -266,7 +274,9 @@ class _Planner:
         """Return the invariants that a search checks. One that applies to it, and needs what its model lacks, is a gap."""
         selected = []
         for invariant in self._invariants:
-            if not of_invariants.applies(invariant, owner, activity, loses_nodes=self._loses_nodes):
+            if not of_invariants.applies(
+                invariant, owner, activity, loses_nodes=self._loses_nodes, is_selected=activity in self._wanted
+            ):
                 continue
             if reason := of_invariants.explain_unmodelled(invariant, owner):
                 gap = Gap(GapKind.UNREAD, f"{invariant.name} is not checked: {reason}", (invariant.name,))

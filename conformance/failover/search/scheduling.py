@@ -17,13 +17,14 @@ from kubeproof.conformance.failover.search.merging import merge_hazards
 from kubeproof.conformance.failover.search.planning import Search
 from kubeproof.conformance.failover.search.running import Searcher, SearchResult
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
-from kubeproof.conformance.run.gaps import Limit
+from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.kept import PackedResult, pack_result, unpack_result
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.conformance.workers.processes import make_local_executor
 
 SHARED_STATES = 240_000
@@ -76,7 +77,9 @@ class Schedule:
 
         def grow(search: Search) -> SearchResult:
             first = results.get(search.key) or self.searcher.run_size(search, search.scenarios[0], most)
-            return self._omit_delays(first, most) if _is_too_large(first, most) else self._grow(first, share)
+            if not _is_too_large(first, most):
+                return self._grow(first, share)
+            return self._omit_invariants(first, most) if first.scenario.invariants else self._omit_delays(first, most)
 
         def settle(search: Search) -> SearchResult:
             return self._enlarge(results[search.key], search.scenarios[-1], most)
@@ -128,10 +131,18 @@ class Schedule:
     def _omit_delays(self, stopped: SearchResult, most: int | None) -> SearchResult:
         """Repeat a search without delays, which make most of its states. What the user has demanded must not pass that way."""
         scenario = stopped.scenario
-        if not self.may_omit_delays or stopped.search.owner is None or scenario.forbid or scenario.invariants:
+        if not self.may_omit_delays or stopped.search.owner is None or scenario.forbid:
             return stopped
         smaller = self.searcher.run_size(stopped.search, structs.replace(scenario, size=scenario.size | {DELAYS: 0}), most)
         return _keep_hazards(smaller, stopped)
+
+    def _omit_invariants(self, stopped: SearchResult, most: int | None) -> SearchResult:
+        """Repeat a search without its invariants and the details that they need, so that only they are unknown."""
+        names = tuple(stopped.scenario.invariants)
+        smaller = self.searcher.run_size(stopped.search, structs.replace(stopped.scenario, invariants={}), most)
+        reason = f"the search is too large with all that {join_with_and(names)} can read: {stopped.result.message}"
+        gaps = (Gap(GapKind.LIMIT, reason, names, limit=Limit.SIZE), *smaller.result.gaps)
+        return _keep_hazards(smaller._replace(result=replace(smaller.result, gaps=gaps)), stopped)
 
     def _grow(self, last: SearchResult, share: int) -> SearchResult:
         """Repeat a search at larger sizes. Return the first that does not hold, or else the largest within its share."""

@@ -153,8 +153,8 @@ def test_an_invariant_keeps_the_real_size_and_no_password(plan):
 @pytest.mark.parametrize(
     ("expression", "reason"),
     [
-        ('objects("pods").all(p, !has(p.status.podIP))', "it reads status.podIP"),
-        ('objects("pods").all(p, p.status.?containerStatuses.orValue([]).size() < 9)', "it reads status.containerStatuses"),
+        ('objects("pods").all(p, p.status.?podIP.orValue("") != "10.0.0.1")', "it reads the value of pods.status.podIP"),
+        ('objects("pods").all(p, !has(p.status.initContainerStatuses))', "it reads pods.status.initContainerStatuses"),
         ('objects("pods").filter(p, has(p.spec.nodeName)).size() > 0', "relates the details of 2 workloads"),
     ],
 )

@@ -1,6 +1,6 @@
 """Recognizes the states in which a limit of the failover model may omit a step, so that a result can name that limit.
 
-`simplifications` declares and explains the limits. Those that are not here apply in every state, and are assumptions of a result.
+`simplifications` declares and explains the limits. Those that are not here apply in every state, so the manual names them.
 """
 
 from __future__ import annotations

@@ -116,7 +116,7 @@ LIFTED = (
         "reduction",
         "Under the loss of a node and under a restore, a kubelet removes a terminating pod of a ReplicaSet or Job immediately, "
         "no creation of such a pod is delayed, and a Job's pod that has ended only waits to be counted.",
-        steps="other orders of these steps",
+        steps="other orders of these steps, and the states of a Job with two successes, a deleted pod and a lost node",
         remedy="A search with any invariant has all orders.",
     ),
     Simplification(
@@ -249,6 +249,13 @@ UNOBSERVABLE = (
         steps="steps that change nothing",
     ),
     Simplification(
+        "scopes",
+        "reduction",
+        "A component gets only the objects and fields that it reads, and one that has caught up acts like one that has just "
+        "listed all objects.",
+        steps="none that tests find in a comparison with components that have everything",
+    ),
+    Simplification(
         "groups_of_faults",
         "reduction",
         "With one fault, each group of faults has a search of its own.",
@@ -318,6 +325,12 @@ LIMITS = (
         "A controller may sync at any time, except in a workload with claims, and remembers nothing between two syncs.",
         steps="work that waits for a resync, a rollout that stalls, and an EndpointSlice controller that waits for a deleted "
         "slice",
+    ),
+    Simplification(
+        "no_hidden_conflicts",
+        "limit",
+        "A write that changes only fields which states do not keep gives its object no new version.",
+        steps="the conflicts that such a write causes, apart from a sync that ends early for an invariant",
     ),
     Simplification(
         "healthy_containers",

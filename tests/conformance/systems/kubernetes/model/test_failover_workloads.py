@@ -159,7 +159,7 @@ def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monke
     assert few < many
 
 
-LOSES_STATES = pytest.mark.xfail(strict=True, reason="a known limit of the shortcuts: see docs/reference/failover.md")
+LOSES_STATES = pytest.mark.xfail(strict=True, reason="a known limit of the shortcuts: see docs/reference/simplifications.md")
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,130 @@
+"""An invariant holds in the failover search only if it is true of Kubernetes, whatever the search simplifies otherwise."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+import kubeproof
+from kubeproof.conformance.failover.search import result as of_result
+from kubeproof.conformance.systems.kubernetes.model.failover import limits
+from kubeproof.conformance.systems.kubernetes.model.failover.observer import update_template
+from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import LIMITS, SIMPLIFICATIONS
+from tests.conformance.failover.search.files import make_budget, make_workload, write_objects
+
+WEB = make_workload("Deployment", "web", 1)
+RUNNING = 'objects("pods").filter(p, !has(p.metadata.deletionTimestamp) && p.status.phase == "Running").size()'
+ACTIVE = 'objects("pods").filter(p, !has(p.metadata.deletionTimestamp) && p.status.phase != "Succeeded").size()'
+IS_READY = 'p.status.conditions.exists(c, c.type == "Ready" && c.status == "True")'
+
+
+@pytest.fixture(autouse=True)
+def _work_in_a_new_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+
+
+def explore(*objects, **options):
+    defaults = {"jobs": 1, "fault": "none", "delays": 0}
+    return kubeproof.explore("failover", write_objects(Path("app.yaml"), *objects), suggestions=False, **defaults | options)
+
+
+def test_each_of_several_invariants_gets_its_own_verdict():
+    false = {
+        "no_lag": f'objects("deployments").all(d, d.status.availableReplicas <= {RUNNING})',
+        "observed": 'objects("deployments").all(d, d.status.observedGeneration == d.metadata.generation)',
+        "has_count": 'objects("replicasets").all(r, has(r.status.readyReplicas))',
+        "never_failed": 'objects("pods").all(p, p.status.phase != "Failed")',
+        "never_succeeded": 'objects("pods").all(p, p.status.phase != "Succeeded")',
+        "ready_at_once": f'objects("pods").all(p, p.status.phase != "Running" || {IS_READY})',
+        "old_pods": 'objects("pods").all(p, p.spec.containers[0].image == "web:1")',
+        "old_template": 'objects("deployments").all(d, d.spec.template.spec.containers[0].image == "web:1")',
+        "first_generation": 'objects("deployments").all(d, d.metadata.?generation.orValue(1) == 1)',
+    }
+    true = {
+        "bounded": 'objects("deployments").all(d, d.status.availableReplicas <= 2)',
+        "own_image": 'objects("pods").all(p, p.spec.containers[0].image.startsWith("web:"))',
+        "own_name": 'objects("pods").all(p, p.metadata.name.startsWith("web-"))',
+    }
+    unknown = {"old_enough": 'objects("pods").all(p, p.metadata.creationTimestamp != "2026-01-01T00:00:01Z")'}
+    found = explore(WEB, always=false | true | unknown)
+    expected = dict.fromkeys(false, "violated") | dict.fromkeys(true, "holds") | dict.fromkeys(unknown, "unknown")
+    assert {name: found.properties[name] for name in expected} == expected
+    assert all(name in found.text for name in false)
+
+
+def test_a_converged_state_has_the_status_of_its_pods():
+    agrees = {"agrees": f'objects("deployments").all(d, d.status.readyReplicas == {RUNNING})'}
+    assert explore(WEB, eventually=agrees).holds
+    assert explore(WEB, eventually={"empty": 'objects("deployments").all(d, d.status.readyReplicas == 0)'}).property == "empty"
+
+
+def test_a_job_keeps_its_completions_and_its_counted_pods():
+    job = make_workload("Job", "batch", parallelism=1, completions=3)
+    found = explore(job, deletions=0, always={"two": 'objects("pods").size() <= 2', "three": 'objects("pods").size() <= 3'})
+    assert (found.properties["two"], found.properties["three"]) == ("violated", "holds")
+
+
+@pytest.mark.parametrize("fault", ["partition", "apiserver"])
+def test_both_creations_of_a_batch_can_be_late(fault):
+    """Kubernetes 1.34.3 makes five pods in this way."""
+    job = make_workload("Job", "batch", parallelism=3, completions=3)
+    found = explore(job, fault=fault, delays=1, deletions=0, always={"few": f"{ACTIVE} <= 4"})
+    assert found.property == "few"
+    assert kubeproof.replay(found.counterexample).holds
+
+
+def test_a_rollout_changes_the_status_of_its_budget():
+    healthy = {"healthy": 'objects("poddisruptionbudgets").all(b, b.status.currentHealthy <= 2)'}
+    objects = make_workload("Deployment", "web", 2), make_budget("web", minAvailable=1)
+    assert explore(*objects, workload="rollout", always=healthy).property == "healthy"
+
+
+def test_a_creation_checks_an_option_only_if_it_is_selected():
+    served = {"served": f"{RUNNING} >= 1"}
+    assert explore(WEB, always=served).holds
+    assert explore(WEB, always=served, workload="creation").property == "served"
+
+
+def test_ready_pods_are_not_taken_for_available_ones():
+    same = {"same": 'objects("deployments").all(d, d.status.readyReplicas == d.status.availableReplicas)'}
+    found = explore(make_workload("Deployment", "web", 1, minReadySeconds=10), always=same)
+    assert (found.properties["same"], found.properties["bound_once"]) == ("unknown", "holds")
+    assert "minReadySeconds" in found.text
+
+
+def test_an_invariant_that_makes_a_search_too_large_leaves_the_guarantees_decided(monkeypatch):
+    monkeypatch.setattr(of_result, "STATES_MAX", 30)
+    found = explore(WEB, always={"few": 'objects("pods").filter(p, has(p.status.podIP)).size() < 9'})
+    assert (found.verdict, found.properties["few"], found.properties["bound_once"]) == ("unknown", "unknown", "holds")
+
+
+def test_a_result_names_only_the_limits_that_have_applied():
+    few = {"few": 'objects("pods").size() < 9'}
+    assert "one_stale_sync" not in explore(WEB, always=few).text
+    found = explore(WEB, always=few, delays=1)
+    assert "one_stale_sync" in found.text
+    assert "lost_nodes" not in found.text
+    assert "recovery excludes abandoned evictions" in found.text
+
+
+def test_each_simplification_is_declared_once():
+    assert len({simplification.name for simplification in SIMPLIFICATIONS}) == len(SIMPLIFICATIONS)
+    assert limits.APPLIES.keys() <= {limit.name for limit in LIMITS}
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [("web:1.9-alpine", "web:1.10-alpine"), ("host:5000/web", "host:5000/web:2"), ("web:latest", "web:latest-2")],
+)
+def test_a_rollout_takes_the_next_version_of_an_image(old, new):
+    assert update_template({"spec": {"containers": [{"image": old}]}})["spec"]["containers"] == [{"image": new}]
+
+
+@pytest.mark.parametrize(("states", "verdict"), [(241, "holds"), (242, "violated")])
+def test_a_count_that_was_pinned_for_the_first_revision_still_passes(states, verdict):
+    pinned = {"size": {}, "states": states, "release": "1.36"}
+    scenario = {"system": "failover", "options": {"workload": "deployment", "fault": "pause"}, "size": {"nodes": 1}}
+    Path("own.yaml").write_text(json.dumps(scenario | {"release": "1.36", "distinct": [pinned]}))
+    found = kubeproof.explore("own.yaml", jobs=1)
+    assert (found.verdict, found.distinct > 242) == (verdict, True)

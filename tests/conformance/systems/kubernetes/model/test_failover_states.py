@@ -1,0 +1,215 @@
+"""Each state of a random run of the unreduced reference, as an invariant sees it, is a state of the failover search.
+
+Nobody chooses the fields: a seed draws a workload, what happens to it and a fault, and then some of the fields that change in its
+runs. An invariant that reads these gets its search as on the command line. A difference must be repaired, or be declared in
+`simplifications`, so that such an invariant is `unknown`.
+"""
+
+import json
+from contextlib import suppress
+from dataclasses import replace
+from functools import cache, partial
+from random import Random
+from typing import NamedTuple
+
+import pytest
+
+from benchmarks.real_states.measures import find_measures
+from kubeproof.conformance.explore.system import Property
+from kubeproof.conformance.explore.whole import WholeExploration
+from kubeproof.conformance.failover.search.result import Expectations, read_plan
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.scenario import list_stated, load
+from kubeproof.conformance.systems.kubernetes.invariants import READABLE, parse_invariant_options
+from kubeproof.conformance.systems.kubernetes.model.failover import conditions
+from kubeproof.conformance.systems.kubernetes.model.failover.observer import Observer, update_template
+from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import choose_fidelity, explain_undecidable
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import make_claim_template
+from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
+from kubeproof.conformance.systems.kubernetes.model.users import send
+from kubeproof.impl.client.requests import PODS
+from kubeproof.impl.controllers.pods import is_active
+from kubeproof.impl.release import Release
+from tests.conformance.failover.search.files import write_objects
+from tests.conformance.systems.kubernetes.model.unreduced_cluster import RESOURCES, Cluster
+
+NAME = "shop"
+LABELS = {"tier": NAME}
+ACTIVITIES = (
+    ("Deployment", "rollout"),
+    ("StatefulSet", "rollout"),
+    ("DaemonSet", "rollout"),
+    ("Job", "run"),
+    ("Deployment", "eviction"),
+)
+FAULTS = ("none", "crash", "pause", "partition", "etcd-leader")
+RUNS = 6
+MEASURES = 4
+
+
+class Case(NamedTuple):
+    objects: list
+    activity: str
+    release: Release
+    settings: dict
+
+
+def make_object(api_version, kind, spec):
+    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": NAME}, "spec": spec}
+
+
+def draw_workload(random, kind, replicas):
+    template = {"metadata": {"labels": LABELS}, "spec": {"containers": [{"name": "main", "image": "shop:1"}]}}
+    if kind == "Job":
+        template["spec"]["restartPolicy"] = "Never"
+        spec = {"parallelism": replicas, "completions": 2, "completionMode": random.choice(("Indexed", "NonIndexed"))}
+        return make_object("batch/v1", kind, spec | {"template": template})
+    spec = {"selector": {"matchLabels": LABELS}, "template": template}
+    limits = {"rollingUpdate": random.choice(({"maxSurge": 1, "maxUnavailable": 0}, {"maxSurge": 0, "maxUnavailable": 1}))}
+    if kind == "Deployment":
+        spec |= {"replicas": replicas, "strategy": random.choice((limits, {"type": "Recreate"}))}
+    elif kind == "StatefulSet":
+        spec |= {"replicas": replicas, "serviceName": NAME, "podManagementPolicy": random.choice(("OrderedReady", "Parallel"))}
+        spec |= random.choice(({}, {"volumeClaimTemplates": [make_claim_template("data")]}))
+    else:
+        spec["updateStrategy"] = limits
+    return make_object("apps/v1", kind, spec)
+
+
+def draw_case(seed):
+    """Consecutive seeds take the activities in turn. No case has all events and delays, which keeps its search small."""
+    random = Random(seed)
+    kind, activity = ACTIVITIES[seed % len(ACTIVITIES)]
+    settings = {"fault": random.choice(FAULTS), "delays": 1, "replicas": 1, "deletions": 0, "scalings": 0}
+    extras = [{"replicas": 2}, {"deletions": 1}, *[{"scalings": 1}] * (kind in ("Deployment", "StatefulSet"))]
+    if activity == "eviction":
+        settings |= {"replicas": 2, "deletions": 1} | random.choice(({"fault": "none"}, {"delays": 0}))
+    elif kind != "Deployment":
+        settings |= random.choice(extras)
+    elif random.random() < 0.5:
+        settings |= random.choice(extras) | {"delays": 0}
+    objects = [draw_workload(random, kind, settings["replicas"])]
+    if activity == "eviction":
+        objects.append(
+            make_object("policy/v1", "PodDisruptionBudget", {"maxUnavailable": 1, "selector": {"matchLabels": LABELS}})
+        )
+    if random.random() < 0.5:
+        objects.append(make_object("v1", "Service", {"selector": LABELS, "ports": [{"port": 80}]}))
+    return Case(objects, activity, random.choice((Release.V1_34, Release.V1_36)), settings)
+
+
+def remove_pod(cluster, random, *, evicts):
+    pods = [pod for pod in cluster.list_objects(PODS).values() if is_active(pod)]
+    if not pods:
+        return False
+    name = random.choice(pods)["metadata"]["name"]
+    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}
+    path = PODS.path(DEFAULT, name)
+    return cluster.send((send("POST", f"{path}/eviction", eviction) if evicts else send("DELETE", path)).to_request()).code < 300
+
+
+def record_run(case, random):
+    """Return the stored objects after each write."""
+    workload = case.objects[0]
+    cluster = Cluster(case.release, case.settings["replicas"] if workload["kind"] == "DaemonSet" else 2, random)
+    for value in reversed(case.objects):
+        cluster.create(value)
+    if case.activity != "run":
+        cluster.run()
+
+    def patch(spec):
+        return cluster.send(send("PATCH", RESOURCES[workload["kind"]].path(DEFAULT, NAME), {"spec": spec}).to_request())
+
+    operations = [partial(remove_pod, cluster, random, evicts=case.activity == "eviction")] * case.settings["deletions"]
+    operations += [partial(patch, {"replicas": case.settings["replicas"] + random.choice((-1, 1))})] * case.settings["scalings"]
+    if case.activity == "rollout":
+        operations.append(partial(patch, {"template": update_template(workload["spec"]["template"])}))
+    random.shuffle(operations)
+    cluster.states = [cluster.take_snapshot()]
+    cluster.fault = None if case.settings["fault"] == "none" else case.settings["fault"]
+    cluster.delays = case.settings["delays"]
+    cluster.run(operations)
+    return cluster.states
+
+
+def make_invariant(measures):
+    """Return a true invariant that reads the fields of some measures."""
+    (invariant,) = parse_invariant_options([f"mined={' + '.join(measure.expression for measure in measures)} >= 0"], ())
+    return invariant.resolve(READABLE)
+
+
+class AllFound(Exception):
+    pass
+
+
+def search(case, measures, wanted, folder):
+    """Return the `wanted` values of some measures that no state has in the search which an invariant about them gets."""
+    settings = [f"{name}={value}" for name, value in case.settings.items()]
+    settings += [f"workload={case.activity}", f"release={case.release.value}"]
+    scenario = load("failover", settings, files=[write_objects(folder / "app.yaml", *case.objects)])
+    expected = Expectations([make_invariant(measures)])
+    _, plan = read_plan("failover", scenario, list_stated("failover", settings), expected, Limits())
+    assert not plan.account.gaps
+    model = plan.searches[0].scenarios[-1].model()
+    observer = Observer(model.system.settings.workload.given, model.system.settings.fidelity, frozenset())
+    kinds = make_invariant(measures).kinds
+    collections = {kind.plural for kind in kinds}
+    missing = set(wanted)
+
+    @cache
+    def visit(items):
+        view = observer.observe(items)
+        missing.discard(measure_state(measures, [value for kind in {*kinds} for value in view.objects(kind)]))
+
+    def visit_state(state):
+        visit(tuple(item for item in state.items if item.collection in collections))
+        if not missing:
+            raise AllFound
+        return True
+
+    with suppress(AllFound):
+        WholeExploration(replace(model, always=(Property("visit", "", visit_state),)), Limits()).run()
+    return missing
+
+
+def measure_state(measures, objects):
+    return tuple(measure.compute(objects) for measure in measures)
+
+
+def find_missing(seed, folder, fields=()):
+    """Return some measures, and their values in the states of the reference that the search lacks."""
+    case = draw_case(seed)
+    random = Random(seed)
+    states = [state for _ in range(RUNS) for state in record_run(case, random)]
+    measures = find_measures(states, json.dumps([case.objects, "shop:2"]))
+    random.shuffle(measures)
+    if fields:
+        chosen = [measure for measure in measures if measure.field in fields]
+    else:
+        # Most fields are those of pods. Half of the measures are about other kinds, so that their statuses get their turn.
+        decidable = [measure for measure in measures if not explain_undecidable(make_invariant([measure]))]
+        of_pods = [measure for measure in decidable if measure.field.startswith("pods")]
+        chosen = of_pods[: MEASURES // 2] + [measure for measure in decidable if measure not in of_pods][: MEASURES // 2]
+    observed = {measure_state(chosen, state) for state in states}
+    assert len(observed) > 1
+    return [measure.expression for measure in chosen], search(case, chosen, observed, folder)
+
+
+@pytest.mark.parametrize("seed", [*range(8), *[pytest.param(seed, marks=pytest.mark.slow) for seed in range(8, 25)]])
+def test_each_state_of_the_reference_is_a_state_of_the_search(seed, tmp_path):
+    expressions, missing = find_missing(seed, tmp_path)
+    assert not missing, f"{draw_case(seed).settings}: {expressions}"
+
+
+@pytest.mark.parametrize(
+    ("omission", "fields"),
+    [
+        ({"fields": frozenset()}, ("daemonsets.status.numberReady", "pods")),
+        ({"has_phases": False, "has_pod_details": False}, ("pods.status.phase", "pods.status.conditions.Ready.status")),
+    ],
+    ids=["statuses", "phases"],
+)
+def test_a_planted_omission_is_found(omission, fields, tmp_path, monkeypatch):
+    assert not find_missing(2, tmp_path, fields)[1]
+    monkeypatch.setattr(conditions, "choose_fidelity", lambda invariants: choose_fidelity(invariants)._replace(**omission))
+    assert find_missing(2, tmp_path, fields)[1]
