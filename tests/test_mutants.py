@@ -11,6 +11,7 @@ import pytest
 
 from benchmarks.mutants.coverage import IMPORTS, Covered
 from benchmarks.mutants.mutations import Mutation, apply, generated, listed
+from benchmarks.mutants.refinements import Cover, Measured, assign_guards, is_part_of
 from benchmarks.mutants.selection import MISSED, UNSAFE, Credits, estimate_rates, select
 from benchmarks.mutants.statements import ROOT
 from benchmarks.mutants.trial import OTHER_OUTCOME, Effort, Fate, Outcome, covering, trial
@@ -144,6 +145,23 @@ def choose(measured, budget_s, outcomes=TRIED, required=()):
 def test_a_family_that_notices_more_is_preferred() -> None:
     assert estimate_rates(TRIED) == {"sharp": 0.9, "blunt": 0.1}
     assert choose({"blunt/a": Covered(1, {PATH: [0, 1, 2]}), "sharp/a": Covered(1, {PATH: [0]})}, 1) == ["sharp/a"]
+
+
+def test_refinements_are_chosen_until_none_reaches_a_new_guard() -> None:
+    measured = {
+        "costly": Measured(4, {}, ["a", "b", "c"]),
+        "cheap": Measured(1, {}, ["a", "b"]),
+        "redundant": Measured(2, {}, ["b"]),
+    }
+    seconds = {name: each.seconds for name, each in measured.items()}
+    chosen = select(Cover({name: each.guards for name, each in measured.items()}, decay=0), seconds, [], 100)
+    assert assign_guards(chosen, measured) == {"cheap": ["a", "b"], "costly": ["c"]}
+
+
+def test_a_faultless_run_is_part_of_the_exploration_of_its_script() -> None:
+    assert is_part_of("explore/faultless/scripted-job", ["explore/scripted/scripted-job"])
+    assert not is_part_of("explore/faultless/scripted-job", ["explore/faultless/scripted-job"])
+    assert not is_part_of("explore/scripted/scripted-job", ["explore/scripted/scripted-job"])
 
 
 def test_the_selection_prefers_cheap_checks_and_new_statements() -> None:

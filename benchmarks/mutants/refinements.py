@@ -3,10 +3,12 @@
 It revises what selection.py has written, and leaves all other rows alone. Each small exploration of these components is run once,
 for its time, the guards that it reaches, and the statements that it executes. Then it chooses in this order:
 
-1. those that the table of parts needs, those of LARGER, and those that were the first to notice a tried mutant;
-2. those that reach the most new guards in a second, until no other reaches a new one;
-3. for each mistake of missed.tsv that these do not notice, the cheapest one that does;
-4. those that execute the most statements of the components in a second, until the time is used up.
+1. those that the table of parts needs, those of CASES, and those that selection.py has chosen for another specification or for
+   a tried mutant;
+2. those that reach the most new guards in a second, until no short one reaches a new one;
+3. each short script, if need be without its faults;
+4. for each mistake of missed.tsv that these do not notice, the cheapest one that does;
+5. those that execute the most statements of impl/ in a second, until the time is used up.
 """
 
 from __future__ import annotations
@@ -25,14 +27,21 @@ from benchmarks.mutants import coverage
 from benchmarks.mutants.coverage import Covered
 from benchmarks.mutants.mutations import Mutation, listed
 from benchmarks.mutants.statements import Lines, Recorder
-from benchmarks.mutants.trial import FINDINGS, OTHER_OUTCOME, Effort, get_family, trial
+from benchmarks.mutants.trial import FINDINGS, OTHER_OUTCOME, Effort, trial
 
 FILE = coverage.FILE.with_name("refinements.json")
-FAMILIES = tuple([f"explore/{name}" for name in ("election", "coordinated", "cluster", "failover", "scripted", "faultless")])
+FAMILIES = tuple([f"explore/{name}" for name in ("election", "coordinated", "cluster", "failover", "scripted")])
 COMPONENTS = ("impl/election/", "impl/scheduler/", "impl/controllers/", "impl/cloud/")
 HEADER = "check\tprocessor seconds\ttried mutants that it was the first to notice\tguards that it looks for"
-LARGER = ("failover-job-deletion", "failover-two-replicas", "cluster-rescued-object")
-"""Refinements with a deletion, a second replica and a retry. These split a guard into cases that smaller ones never tell apart."""
+CASES = (
+    *("failover-job-deletion", "failover-two-replicas", "scripted-second-taint"),
+    *("cluster-rescued-object", "cluster-late-orphan", "cluster-recreated-pod"),
+)
+"""Refinements of cases that no guard tells apart: a deletion, a second replica or taint, a retry, and objects of the same name."""
+SECONDS_MAX = 1.25
+"""No longer exploration is chosen for its guards. A dozen scripts run in that time, and notice more than one guard does."""
+SCRIPT_SECONDS_MAX = 0.65
+"""Each script that runs in this time is chosen. It was written for a condition, which the count of statements does not show."""
 MISS_RATE = 1 / 2
 """An exploration that executes a mistake misses it about so often, so each repetition of a statement is worth that much less."""
 
@@ -45,8 +54,8 @@ class Measured(NamedTuple):
     guards: list[str]
 
     def list_statements(self) -> list[tuple[str, int]]:
-        """Return the statements of the components that it executes."""
-        return [(path, line) for path, lines in self.lines.items() if path.startswith(COMPONENTS) for line in lines]
+        """Return the statements that it executes."""
+        return [(path, line) for path, lines in self.lines.items() for line in lines]
 
 
 class Cover:
@@ -66,9 +75,26 @@ class Cover:
         self._taken.update(self._items[name])
 
 
+def is_candidate(name: str) -> bool:
+    """Return whether an exploration is small, may concern the components, and does not equal another one."""
+    from benchmarks.mutants.selection import is_large
+    from kubeproof.conformance.commands.verify import checks
+
+    family, _, scenario = name.rpartition("/")
+    if family == checks.FAULTLESS:
+        return checks.load_faultless(scenario).options != checks.load_smallest(scenario).options
+    return family in FAMILIES and not is_large(name)
+
+
+def refines_other_component(name: str) -> bool:
+    """Return whether an exploration refines a specification whose guards are not measured, such as that of the API server."""
+    from kubeproof.conformance.commands.verify import checks, guards
+
+    return not {*checks.load_smallest(name.rpartition("/")[2]).refines} <= {*guards.MEASURED}
+
+
 def measure(recorder: Recorder, known: Mapping[str, Measured]) -> dict[str, Measured]:
     """Run each small exploration that is not `known` yet, and a refinement once more to look for all guards."""
-    from benchmarks.mutants.selection import is_large
     from kubeproof.conformance.commands.verify import checks, guards
     from kubeproof.conformance.commands.verify.shipped import Groups
     from kubeproof.conformance.run.collector import throttle_collector
@@ -80,7 +106,7 @@ def measure(recorder: Recorder, known: Mapping[str, Measured]) -> dict[str, Meas
     seeking = checks.list_explorations(guards=sought) | checks.list_faultless_runs(sought)
     groups = Groups(Limits, make_local_executor(1), frozenset(plain))
     measured = {}
-    for name in [name for name in plain if get_family(name) in FAMILIES and not is_large(name)]:
+    for name in filter(is_candidate, plain):
         if name in known:
             measured[name] = known[name]
             continue
@@ -101,10 +127,13 @@ def measure(recorder: Recorder, known: Mapping[str, Measured]) -> dict[str, Meas
 
 def add_noticing(mutation: Mutation, chosen: Sequence[str], measured: Mapping[str, Measured]) -> list[str]:
     """Return the selection, with the cheapest check that finds a violation in the mutant if none of its own does."""
+    from kubeproof.conformance.explore.compiled.compiling import postpone_machine_code
+
     loaded = {name: partial(_ignore_other_outcome, check) for name, check in coverage.load_checks().items()}
     for names in (chosen, measured.keys() - chosen):
         covered = {name: Covered(measured[name].seconds, measured[name].lines) for name in sorted(names)}
-        outcome = trial(mutation, lambda: loaded, covered, Effort(inf, is_hasty=True))
+        with postpone_machine_code():  # as `verify --quick` does
+            outcome = trial(mutation, lambda: loaded, covered, Effort(inf, is_hasty=True))
         if outcome.fate in FINDINGS:
             print(f"{outcome}: {mutation}", flush=True)
             return [*dict.fromkeys([*chosen, outcome.check])]
@@ -116,9 +145,9 @@ def _ignore_other_outcome(check: Callable[[], str]) -> str:
     return "" if found == OTHER_OUTCOME else found
 
 
-def drop_repeated(chosen: Sequence[str]) -> list[str]:
-    """Return the selection without the faultless runs of scripts that it also explores with faults."""
-    return [name for name in chosen if "/faultless/" not in name or name.replace("/faultless/", "/scripted/") not in chosen]
+def is_part_of(name: str, chosen: Collection[str]) -> bool:
+    """Return whether a check is the faultless run of a script that a selection explores with faults."""
+    return "/faultless/" in name and name.replace("/faultless/", "/scripted/") in chosen
 
 
 def assign_guards(chosen: Iterable[str], measured: Mapping[str, Measured]) -> dict[str, list[str]]:
@@ -134,7 +163,7 @@ def assign_guards(chosen: Iterable[str], measured: Mapping[str, Measured]) -> di
 def main() -> None:
     """Measure the explorations, and rewrite their rows."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.mutants.refinements", description=__doc__)
-    parser.add_argument("--budget", type=float, default=46, help="processor time of the selected explorations")
+    parser.add_argument("--budget", type=float, default=56, help="processor time of the selected explorations")
     parser.add_argument("--reuse", action="store_true", help="run only the explorations that the last run has not measured")
     options = parser.parse_args()
     recorder = Recorder()  # It must precede each import of impl/.
@@ -148,13 +177,22 @@ def main() -> None:
     rows = {row[0]: row[1:3] for row in (line.split("\t") for line in QUICK.read_text().splitlines()[1:])}
     seconds = {name: each.seconds for name, each in measured.items()}
     statements = {name: each.list_statements() for name, each in measured.items()}
-    needed = checks.list_explorations([*parts.PAUSED_LEADERS, *LARGER, *[part.scenario for part in parts.PARTS]])
-    chosen = [name for name in measured if name in needed or (name in rows and (rows[name][1] != "0" or not statements[name]))]
-    chosen = select(Cover({name: each.guards for name, each in measured.items()}, decay=0), seconds, chosen, inf)
+    needed = checks.list_explorations([*parts.PAUSED_LEADERS, *CASES, *[part.scenario for part in parts.PARTS]])
+    kept = [name for name in measured if name in rows and (rows[name][1] != "0" or refines_other_component(name))]
+    chosen = [name for name in measured if name in needed or name in kept]
+    reaching = {name: each.guards if each.seconds <= SECONDS_MAX or name in chosen else [] for name, each in measured.items()}
+    chosen = select(Cover(reaching, decay=0), seconds, chosen, inf)
+    scripts = {
+        name: [name.rpartition("/")[2]] for name in measured if "/scripted-" in name and seconds[name] <= SCRIPT_SECONDS_MAX
+    }
+    scripts |= {name: [name.rpartition("/")[2]] for name in chosen}
+    chosen = select(Cover(scripts, decay=0), {name: seconds[name] for name in scripts}, chosen, inf)
     for mutation in listed(MISSED):
         if mutation.path.startswith(COMPONENTS):
             chosen = add_noticing(mutation, chosen, measured)
-    chosen = drop_repeated(select(Cover(statements, MISS_RATE), seconds, drop_repeated(chosen), options.budget))
+    others = {name: seconds[name] for name in seconds if not is_part_of(name, chosen)}
+    chosen = select(Cover(statements, MISS_RATE), others, [name for name in chosen if name in others], options.budget)
+    chosen = [name for name in chosen if not is_part_of(name, chosen)]
     assigned = assign_guards(chosen, measured)
     revised = {name: row for name, row in rows.items() if name not in measured}
     for name in chosen:

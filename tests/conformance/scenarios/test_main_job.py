@@ -13,11 +13,17 @@ from benchmarks.mutants.mutations import Mutation, apply, listed
 from benchmarks.mutants.selection import MISSED
 from kubeproof.conformance.catalogue import load_simulation
 from kubeproof.conformance.cli.output import INTERNAL_ERROR, Report
-from kubeproof.conformance.commands.verify import checks
+from kubeproof.conformance.commands.verify import checks, guards
 from kubeproof.conformance.commands.verify.advice import FIND_MISTAKE, format_explore_command, present_shipped
 from kubeproof.conformance.commands.verify.cli import print_groups
 from kubeproof.conformance.commands.verify.parts import PARTS, find_part_of_recording, tabulate_parts
-from kubeproof.conformance.commands.verify.shipped import Groups, describe_skipped, read_selection, recall_or_run
+from kubeproof.conformance.commands.verify.shipped import (
+    Groups,
+    describe_skipped,
+    read_selection,
+    read_sought_guards,
+    recall_or_run,
+)
 from kubeproof.conformance.commands.verify.simulations import FAILOVERS, SIMULATED, check_pinned, list_pinned_seeds
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run import kept, unfinished
@@ -50,7 +56,7 @@ def test_each_part_has_its_failure_and_a_real_trace(part):
 
 
 def test_the_reference_is_checked_against_each_specification():
-    scenarios = [load(name.rpartition("/")[2]) for name in read_selection() & checks.list_explorations().keys()]
+    scenarios = [load(name.rpartition("/")[2]) for name in read_selection() if name.startswith("explore/")]
     assert {spec for scenario in scenarios for spec in scenario.refines} == {*NAMES}
 
 
@@ -80,11 +86,46 @@ def test_a_selected_check_that_does_not_exist_is_not_dropped(tmp_path):
 
 @pytest.mark.parametrize(("mistake", "rule"), [("return", "capacity_is_kept"), ("pass", "pods_that_fit_are_bound")])
 def test_a_pod_that_was_bound_elsewhere_must_move_in_the_cache_of_the_scheduler(mistake, rule):
-    assert "explore/scripted/scripted-rival-bindings" in read_selection()
+    [name] = [name for name in read_selection() if name.endswith("/scripted-rival-bindings")]
     condition = Mutation.of("impl/scheduler/cache.py", "if self._places.get(pod.key, pod.node_name) !=", "")
     replaced = apply(Mutation.of(condition.path, "self._remove(pod.key)", mistake, condition.line))
     try:
-        assert checks.explore_smallest("scripted-rival-bindings", Limits()).property == rule
+        assert f"unexpected violation of {rule}" in checks.list_all()[name](Limits()).message
+    finally:
+        for function, code in replaced:
+            function.__code__ = code
+
+
+def test_each_sought_guard_exists_and_belongs_to_a_specification_of_its_scenario():
+    measured = guards.list_measured_guards()
+    sought = [(check, guard) for check, its_guards in read_sought_guards().items() for guard in its_guards]
+    assert len({guard for _, guard in sought}) == len(sought) > 0
+    for check, guard in sought:
+        assert guard in measured
+        assert guard.partition(".")[0] in load(check.rpartition("/")[2]).refines
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [name for name, sought in read_sought_guards().items() if sought])
+def test_a_refinement_reaches_the_guards_that_it_was_chosen_for(name):
+    sought = read_sought_guards()
+    explorations = checks.list_explorations(guards=sought) | checks.list_faultless_runs(sought)
+    assert guards.collect_reached_guards([explorations[name](Limits())]) == {*sought[name]}
+
+
+def test_a_sought_guard_counts_only_if_the_run_reaches_it():
+    name = "explore/scripted/scripted-stale-claim-fixed"
+    sought = ["stateful_set.request_pod.is_missing", "stateful_set.start.no_late_write", "job.create.leads"]
+    result = checks.list_explorations(guards={name: sought})[name](Limits())
+    assert guards.collect_reached_guards([result]) == {sought[0]}  # No request of a script is late, and this one has no Job.
+
+
+def test_a_faultless_run_checks_the_rules_of_its_script():
+    run = checks.list_faultless_runs()["explore/faultless/scripted-taints"]
+    assert run(Limits()).details.distinct < checks.load_smallest("scripted-taints").get_pinned_count()
+    replaced = apply(Mutation.of("impl/controllers/taint_eviction.py", "return min(times,", "return max(times,"))
+    try:
+        assert "unexpected violation of " in run(Limits()).message
     finally:
         for function, code in replaced:
             function.__code__ = code
@@ -151,6 +192,22 @@ def test_a_search_that_has_ended_at_an_expected_violation_has_no_states():
 def test_verbose_output_has_the_table(capsys):
     print_groups([("explorations", [explore("etcd-failover", 1000, raft=1)])], Report(as_json=False, verbose=True))
     assert "3 members change their leader" in capsys.readouterr().out
+
+
+def test_the_screen_counts_the_guards_of_passed_refinements_and_verbose_output_lists_the_others(capsys):
+    passed = explore("passes", 1, job=1)
+    passed.details.refines["job"].reached_guards = ["create.leads", "create.new_pod"]
+    failed = explore("fails", 1, Verdict.VIOLATED, job=1)
+    failed.details.refines["job"].reached_guards = ["untrack.has_ended"]
+    assert guards.collect_reached_guards([passed, failed]) == {"job.create.leads", "job.create.new_pod"}
+    print_groups([("explorations", [passed, passed])], Report(as_json=False))
+    text = capsys.readouterr().out
+    assert f"2 of {len(guards.list_measured_guards())} guards" in text
+    assert "job.untrack.has_ended" not in text
+    print_groups([("explorations", [passed])], Report(as_json=False, verbose=True))
+    text = capsys.readouterr().out
+    assert "job.untrack.has_ended" in text
+    assert "job.create.leads" not in text
 
 
 def test_the_screen_says_when_results_were_kept(capsys):

@@ -86,6 +86,21 @@ def build_short_lived_pod(bugs: Bugs) -> Cluster:
     return Cluster(NO_SURPLUS_PODS, programs, (ACCOUNT, create_workload(REPLICA_SETS, replicas=1)), {"breaks": 1})
 
 
+def build_late_orphan(bugs: Bugs) -> Cluster:
+    """A ReplicaSet is deleted and created again with another selector. Then a pod appears that the former one would select."""
+
+    def is_orphan(view: View, _states: object) -> bool:
+        return not any(pod["metadata"].get("ownerReferences") for pod in view.all("pods"))
+
+    other = {"app": "other"}
+    template = objects.TEMPLATE | {"metadata": {"labels": other}}
+    successor = create_workload(REPLICA_SETS, replicas=0, selector={"matchLabels": other}, template=template)
+    user = User((send("DELETE", REPLICA_SET), successor, create_pod("late", metadata={"labels": objects.LABELS})))
+    programs = {"manager": build_manager(bugs, replica_set(bugs.apply_to(ControllerBugs()))), "user": user}
+    promise = ClusterProperty("no_removed_adopter", "A ReplicaSet adopts no pod that was created after its removal.", is_orphan)
+    return Cluster(promise, programs, (ACCOUNT, create_workload(REPLICA_SETS, replicas=0)))
+
+
 def build_deleted_ordinal(bugs: Bugs) -> Cluster:
     """A user deletes the pod of a StatefulSet before it has a node."""
     user = User((send("DELETE", PODS.path(DEFAULT, "web-0")),), is_patient=True)
@@ -225,6 +240,7 @@ CLUSTERS: Clusters = {
     "rejected-pod": build_rejected_pod,
     "scaled-back": build_scaled_back,
     "short-lived-pod": build_short_lived_pod,
+    "late-orphan": build_late_orphan,
     "deleted-ordinal": build_deleted_ordinal,
     "orphaning": build_orphaning,
     "rescued-object": build_rescued_object,

@@ -142,6 +142,7 @@ CLUSTERS: Clusters = {
     "deleted-pod": define_cache_check(delete_immediately(PODS, "old"), setup=(create_pod("old"),), breaks=1),
     "returned-node": define_cache_check(delete_immediately(NODES, "a"), create_node("a", "500m"), setup=(create_pod("old"),)),
     "freed-node": define_cache_check(delete_immediately(PODS, "first"), setup=(create_pod("first"), create_pod("second"))),
+    "recreated-pod": define_cache_check(delete_immediately(PODS, "first"), create_pod("first"), setup=(create_pod("first"),)),
     "added-node": define_cache_check(create_node("b"), setup=(create_pod("first"), create_pod("second"))),
     "deleted-preemptor": define_cache_check(
         create_pod("important", priorityClassName="high"),

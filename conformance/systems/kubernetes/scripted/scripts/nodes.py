@@ -174,6 +174,19 @@ def ended_outage() -> Script:
     return Script(FAILURE_RULES, setup, actions, controllers, kubelets="ac", has_heartbeats=True)
 
 
+def second_taint() -> Script:
+    """A pod is bound to an unreachable node that has another taint, too. Its first toleration of the former is the shortest."""
+    limits = ("node.kubernetes.io/unreachable", 20), ("node.kubernetes.io/unreachable", 200), ("x", 300)
+    tolerations = [{"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": limit} for key, limit in limits]
+    actions = [
+        *(taint("c", "NoExecute", "x"), _set_connection("c", is_cut_off=True), Wait(70)),
+        *(pod("web", nodeName="c", tolerations=tolerations), Converge(30)),
+    ]
+    rules = nodes.only_silent_nodes_are_unknown, nodes.evicted_for_a_taint, nodes.intolerant_pods_are_evicted
+    controllers = node_lifecycle(OPTIONS, AS_RELEASED), taint_eviction(AS_RELEASED)
+    return Script(rules, [ACCOUNT], actions, controllers, kubelets="ac", has_heartbeats=True)
+
+
 def stranded_pods() -> Script:
     """Pods are left on a deleted node, on one that is out of service, and on one that the collector has not observed."""
     out = {"taints": [{"key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"}]}
@@ -290,5 +303,5 @@ def reporting_nodes() -> Script:
 
 SCRIPTS = (
     *(silent_nodes, late_heartbeats, taints, stranded_pods, ended_pods, ranges, zones),
-    *(condition_walk, unseen_nodes, reporting_nodes, outage, lost_nodes, ended_outage),
+    *(condition_walk, unseen_nodes, reporting_nodes, outage, lost_nodes, ended_outage, second_taint),
 )

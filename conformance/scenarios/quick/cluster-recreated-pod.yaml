@@ -1,0 +1,10 @@
+# A pod is replaced while it is being bound. The failure of that binding leaves its successor assumed.
+system: control-plane
+options: {cluster: recreated-pod}
+expected: holds
+refines: [scheduling]
+distinct:
+  - {size: {}, states: 126, release: 1.34}
+  - {size: {}, states: 126, release: 1.36}
+  - {size: {}, states: 126, release: 1.37}
+  - {size: {}, states: 126, release: mixed}

@@ -1,0 +1,10 @@
+# A pod is bound to an unreachable node that has another taint, too. It is evicted when its shortest toleration ends.
+system: scripted
+options: {script: second-taint}
+expected: holds
+refines: [taint_eviction]
+distinct:
+  - {size: {}, states: 33, release: 1.34}
+  - {size: {}, states: 33, release: 1.36}
+  - {size: {}, states: 33, release: 1.37}
+  - {size: {}, states: 33, release: mixed}
