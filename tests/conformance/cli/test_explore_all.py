@@ -114,7 +114,7 @@ def test_pairs_add_the_hazards_that_neither_fault_causes_alone(tmp_path):
         ["two_leaders", "replicaset", "pause"],
     ]
     pairs = printed_rows(done.stdout, 1)
-    assert pairs == [[hazard, "replicaset", "machine twice"] for hazard in ("outage", "lost_write")]
+    assert pairs == [[hazard, "replicaset", "machine_loss twice"] for hazard in ("outage", "lost_write")]
     assert "a lost control-plane node (2 times) can stop the cluster [lost_write, outage]" in done.stdout
 
 

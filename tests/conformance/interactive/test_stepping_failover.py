@@ -301,7 +301,7 @@ def test_a_counterexample_opens_as_a_path(fault, hazard, has_shortcut, tmp_path)
     with (tmp_path / "run.ndjson").open("wb") as file:
         recorded.write(file, "", scenario, model, way)
     position = kubeproof.step(tmp_path / "run.ndjson")
-    assert [step.sentence for step in position.steps] == [step.sentence for step in recorded.narrate_path(model, way)]
+    assert [step.sentence for step in position.steps] == [step.args["sentence"] for step in recorded.narrate_path(model, way)]
     assert position.address.startswith("s") == has_shortcut
     position.take("scheduler-0 crashes").save(tmp_path / "longer.ndjson")
     assert kubeproof.step(tmp_path / "longer.ndjson").depth == len(way) + 1
