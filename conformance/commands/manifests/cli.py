@@ -88,8 +88,9 @@ def manifests(out: Path | None, jobs: int | None, cluster: Cluster | None, repor
 
     FILE contains manifests or the dump of a cluster, in YAML or JSON, or is - for standard input. In a folder, each chart and
     kustomization is rendered and checked by itself, as Flux or Argo CD deploys them. The invariants and accepted violations
-    in kubeproof.toml apply, too. For paused leaders and other failures of the control plane, run `kubeproof failover FILE
-    --search`.
+    in kubeproof.toml apply, too.
+
+    --search is an option of `kubeproof failover`, which also tries paused leaders and other failures of the control plane.
 
     \b
     Examples:
