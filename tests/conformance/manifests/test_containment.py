@@ -223,7 +223,7 @@ def record(case: Case, seed: int) -> list[Snapshot]:
     return snapshots
 
 
-@pytest.mark.parametrize("seed", sample(range(400), range(16)))
+@pytest.mark.parametrize("seed", sample(range(400), range(1, 21)))
 def test_each_state_of_the_reference_is_a_state_of_the_search(seed: int) -> None:
     case = draw_case(seed)
     assert find_missing(case, record(case, seed)) == [], (case.event, case.fields)

@@ -135,7 +135,7 @@ def test_reductions_keep_the_verdicts(seed):
 
 
 def has_surplus_pod(release):
-    few = Invariant("few", 'objects("pods").size() <= 1').resolve(READABLE)
+    few = Invariant("few", 'objects("pods").filter(p, p.status.phase in ["Pending", "Running"]).size() <= 1').resolve(READABLE)
     objects = [*b.nodes(1), b.workload("web", 1, strategy={"type": "Recreate"})]
     return explain(objects, "failover", "few", invariants=(few,), release=release) != "holds"
 
