@@ -37,10 +37,10 @@ CASES = (
     *("failover-job-deletion", "failover-two-replicas", "scripted-second-taint"),
     *("cluster-rescued-object", "cluster-late-orphan", "cluster-recreated-pod"),
 )
-"""Refinements of cases that no guard tells apart: a deletion, a second replica or taint, a retry, and objects of the same name."""
-SECONDS_MAX = 1.25
-"""No longer exploration is chosen for its guards. A dozen scripts run in that time, and notice more than one guard does."""
-SCRIPT_SECONDS_MAX = 0.65
+"""Refinements of cases that no guard tells apart: a deletion, a second replica or taint, a retry, and a reused name."""
+SECONDS_MAX = 1.1
+"""No longer exploration is chosen for its guards. Several scripts run in that time, and notice more than one guard does."""
+SCRIPT_SECONDS_MAX = 0.75
 """Each script that runs in this time is chosen. It was written for a condition, which the count of statements does not show."""
 MISS_RATE = 1 / 2
 """An exploration that executes a mistake misses it about so often, so each repetition of a statement is worth that much less."""
@@ -79,18 +79,23 @@ def is_candidate(name: str) -> bool:
     """Return whether an exploration is small, may concern the components, and does not equal another one."""
     from benchmarks.mutants.selection import is_large
     from kubeproof.conformance.commands.verify import checks
+    from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 
     family, _, scenario = name.rpartition("/")
+    if scenario.startswith("scripted-"):
+        script = SCRIPTS[str(checks.load_smallest(scenario).options["script"])]()
+        if not (script.controllers or script.cloud_controllers or script.scheduler):
+            return False
     if family == checks.FAULTLESS:
         return checks.load_faultless(scenario).options != checks.load_smallest(scenario).options
     return family in FAMILIES and not is_large(name)
 
 
-def refines_other_component(name: str) -> bool:
-    """Return whether an exploration refines a specification whose guards are not measured, such as that of the API server."""
-    from kubeproof.conformance.commands.verify import checks, guards
+def collect_specifications(names: Iterable[str]) -> set[str]:
+    """Return the specifications that these explorations refine."""
+    from kubeproof.conformance.commands.verify import checks
 
-    return not {*checks.load_smallest(name.rpartition("/")[2]).refines} <= {*guards.MEASURED}
+    return {spec for name in names for spec in checks.load_smallest(name.rpartition("/")[2]).refines}
 
 
 def measure(recorder: Recorder, known: Mapping[str, Measured]) -> dict[str, Measured]:
@@ -163,7 +168,7 @@ def assign_guards(chosen: Iterable[str], measured: Mapping[str, Measured]) -> di
 def main() -> None:
     """Measure the explorations, and rewrite their rows."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.mutants.refinements", description=__doc__)
-    parser.add_argument("--budget", type=float, default=56, help="processor time of the selected explorations")
+    parser.add_argument("--budget", type=float, default=55, help="processor time of the selected explorations")
     parser.add_argument("--reuse", action="store_true", help="run only the explorations that the last run has not measured")
     options = parser.parse_args()
     recorder = Recorder()  # It must precede each import of impl/.
@@ -178,7 +183,8 @@ def main() -> None:
     seconds = {name: each.seconds for name, each in measured.items()}
     statements = {name: each.list_statements() for name, each in measured.items()}
     needed = checks.list_explorations([*parts.PAUSED_LEADERS, *CASES, *[part.scenario for part in parts.PARTS]])
-    kept = [name for name in measured if name in rows and (rows[name][1] != "0" or refines_other_component(name))]
+    refined = collect_specifications(needed) | {*guards.MEASURED}
+    kept = [name for name in measured if name in rows and (rows[name][1] != "0" or collect_specifications([name]) - refined)]
     chosen = [name for name in measured if name in needed or name in kept]
     reaching = {name: each.guards if each.seconds <= SECONDS_MAX or name in chosen else [] for name, each in measured.items()}
     chosen = select(Cover(reaching, decay=0), seconds, chosen, inf)
