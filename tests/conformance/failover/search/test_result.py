@@ -19,7 +19,7 @@ from tests.conformance.failover.search.files import ZONE, keep_apart, make_budge
 from tests.sampling import sample
 
 RECREATE = {"type": "Recreate"}
-LIVE = 'p.metadata.labels.app == "web" && p.metadata.namespace == "prod" && p.status.phase != "Failed"'
+LIVE = 'p.metadata.labels.app == "web" && p.metadata.namespace == "prod" && p.status.phase in ["Pending", "Running"]'
 FEW = f'objects("pods").filter(p, {LIVE}).size() <= 1'
 HOST_PORT = {"containers": [{"name": "main", "image": "web", "ports": [{"containerPort": 80, "hostPort": 80}]}]}
 

@@ -204,7 +204,7 @@ def test_each_state_of_the_reference_is_a_state_of_the_search(seed, tmp_path):
 @pytest.mark.parametrize(
     ("omission", "fields"),
     [
-        ({"fields": frozenset()}, ("daemonsets.status.numberReady", "pods")),
+        ({"fields": frozenset()}, ("daemonsets.status.updatedNumberScheduled", "pods")),
         ({"has_phases": False, "has_pod_details": False}, ("pods.status.phase", "pods.status.conditions.Ready.status")),
     ],
     ids=["statuses", "phases"],

@@ -46,7 +46,7 @@ def list_transitions(**settings: Any) -> list[object]:
     [
         (
             {"workload": "deployment", "replicas": 2, "fault": "none", "delays": 0},
-            {"replicasets": (24, 38), "scheduler": (6, 10)},
+            {"replicasets": (25, 40), "scheduler": (6, 10)},
         ),
         (
             {"workload": "replicaset", "nodes": 3, "replicas": 2, "scalings": 1, "deletions": 1, "fault": "none", "delays": 0},
