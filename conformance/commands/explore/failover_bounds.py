@@ -8,6 +8,7 @@ from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES, H
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.scenarios.scenario import is_goal
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, pluralize
 
 SIZES = {
@@ -83,7 +84,7 @@ def format_bounds(details: ExplorationDetails) -> Iterator[str]:
 
 def summarize_limits(details: ExplorationDetails, checked: Iterable[str]) -> Iterator[str]:
     """Yield the limits of the model that have applied, if a user's invariant has passed. They can hide its violation."""
-    if details.limits and any(name not in GUARANTEES and name not in HARMS for name in checked):
+    if details.limits and any(name not in GUARANTEES and name not in HARMS and not is_goal(name) for name in checked):
         yield _name_limits(details.limits)
 
 

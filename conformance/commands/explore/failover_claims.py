@@ -24,9 +24,7 @@ GUARANTEES = {
     "one_leader": "a coordinated election has at most one leader unless a clock is behind",
     "leader_returns": "a coordinated election can always get a leader again",
 }
-NOT_RECOVERED = (
-    "recovery excludes abandoned evictions, stalled rollouts, blocked EndpointSlice controllers and waits for a resync"
-)
+NOT_RECOVERED = "recovery excludes abandoned evictions, stalled rollouts, blocked EndpointSlices and waits for a resync"
 """What does not heal by itself according to docs/during-a-failover.md, and lies beyond the limits of the search."""
 CAUSES = {
     "crash": "a crashed leader",
@@ -94,6 +92,8 @@ def state_guarantees(held: Sequence[str], hazards: Sequence[ExploredHazard]) -> 
         if name not in GUARANTEES:
             clauses.append(f"the hazard {name} cannot happen" if name in HARMS else f"the property {name} holds")
     claim = ", ".join(clauses) or "no checked property is violated"
+    if "no_lost_pod" in held:
+        claim += f" ({NOT_RECOVERED})"
     if "lost_write" in reached:
         yield f"except after a restore: {claim}"
     elif "outage" in reached:
@@ -102,5 +102,3 @@ def state_guarantees(held: Sequence[str], hazards: Sequence[ExploredHazard]) -> 
         yield claim
     if hazards and not reached:
         yield f"no order of events reaches a hazard: {', '.join(dict.fromkeys(hazard.id for hazard in hazards))}"
-    if "no_lost_pod" in held:
-        yield NOT_RECOVERED
