@@ -4,7 +4,7 @@ options: {workload: deployment, fault: crash}
 expected: holds
 refines: [kubelets, scheduling, surge]
 distinct:
-  - {size: {}, states: 203, release: 1.34}
-  - {size: {}, states: 196, release: 1.36}
-  - {size: {}, states: 196, release: 1.37}
-  - {size: {}, states: 203, release: mixed}
+  - {size: {}, states: 341, release: 1.34}
+  - {size: {}, states: 310, release: 1.36}
+  - {size: {}, states: 310, release: 1.37}
+  - {size: {}, states: 341, release: mixed}

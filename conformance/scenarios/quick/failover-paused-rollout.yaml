@@ -5,7 +5,7 @@ size: {nodes: 1}
 expected: holds
 refines: [surge]
 distinct:
-  - {size: {}, states: 243, release: 1.34}
-  - {size: {}, states: 241, release: 1.36}
-  - {size: {}, states: 241, release: 1.37}
-  - {size: {}, states: 243, release: mixed}
+  - {size: {}, states: 443, release: 1.34}
+  - {size: {}, states: 410, release: 1.36}
+  - {size: {}, states: 410, release: 1.37}
+  - {size: {}, states: 443, release: mixed}
