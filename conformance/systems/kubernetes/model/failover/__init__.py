@@ -5,6 +5,8 @@ just the stored objects and a bounded number of delays, such as a stale cache or
 component, a user's request, or a fault. Start reading at `system`, `state` and `steps`.
 
     system                            the settings, and the explorer's system for them
+    simplifications  fidelity         how the search differs from a cluster, and which differences one search goes without
+    limits                            the states in which a limit may omit a step
     items  symmetry  state            interned objects, their canonical names, and the state made of them
     reductions  shortcuts             what a state can omit, and orders of steps that the search can omit
     priorities                        the same orders, omitted by a search instead of the model
@@ -18,12 +20,13 @@ component, a user's request, or a fault. Start reading at `system`, `state` and 
     given_plane  stranding            a user's timers and fatal losses, and what a node leaves that never returns
     workloads  users  controllers     the objects of each workload, and who acts on them
     syncs  effects                    the syncs that components can run, and the objects after them
+    batches  pod_stages               requests that are sent concurrently, and statuses that the reference's kubelet skips
     steps  faults  delays             the transitions, and what they do to delays
     expectations                      stale caches with which a controller takes other pods for its own
     column_steps                      the same transitions for many states at once, in a large search
     history  work_queue               what a state records of earlier steps
     properties                        guarantees and hazards
-    conditions                        users' invariants and conditions in CEL
+    conditions  observer              users' invariants and conditions in CEL, and the objects that these see
     names  narration  transcript      stable names along a path, and its steps as sentences and as data
     unbounded  labels                 for stepping by hand: all moves whatever the budgets, and a line for each
     maintenance  roster               the moves of an administrator by hand, and the machines that they change
