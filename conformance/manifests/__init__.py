@@ -14,6 +14,7 @@ or a drain that never finishes.
 
 Before the search, `review` finds what pods will lack (`changing`, `resolving`, `ordering`), and accounts for all `fields/`.
 `failover_hazards` asks the model of failover. `wiring` and `traffic` check what needs no search.
-`risks`, `left_out` and `caveats` report what the search does not cover. `simplifications` declares how it differs from a real
-cluster, and `detail` which of these differences the search of an invariant removes.
+`risks`, `left_out`, `caveats` and `preferences` report what the search does not cover.
+`simplifications` declares how it differs from a real cluster, and `detail` which of these differences the search of an
+invariant removes.
 """

@@ -8,6 +8,7 @@ invariants      which invariants need which search
 planning        the searches: one for each workload, each thing that happens to it, and each group of faults
 running         runs one of them at one size
 scheduling      runs all of them at growing sizes, on all processors
+naming          puts the user's names of nodes, containers and images into their steps
 merging         merges their results
 fixes           tries changes of the files against the hazards
 result          the entry point

@@ -52,6 +52,7 @@ def test_the_text_names_the_workload_the_faults_and_the_release():
         "failover",
         "cluster.yaml",
         "-",
+        "-v",
         "--out",
         ".",
         "--set",
