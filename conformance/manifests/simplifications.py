@@ -146,8 +146,8 @@ INVENTED_VALUES = Simplification(
         *_list_fields("*.status.conditions", "lastTransitionTime", "lastUpdateTime", "lastProbeTime", "lastHeartbeatTime"),
         *_list_fields("pods.status", "hostIP", "hostIPs.ip", "podIP", "podIPs.ip", "conditions.message"),
         *_list_fields("pods.status.containerStatuses", "containerID", "imageID", "state.running.startedAt"),
-        *_list_fields("pods.status.containerStatuses.state.terminated", "exitCode", "startedAt", "finishedAt"),
-        "nodes.spec.taints.timeAdded",
+        *_list_fields("pods.status.containerStatuses.state.terminated", "exitCode", "containerID", "startedAt", "finishedAt"),
+        *_list_fields("nodes", "spec.taints.timeAdded", "status.conditions.message"),
     ),
     remedy="An invariant may test such a field with `has()`. One that reads its value is `unknown`.",
 )

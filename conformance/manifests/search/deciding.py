@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from kubeproof.conformance.manifests.detail import Detail, find_detail, tells_nodes_apart
 from kubeproof.conformance.manifests.search.blind_spots import find_blind_spot, find_omission, list_unchanged_fields
-from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT, Examination, examine
+from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT, Examination, examine, sample
 from kubeproof.conformance.manifests.simplifications import UNCHANGED_TEMPLATE
 from kubeproof.conformance.manifests.world.traits import Reductions
 from kubeproof.conformance.manifests.world.world import Scope
@@ -19,8 +19,10 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 
-SEPARATE_MAX = 4
-"""So many searches get the whole effort each. More of them share it."""
+SEPARATE_MAX = 8
+"""If there would be more searches, walks with all invariants come first. Their counterexamples are longer."""
+EFFORTS_MAX = 4
+"""So many searches get the whole effort each. More of them share that."""
 
 
 def add_invariants(examination: Examination, scope: Scope, units: int, limits: Limits, reductions: Reductions) -> Examination:
@@ -41,23 +43,25 @@ def add_invariants(examination: Examination, scope: Scope, units: int, limits: L
 def _decide(
     scope: Scope, invariants: Sequence[Invariant], units: int, limits: Limits, reductions: Reductions
 ) -> list[Examination]:
+    problem = scope.inventory.problem
+    # A comparison with another version needs every offence, and its invariants mostly hold.
+    is_compared = problem.old is not None or problem.tells_causes
     parts = []
-    while len(groups := _group_by_detail(invariants)) > SEPARATE_MAX:
-        joint = _search(scope, invariants, max(units // SEPARATE_MAX, min(units, FIRST_EFFORT)), limits, reductions)
+    while len(_group_by_detail(invariants)) > SEPARATE_MAX and not is_compared and units >= FIRST_EFFORT:
+        joint = sample(_make_scope(scope, invariants), limits, reductions)
         violated = {example.violation.property for example in joint.counterexamples}
-        left = [invariant for invariant in invariants if invariant.name in joint.unfinished - violated]
-        if joint.limit or (len(left) == len(invariants) and units <= FIRST_EFFORT):
-            return [*parts, joint]
-        # Another offender of a violated invariant is not worth a further round. It matters only if the first is accepted.
-        others = tuple(sorted(joint.unfinished & violated))
-        reason = "the search stopped before it had found all offenders: check fewer invariants at once"
-        gaps = (*joint.gaps, Gap(GapKind.STOPPED, reason, others)) if others else joint.gaps
-        parts.append(replace(joint, unfinished=frozenset(), gaps=gaps))
-        if len(left) == len(invariants):
+        if joint.is_entangled or not violated:
             break
-        invariants = left
-    share = units * SEPARATE_MAX // max(len(groups), SEPARATE_MAX)
-    return [*parts, *[_search(scope, group, share, limits, reductions) for group in groups]]
+        # Another offender of a violated invariant is not worth a further search. It matters only if the first is accepted.
+        reason = "the search stopped before it had found all offenders: check fewer invariants at once"
+        gap = Gap(GapKind.STOPPED, reason, tuple(sorted(violated)))
+        parts.append(
+            replace(joint, checked=frozenset(violated), unfinished=frozenset(), crowded=joint.crowded & violated, gaps=(gap,))
+        )
+        invariants = [invariant for invariant in invariants if invariant.name not in violated]
+    groups = _group_by_detail(invariants)
+    share = max(units * EFFORTS_MAX // max(len(groups), EFFORTS_MAX), min(units, FIRST_EFFORT))
+    return [*parts, *[_search(_make_scope(scope, group), share, limits, reductions) for group in groups]]
 
 
 def _group_by_detail(invariants: Iterable[Invariant]) -> list[list[Invariant]]:
@@ -67,13 +71,16 @@ def _group_by_detail(invariants: Iterable[Invariant]) -> list[list[Invariant]]:
     return [*groups.values()]
 
 
-def _search(scope: Scope, invariants: Sequence[Invariant], units: int, limits: Limits, reductions: Reductions) -> Examination:
-    own = Scope(scope.cluster, scope.group.workloads, scope.event, invariants, find_detail(invariants))
-    found = examine(own, units, limits, reductions)
+def _make_scope(scope: Scope, invariants: Sequence[Invariant]) -> Scope:
+    return Scope(scope.cluster, scope.group.workloads, scope.event, invariants, find_detail(invariants))
+
+
+def _search(scope: Scope, units: int, limits: Limits, reductions: Reductions) -> Examination:
+    found = examine(scope, units, limits, reductions)
     violated = {example.violation.property for example in found.counterexamples}
-    kept = [invariant for invariant in invariants if invariant.name not in violated]
-    gaps = tuple(filter(None, [find_omission(own, invariant, found.met) for invariant in kept]))
-    is_assumed = any(list_unchanged_fields(own, invariant) for invariant in kept)
+    kept = [invariant for invariant in scope.invariants if invariant.name not in violated]
+    gaps = tuple(filter(None, [find_omission(scope, invariant, found.met) for invariant in kept]))
+    is_assumed = any(list_unchanged_fields(scope, invariant) for invariant in kept)
     return replace(found, gaps=gaps, met=found.met | {UNCHANGED_TEMPLATE} if is_assumed else found.met)
 
 

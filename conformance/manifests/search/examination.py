@@ -87,6 +87,13 @@ def examine(scope: Scope, units: int, limits: Limits, reductions: Reductions, se
     return _Examiner(scope, units, limits, reductions, services).examine()
 
 
+def sample(scope: Scope, limits: Limits, reductions: Reductions) -> Examination:
+    """Look for violations with a short search and many walks, in a scope that is too large to be searched completely."""
+    if any(workload.is_too_large(scope.stages) for workload in scope.group.workloads):
+        return examine(scope, FIRST_EFFORT, limits, reductions)
+    return _Sampler(scope, FIRST_EFFORT, limits, reductions._replace(merging=False), ()).examine()
+
+
 class _Examiner:
     """Runs the searches of one examination, and tracks what they have ruled out."""
 
@@ -290,3 +297,18 @@ class _Examiner:
             if not any(promise.budgets or promise.carried_budgets for promise in self._promises):
                 checked.discard("budget_kept")
         return frozenset(checked)
+
+
+class _Sampler(_Examiner):
+    """Spends most of its effort on walks, and reports one offence of each offender."""
+
+    def _run(self, search: Search, mode: Mode) -> None:  # noqa: ARG002
+        with suppress(Exhausted):
+            self._effort.allow(self._units // 10)
+            search.search_breadth_first(None)
+        with suppress(Exhausted):
+            self._effort.allow(self._units // 2)
+            search.walk(None)
+        paths = search.findings.paths
+        longest_first = sorted(paths, key=lambda target: -sum(map(len, paths[target])))
+        search.findings.paths = {target: paths[target] for target in {each[:2]: each for each in longest_first}.values()}

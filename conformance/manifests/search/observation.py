@@ -26,6 +26,7 @@ from kubeproof.conformance.manifests.state import (
 )
 from kubeproof.conformance.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.manifests.world.budgets import encode_counters
+from kubeproof.conformance.manifests.world.pod_statuses import INVENTED
 from kubeproof.conformance.manifests.world.templates import GRACE_S
 from kubeproof.conformance.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import has_kind, is_as_written
@@ -41,7 +42,13 @@ COUNTS = ("replicas", "readyReplicas", "availableReplicas", "updatedReplicas")
 OMITTED_IF_EMPTY = frozenset((*COUNTS, "conditions", "taints", "unschedulable"))
 """The API omits these if they are empty. That would make every invariant ask whether they are there, so one that does not ask
 gets them anyway."""
-PRESSURES = ("MemoryPressure", "DiskPressure", "PIDPressure")
+HEALTHY = {
+    "MemoryPressure": ("False", "KubeletHasSufficientMemory"),
+    "DiskPressure": ("False", "KubeletHasNoDiskPressure"),
+    "PIDPressure": ("False", "KubeletHasSufficientPID"),
+    "Ready": ("True", "KubeletReady"),
+}
+"""The status and the reason of each condition of a node that is up."""
 
 
 class Observation:
@@ -120,9 +127,9 @@ class Observation:
         spec = world.topology.infos[node, phase].spec
         late = [{"key": PREFIX + key, "effect": effect} for other, key, effect in self._state.late_taints if other == node]
         taints = [taint for taint in (*spec["taints"], *late) if (taint in spec["taints"]) != (taint in late)]
-        conditions = [{"type": name, "status": "False"} for name in PRESSURES] + [{"type": "Ready", "status": "True"}]
-        if phase == UNREACHABLE:
-            conditions = [condition | {"status": "Unknown", "reason": "NodeStatusUnknown"} for condition in conditions]
+        written = world.topology.nodes[node]["spec"].get("taints") or ()
+        taints = [taint if taint in written else taint | {"timeAdded": LONG_AGO} for taint in taints]
+        conditions = _list_node_conditions(is_reachable=phase != UNREACHABLE)
         given = world.topology.nodes[node]
         return given | {
             "spec": self._omit_empty({**spec, "taints": taints}),
@@ -195,6 +202,12 @@ class Observation:
             return fields
         required = {"ReplicaSet": ("replicas",), "StatefulSet": ("replicas", "availableReplicas")}.get(kind, ())
         return {name: field for name, field in fields.items() if field or name not in self._tested or name in required}
+
+
+def _list_node_conditions(*, is_reachable: bool) -> list[Json]:
+    invented = {"message": INVENTED, "lastHeartbeatTime": LONG_AGO, "lastTransitionTime": LONG_AGO}
+    values = HEALTHY if is_reachable else dict.fromkeys(HEALTHY, ("Unknown", "NodeStatusUnknown"))
+    return [{"type": type_, "status": status, "reason": reason, **invented} for type_, (status, reason) in values.items()]
 
 
 def _complete_metadata(value: Json, given: Json, *, is_own: bool) -> Json:

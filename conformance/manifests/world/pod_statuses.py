@@ -27,6 +27,8 @@ ACCEPTED, INITIALIZED = 1, 2
 """The reports of a kubelet before a pod runs: it has accepted the pod, and then the pod has its network and is initialized."""
 ADDRESS = "10.0.0.1"
 KILLED = 137
+INVENTED = "invented"
+WITHOUT_MESSAGE = ("PodCompleted", "PodFailed")
 
 
 class Marks(NamedTuple):
@@ -84,13 +86,14 @@ def _describe_containers(spec: Json, shown: int, marks: Marks, ending: str) -> J
     state: Json
     if ending:
         reason, code = ("Completed", 0) if ending == SUCCEEDED else ("Error", KILLED)
-        state = {"terminated": {"exitCode": code, "reason": reason, "startedAt": LONG_AGO, "finishedAt": LONG_AGO}}
+        times = {"startedAt": LONG_AGO, "finishedAt": LONG_AGO}
+        state = {"terminated": {"exitCode": code, "reason": reason, "containerID": INVENTED, **times}}
     elif is_running:
         state = {"running": {"startedAt": LONG_AGO}}
     else:
         state = {"waiting": {"reason": "PodInitializing" if spec.get("initContainers") else "ContainerCreating"}}
     common = {"ready": _are_containers_ready(shown, marks), "started": is_running, "restartCount": 0, "imageID": ""}
-    common |= {"state": state, "lastState": {}} | ({"containerID": "invented"} if shown > STARTING else {})
+    common |= {"state": state, "lastState": {}} | ({"containerID": INVENTED} if shown > STARTING else {})
     return status | {
         "containerStatuses": [{"name": each["name"], "image": each["image"]} | common for each in spec["containers"]]
     }
@@ -117,4 +120,6 @@ def _are_containers_ready(shown: int, marks: Marks) -> bool:
 
 def _make_condition(type_: str, reason: str = "", *, is_true: bool) -> Json:
     condition = {"type": type_, "status": str(is_true), "lastTransitionTime": LONG_AGO}
+    if reason and reason not in WITHOUT_MESSAGE:
+        condition["message"] = INVENTED
     return condition | {"reason": reason} if reason else condition

@@ -219,7 +219,7 @@ class Templates:
         if template.marks.is_released:
             metadata.pop("finalizers", None)
         if self._is_detailed:
-            status = build_status(spec, phase, template.marks, node)
+            status = template.pod.get("status", {}) | build_status(spec, phase, template.marks, node)
             if template.is_daemon:  # Of two pods on a node, a DaemonSet's status counts the older one.
                 metadata["creationTimestamp"] = timestamp(NOW - AGE_S + (-1 if phase >= TERMINATING else template.revision))
         else:

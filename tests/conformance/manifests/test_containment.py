@@ -53,7 +53,7 @@ OF_PODS = (
 OF_SETS = ("metadata.generation", "spec.replicas", "status.observedGeneration", "status.replicas", "status.readyReplicas")
 FIELDS = {
     "pods": OF_PODS,
-    "nodes": ("spec.unschedulable", "spec.taints[key,effect]", "status.conditions[type,status]"),
+    "nodes": ("spec.unschedulable", "spec.taints[key,effect]", CONDITIONS),
     "deployments": (
         *(*OF_SETS, CONDITIONS, "metadata.annotations", "status.availableReplicas", "status.updatedReplicas"),
         *("status.unavailableReplicas", "status.terminatingReplicas"),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import combinations
 
 import pytest
 
@@ -13,7 +14,7 @@ from kubeproof.conformance.manifests.exploration import explore
 from kubeproof.conformance.manifests.incidents.narratives import narrate_step
 from kubeproof.conformance.manifests.outcomes import Outcome
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.manifests.world.traits import Reductions
+from kubeproof.conformance.manifests.search.deciding import SEPARATE_MAX
 from kubeproof.conformance.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import assess
@@ -155,10 +156,11 @@ def test_a_counterexample_says_which_status_was_written() -> None:
 
 def test_many_invariants_get_the_verdicts_that_each_gets_alone() -> None:
     fields = ("replicas", "readyReplicas", "availableReplicas", "updatedReplicas", "observedGeneration")
-    expressions = [f"{D}.status.{field} <= {bound}" for field in fields for bound in (1, 2)]
+    expressions = [f"{D}.status.{one} <= {D}.status.{other}" for one, other in combinations(fields, 2)]
+    assert len(expressions) > SEPARATE_MAX
     one = b.workload("web", 1)
     together = decide(make_problem([one], *expressions), "rollout").properties
-    alone = [decide(make_problem([one], text), "rollout", reductions=Reductions(merging=False)) for text in expressions]
+    alone = [decide(make_problem([one], text), "rollout") for text in expressions]
     assert [together[f"rule{number}"] for number in range(len(alone))] == [each.properties["rule0"] for each in alone]
     assert {*together.values()} == {"holds", "violated"}
 
