@@ -38,9 +38,9 @@ CASES = (
     *("cluster-rescued-object", "cluster-late-orphan", "cluster-recreated-pod"),
 )
 """Refinements of cases that no guard tells apart: a deletion, a second replica or taint, a retry, and a reused name."""
-SECONDS_MAX = 1.1
+SECONDS_MAX = 0.95
 """No longer exploration is chosen for its guards. Several scripts run in that time, and notice more than one guard does."""
-SCRIPT_SECONDS_MAX = 0.75
+SCRIPT_SECONDS_MAX = 0.6
 """Each script that runs in this time is chosen. It was written for a condition, which the count of statements does not show."""
 MISS_RATE = 1 / 2
 """An exploration that executes a mistake misses it about so often, so each repetition of a statement is worth that much less."""
@@ -168,7 +168,7 @@ def assign_guards(chosen: Iterable[str], measured: Mapping[str, Measured]) -> di
 def main() -> None:
     """Measure the explorations, and rewrite their rows."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.mutants.refinements", description=__doc__)
-    parser.add_argument("--budget", type=float, default=55, help="processor time of the selected explorations")
+    parser.add_argument("--budget", type=float, default=51, help="processor time of the selected explorations")
     parser.add_argument("--reuse", action="store_true", help="run only the explorations that the last run has not measured")
     options = parser.parse_args()
     recorder = Recorder()  # It must precede each import of impl/.
