@@ -5,6 +5,9 @@ that starts with the resource and has no indices, such as `pods.status.condition
 
 The analysis follows the objects through loops, lists and optional values. It errs on one side only: if a value is used in any
 other way, as in `a.status == b.status`, then all fields below it count as read.
+
+A test for presence, such as `has(p.metadata.annotations)`, reads that field but none of its parts. So a simplification that can
+empty a whole list or map must name that list or map, and not only the entries that it omits.
 """
 
 from __future__ import annotations
@@ -41,7 +44,7 @@ class Reads:
     """The fields of which it may read any part."""
 
     def includes(self, field: str) -> bool:
-        """Whether it may read a field, or a part of that. The resource `*` stands for every kind."""
+        """Whether it may read a field, or a part of that. The resource `*` stands for every built-in kind."""
         resource, dot, rest = field.partition(".")
         if resource == ANY_RESOURCE:
             return any(self.includes(path + dot + rest) for path in self.named if "." not in path)
@@ -135,7 +138,8 @@ class _Analysis:
             case "_?._" | "_[_]" | "_[?_]" if isinstance(node.parts[1].value, str):
                 return self._select(parts[0], node.parts[1].value)
             case "@in" if isinstance(node.parts[0].value, str):
-                self.read_whole(origin for origin in parts[1] if origin.nesting)
+                # Without a schema, the field may be a list, whose items are then compared with the text.
+                self.read_whole(origin for origin in parts[1] if origin.nesting or origin.type is None)
                 self._select(parts[1], node.parts[0].value)
                 return _NONE
             case "_[_]" | "_[?_]" | "first" | "last":

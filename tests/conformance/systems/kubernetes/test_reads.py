@@ -91,6 +91,11 @@ def test_a_field_that_changes_the_value_is_read(source):
         assert [*itertools.filterfalse(find_reads(invariant).includes, decisive)] == [], value
 
 
+def test_a_search_in_a_field_without_a_schema_reads_its_items():
+    invariant = read('objects("widgets.example.com").all(w, "a" in w.spec.members)')
+    assert find_reads(invariant).whole == {"widgets.example.com.spec.members"}
+
+
 @pytest.mark.parametrize(
     ("rule", "read_field", "unread_field"),
     [
