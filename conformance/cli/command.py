@@ -143,16 +143,20 @@ class Command(click.Command):
                 with formatter.section(title):
                     formatter.write_dl(rows)
 
-    def _describe_rest(self, ctx: click.Context) -> dict[str, list[tuple[str, str]]]:
-        """Return the sections that only `help --all` prints."""
+    def describe_hidden(self, ctx: click.Context) -> list[tuple[str, str]]:
+        """Return the spelling and the help of each rare option, which `--help` omits."""
         hidden = []
         for option in map(copy, self.params):
             is_alias = isinstance(option, Option) and option.stands_for
             if isinstance(option, click.Option) and option.hidden and not is_alias:
                 option.hidden = False  # click has no record for a hidden option.
                 hidden.append(option.get_help_record(ctx))
+        return [*filter(None, hidden)]
+
+    def _describe_rest(self, ctx: click.Context) -> dict[str, list[tuple[str, str]]]:
+        """Return the sections that only `help --all` prints."""
         aliases = [(alias, f"Prefer {spelling}.") for alias, spelling in self.list_aliases()]
-        return {"Further options": [*filter(None, hidden)], "Also accepted": aliases}
+        return {"Further options": self.describe_hidden(ctx), "Also accepted": aliases}
 
     def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Say where more is explained."""

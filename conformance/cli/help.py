@@ -102,7 +102,7 @@ def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_
     assert isinstance(root.command, click.Group)
     topic = ".".join(words)
     is_command = not words or words[0] in root.command.commands
-    entries = [] if is_command and len(words) != 1 else [*find_words(" ".join(words)), *find_entries(topic)]
+    entries = [] if is_command and len(words) != 1 else _find_meanings(words)
     if topic == ALL_WORDS:
         entries = [*list_words()]
     if is_command and not (as_json and entries):
@@ -125,6 +125,13 @@ def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_
     elif entries:
         print_text([line for group in _group_namesakes(entries) for line in ("", *_format_entries(*group))][1:])
     return 0
+
+
+def _find_meanings(words: Sequence[str]) -> list[Entry]:
+    """Return the words and the ids that are spelt like this. A failure that merely had this name once comes last."""
+    topic = ".".join(words)
+    entries = [*find_words(" ".join(words)), *find_entries(topic)]
+    return sorted(entries, key=lambda entry: entry.kind == "failure" and topic not in entry.ids)
 
 
 def find_entries(id_: str, entries: Sequence[Entry] = ()) -> list[Entry]:

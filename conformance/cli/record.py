@@ -61,12 +61,12 @@ def record() -> None:
     default=1000,
     show_default=True,
     metavar="N",
-    help="Number of requests of all clients together.",
+    help="Send this many requests, from all clients together.",
 )
-@click.option("--seed", type=int, default=0, show_default=True, help="Seed of the requests and the faults.")
+@click.option("--seed", type=int, default=0, show_default=True, help="The same seed chooses the same requests and faults.")
 @make_list_option("--faults", f"Faults to inject: {', '.join(FAULTS)}.", make_completer(lambda: FAULTS))
 @click.option("--format", "format_", type=click.Choice(["run", "etcd-answers"]), default="run", show_default=True)
-@click.option("--scenario", metavar="NAME", help="Reproduce a known bug of etcd instead; exit code 1 if it does not occur.")
+@click.option("--scenario", metavar="NAME", help="Reproduce a known bug of etcd instead. Exit with 1 if it does not occur.")
 def record_etcd(
     out: str,
     binary: str | None,
@@ -83,10 +83,13 @@ def record_etcd(
     format_: str,
     scenario: str | None,
 ) -> int:
-    """Start an etcd on loopback, and record it under faults.
+    """Start an etcd on this machine, and record its responses to random requests while faults are injected.
 
-    Requests, responses and watch events are written as a Run. With --format etcd-answers, which needs one client, one member
-    and no faults, they are written as recorded answers. `kubeproof check` checks both. Processes and data are removed at the end.
+    kubeproof writes the requests, the responses and the watch events as a trace, in which `kubeproof check` looks for lost
+    writes and stale reads. At the end, it stops that etcd and removes its data.
+
+    With --format etcd-answers, it records the whole responses instead, so that `kubeproof check` can compare each with that of
+    its own etcd. This needs a fixed order of requests, and therefore one client, one member and no faults.
 
     \b
     Examples:
@@ -118,7 +121,7 @@ def record_etcd(
 
 @record.command("kubernetes", cls=Command, manual="checking-kubernetes.md")
 @click.option("--kubeconfig", metavar="FILE", help="The cluster, and the credentials for it. Default: as for kubectl.")
-@click.option("--context", "contexts", metavar="NAME", multiple=True, help="The context of an API server; repeatable.")
+@click.option("--context", "contexts", metavar="NAME", multiple=True, help="Record the API server of this context. Repeatable.")
 @click.option("--out", metavar="DIR", required=True, help="The folder to write, with a file for each API server.")
 @click.option(
     "--duration",
@@ -132,10 +135,11 @@ def record_etcd(
 def record_control_plane(
     kubeconfig: str | None, contexts: tuple[str, ...], out: str, seconds: float | None, all_fields: bool, whole_cluster: bool
 ) -> int:
-    """Record lists and watches of a running cluster's API servers, without changing anything.
+    """Record how the objects of a running cluster change, without writing anything to it.
 
-    The server is that of the current context, or one for each --context. Pods, nodes, Leases, events and other objects are listed
-    and watched; Secrets and ConfigMaps are not. Only the fields that `kubeproof check` needs are kept.
+    kubeproof lists and watches pods, nodes, Leases, Events and other objects, but no Secrets or ConfigMaps. It keeps only the
+    fields that `kubeproof check` needs. It uses the API server of the current context. To record several API servers, give a
+    --context for each.
 
     \b
     Examples:
@@ -158,10 +162,10 @@ def record_control_plane(
 @click.option("--story", metavar="FILE", help="The request script, or a trace, to send. Default: everyday requests.")
 @click.option("--out", metavar="FILE", default="-", help="The file to write. Default: standard output.")
 def record_kubernetes(kubeconfig: str, context: str | None, story: str | None, out: str) -> int:
-    """Record the responses of a Kubernetes API server to a request script.
+    """Send a script of requests to a Kubernetes API server, and record its responses.
 
-    The requests are sent to the server of the kubeconfig's current context, with a namespace of their own, and everything that
-    they create is deleted at the end. `kubeproof check` compares the responses with those of the reference.
+    kubeproof uses the server of the kubeconfig's current context. The requests get a namespace of their own, and everything
+    that they create is deleted at the end. `kubeproof check` then compares the responses with those of its own API server.
 
     \b
     Example:

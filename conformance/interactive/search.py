@@ -11,9 +11,11 @@ from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.explore.system import Model, Recoverable, list_budget_names
 from kubeproof.conformance.interactive.screen import Progress
 from kubeproof.conformance.interactive.spaces import Space
+from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.names import explain_unknown_key
 from kubeproof.conformance.run.verdict import InvalidInput, format_step_count, shortened
 from kubeproof.conformance.scenarios.scenario import SIZE_MAX
+from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import KINDS
 
 STATES_MAX = 1_000_000
 SLICE = 16
@@ -73,7 +75,7 @@ class Search(Generic[End]):
 
     def _conclude(self, path: list[GlobalState] | None, seen: int) -> SearchResult[End]:
         bounds = dict(self.space.bounds)
-        settings = " ".join(f"{name}={value}" for name, value in bounds.items())
+        settings = " ".join(f"{name}={name_faults(str(value)) if name == KINDS else value}" for name, value in bounds.items())
         within = settings and f" within the bounds {settings}"
         if path is None:
             message = f"not reachable from here{within}; the search has seen all {seen:,} states"

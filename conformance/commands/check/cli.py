@@ -39,7 +39,8 @@ _OPTIONS = (
     click.option(
         "--spec",
         metavar="NAME|FILE.py[:NAME]",
-        help="Check that this specification explains the trace, such as an audit log. `all` takes each that the trace can show.",
+        help="Check that this specification explains the trace, such as an audit log. "
+        "`all` checks every specification for which the trace has the data.",
     ),
     click.option("--merge", is_flag=True, help="Check the files of several servers as one trace."),
     click.option("--clock-skew", type=Seconds(), help="With --merge: how far clocks may differ."),
@@ -75,7 +76,9 @@ _OPTIONS = (
     ),
     add_acceptance_options,
     click.option(
-        "--whole-cluster", is_flag=True, help="The paths have the watches of a cluster, and all requests of its only client."
+        "--whole-cluster",
+        is_flag=True,
+        help="The files contain the watches of a whole cluster, and all requests of its only client.",
     ),
     jobs_option,
     make_release_option("that of the recording"),

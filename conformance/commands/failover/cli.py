@@ -66,6 +66,10 @@ class _Failover(ExploringCommand):
                 "hazards that it reaches: bad states that Kubernetes allows, such as two active leaders. A hazard fails the "
                 "check only if you --forbid it."
             )
+        with formatter.section("Further options of the search"):
+            formatter.write_dl(
+                [row for row in self.describe_hidden(click.get_current_context()) if row[0].startswith(_OF_SEARCH)]
+            )
 
 
 @click.command(cls=_Failover, manual="failover.md")
@@ -85,9 +89,14 @@ class _Failover(ExploringCommand):
 @interactive_option
 @set_option
 @forbid_option
-@click.option("--always", multiple=True, hidden=True, metavar="NAME=CEL", help="With --search: an invariant of every state.")
-@click.option("--eventually", multiple=True, hidden=True, metavar="NAME=CEL", help="The same for every converged state.")
-@click.option("--all", is_flag=True, hidden=True, help="With --search: a table of the hazards of all built-in workloads.")
+@click.option("--always", multiple=True, hidden=True, metavar="NAME=CEL", help="With --search: check this in every state.")
+@click.option("--eventually", multiple=True, hidden=True, metavar="NAME=CEL", help="With --search: check this after convergence.")
+@click.option(
+    "--all",
+    is_flag=True,
+    hidden=True,
+    help="With --search: print a table of the hazards of all built-in workloads. Add --pairs for two faults at a time.",
+)
 @click.option("--no-suggestions", is_flag=True, hidden=True, help="With --search: do not try fixes for the hazards.")
 @out_option
 @make_timer_options(hides_rare=True)

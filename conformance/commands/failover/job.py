@@ -31,12 +31,12 @@ ONLY_WORKLOADS = (
 
 def make_jobs(options: FailoverOptions, execution: Execution) -> Iterable[Job]:
     """Return the job of the search, or a job for each failure of each control plane. Raises InvalidInput."""
-    options.require_valid()
-    if options.search:
-        return _make_search_jobs(options, execution)
-    if flags := options.list_search_flags():
+    if not options.search and (flags := options.list_search_flags()):
         if not has_only_workloads(options.files, execution.limits()):
             raise reject_option(flags[0], "only the search takes this key: add `search = true`")
+        options = structs.replace(options, search=True)
+    options.require_valid()
+    if options.search:
         return _make_search_jobs(options, execution)
     return make_outage_jobs(options, partial(tabulate_or_search, options, execution))
 
@@ -60,7 +60,10 @@ def tabulate(options: FailoverOptions, paths: Sequence[str], limits: Limits, pre
 def tabulate_or_search(
     options: FailoverOptions, execution: Execution, paths: Sequence[str], limits: Limits, preview: Preview | None = None
 ) -> list[Result]:
-    """Do the same, or search the files if they have only workloads. That is decided last, so that others are read once."""
+    """Return the table of outages, or the result of a search if the files have only workloads. Raises InvalidInput.
+
+    The table is tried first, so that the files of a control plane are read only once.
+    """
     try:
         return tabulate(options, paths, limits, preview)
     except InvalidInput:

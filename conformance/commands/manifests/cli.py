@@ -46,16 +46,22 @@ COUNT = click.IntRange(min=1)
 @click.option("--charts", multiple=True, metavar="DIR", help="Look for remote charts in DIR, besides Helm's cache. Repeatable.")
 @click.option("--exclude", multiple=True, metavar="PATTERN", help="Omit these paths or applications of a folder. Repeatable.")
 @click.option("--only-new", is_flag=True, help="With --from: fail only on violations that the deployed version lacks.")
-@click.option("--nodes", type=COUNT, metavar="N", help="Invent N nodes. Default: what the pods need, and one to spare a zone.")
-@click.option("--zones", type=COUNT, metavar="N", help="Spread them over N zones. Default: 3.")
+@click.option(
+    "--nodes", type=COUNT, metavar="N", help="Assume N nodes. Default: what the pods need, and a spare one in each zone."
+)
+@click.option("--zones", type=COUNT, metavar="N", help="Spread those nodes over N zones. Default: 3.")
 @click.option("--node-size", metavar="cpu=4,memory=16Gi", help="The capacity of each node. Default: enough for all pods.")
-@click.option("--namespace", "-n", metavar="NAME", help="Put objects without one here. Default: their chart's, or default.")
+@click.option(
+    "--namespace", "-n", metavar="NAME", help="Use this namespace for objects that have none. Default: their chart's, or default."
+)
 @click.option("--wait", is_flag=True, help="Helm runs with --wait, so post hooks follow the readiness of the workloads.")
 @click.option("--helm", type=click.IntRange(3, 4), metavar="3|4", help="The Helm that deploys. Default: the installed one.")
-@click.option("--always", multiple=True, metavar="NAME=CEL", help="An invariant of every state. Repeatable.")
-@click.option("--eventually", multiple=True, metavar="NAME=CEL", help="An invariant of every converged state. Repeatable.")
-@click.option("--single-replicas", is_flag=True, help="A workload with one replica and no budget must be available, too.")
-@click.option("--strict", is_flag=True, help="An outage that no scheduling could prevent is a violation, not a note.")
+@click.option("--always", multiple=True, metavar="NAME=CEL", help="Check this invariant in every state. Repeatable.")
+@click.option(
+    "--eventually", multiple=True, metavar="NAME=CEL", help="Check this invariant in every converged state. Repeatable."
+)
+@click.option("--single-replicas", is_flag=True, help="Require availability even of a workload with one replica and no PDB.")
+@click.option("--strict", is_flag=True, help="Also fail for an outage that no placement of the pods could prevent.")
 @click.option(
     "--forbid",
     multiple=True,
@@ -72,7 +78,10 @@ COUNT = click.IntRange(min=1)
 @click.option("--ignore-unknown-fields", is_flag=True, help="Name unknown fields and omit them, instead of rejecting the input.")
 @click.option("--seed", type=int, metavar="S", help="Seed the random walks that follow an unfinished search.")
 @click.option(
-    "--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Write a Run of each violation to DIR."
+    "--out",
+    type=click.Path(file_okay=False, path_type=Path),
+    metavar="DIR",
+    help="Save the steps to each violation in DIR, for `replay`.",
 )
 @click.option("--no-suggestions", is_flag=True, help="Do not search for small changes that fix each violation.")
 @jobs_option

@@ -9,6 +9,7 @@ from typing import Self
 from kubeproof.conformance.commands.manifests import problems, text
 from kubeproof.conformance.commands.manifests.causes import find_causes, find_obstacles, find_warnings, list_repairs
 from kubeproof.conformance.commands.manifests.patches import format_best_patches, note_other_patches
+from kubeproof.conformance.manifests.events import name_event
 from kubeproof.conformance.report.diagnosis import Diagnosis, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
@@ -36,11 +37,15 @@ class ManifestsPresenter(Presenter[Details]):
 
     @property
     def title(self) -> str:
+        """JUnit and SARIF identify a result by this, so it keeps the id of the event."""
         return ": ".join(filter(None, (self.result.subject, self.event.event if self.event else "")))
 
     @property
     def page_title(self) -> str:
-        return self.event.event if self.event and self.result.subject == "." else self.title
+        if self.event is None:
+            return self.title
+        event = name_event(self.event.event)
+        return event if self.result.subject in (".", "") else f"{self.result.subject}: {event}"
 
     @property
     def violations(self) -> Sequence[ManifestViolation]:

@@ -21,10 +21,10 @@ from kubeproof.conformance.commands.replay.options import ReplayOptions
 
 @click.command(cls=Command, manual="command-line.md")
 @click.argument("files", metavar="RUN...", nargs=-1, required=True)
-@click.option("--node", metavar="NODE", help="The implementation of the Run. Required for a custom one.")
-@click.option("--model", metavar="FILE.py[:NAME]", help="The custom model or specification, if the Run was made with one.")
-@click.option("--real", is_flag=True, help="Replay a Run of `failover --search` on the etcd and Kubernetes from the PATH.")
-@click.option("--lasting", metavar="DURATION", help="With --real: how long the fault lasts, against the timers of the Run.")
+@click.option("--node", metavar="NODE", help="The implementation of Raft that made the trace, if it is a custom one.")
+@click.option("--model", metavar="FILE.py[:NAME]", help="The custom model or specification, if the trace was made with one.")
+@click.option("--real", is_flag=True, help="Replay a trace of `failover --search` on the etcd and Kubernetes from the PATH.")
+@click.option("--lasting", metavar="DURATION", help="With --real: let the fault last this long, with the timers of the trace.")
 @interactive_option
 @add_engine_options
 def replay(interactive: bool, report: Report, **values: Any) -> int:

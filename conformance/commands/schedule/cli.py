@@ -38,7 +38,7 @@ from kubeproof.conformance.commands.schedule.options import ScheduleOptions
     metavar="FILE",
     help="A KubeSchedulerConfiguration. Default: that of Kubernetes.",
 )
-@click.option("--scheduler-plugins", cls=Option, metavar="FILE.py", help="Custom plugins.")
+@click.option("--scheduler-plugins", cls=Option, metavar="FILE.py", help="Also run the custom plugins in this file.")
 @click.option("--without-bugs", is_flag=True, help="Decide as kube-scheduler would without its known bugs.")
 @release_option
 @add_common_options

@@ -41,7 +41,10 @@ from kubeproof.conformance.run.verdict import Result
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
-UNCONFIGURED = "found no configuration, so this checks kubeproof itself, not your repository; run `kubeproof init`"
+UNCONFIGURED = (
+    "found no configuration, so this checks kubeproof itself, not your repository; to check your manifests instead, "
+    "run `kubeproof verify .`, or write a configuration with `kubeproof init`"
+)
 
 
 @click.command(cls=Command, manual="ci.md")

@@ -29,7 +29,7 @@ from kubeproof.conformance.commands.simulate.options import SimulateOptions
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.project import ConformTable, Node, Project, Refining
 from kubeproof.conformance.run.configuration import Keys
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.release import Release
 
@@ -93,6 +93,8 @@ def make_entry_jobs(entry: Entry, project: Project, given: VerifyOptions, execut
     if isinstance(options, ProveOptions):
         options = structs.replace(options, release=given.release or options.release or project.release)
     match options:
+        case FailoverOptions(release=None) if project.release and _lacks_control_plane(options, execution):
+            return make_jobs(structs.replace(options, release=read_release(project.release)), execution)
         case SimulateOptions(system="cluster") if given.release:
             return make_jobs(structs.replace(options, release=given.release), execution)
         case CheckOptions():
@@ -110,6 +112,13 @@ def make_entry_jobs(entry: Entry, project: Project, given: VerifyOptions, execut
         case ExploreOptions():
             return [job for search in _split_searches(options, project, given, execution) for job in make_jobs(search, execution)]
     return make_jobs(options, execution)
+
+
+def _lacks_control_plane(options: FailoverOptions, execution: Execution) -> bool:
+    """Return whether an entry is searched on the default control plane. One that the user describes has its own release."""
+    from kubeproof.conformance.commands.failover.job import has_only_workloads
+
+    return not options.files or has_only_workloads(options.files, execution.limits())
 
 
 def _split_proofs(options: ProveOptions) -> Iterator[list[str]]:

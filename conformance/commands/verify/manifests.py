@@ -18,6 +18,7 @@ from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.commands.verify.project_errors import attribute_result
+from kubeproof.conformance.run.configuration import Keys
 from kubeproof.conformance.run.details.manifests import BaseDetails
 from kubeproof.conformance.run.properties import list_checked, list_unchecked
 from kubeproof.conformance.run.verdict import InvalidInput, Result
@@ -66,7 +67,7 @@ def _check_each(
     former_shared = read_former_invariants(base.folder, invariants) if base and invariants else ()
     downloads = base.downloads if base else Downloads(project.download_from)
     applied: set[str] = set()
-    for position, options in enumerate(entries):
+    for position, (written, options) in enumerate(zip(project.manifests, entries, strict=True)):
         if base:
             base.invariants = (*former_shared, *_list_former_invariants(options, former, entries))
         is_last = position == len(entries) - 1
@@ -83,12 +84,18 @@ def _check_each(
         )
         for result in collect_results(options.subject, check, execution.limits()):
             applied.update(list_checked(result), list_unchecked(result))
-            yield attribute_result(result, ("manifests", position))
+            yield attribute_result(result, _find_keys(written)) if result.input_error else result
     if base:
         base.invariants = former_shared
         idle = [invariant for invariant in list_changed(invariants, base.invariants) if invariant.name not in applied]
         base.unchecked += [f"the invariant {invariant.name}: it applies to no object and event" for invariant in idle]
         yield from base.report(BASE_SUBJECT, accepted, invariants)
+
+
+def _find_keys(entry: str | ManifestsOptions) -> Keys:
+    """Return where the configuration has an entry. `verify FILE` checks only some entries, or one that is not written there."""
+    configured = (read_project(HERE) or Project()).manifests
+    return "manifests", configured.index(entry) if entry in configured else len(configured)
 
 
 def _open_base(ref: str, project: Project, release: Release | None, resources: ExitStack) -> tuple[Base, list[ManifestsOptions]]:

@@ -111,7 +111,7 @@ def open_files(paths: Sequence[str], limits: Limits, *, name: str) -> Files:
     try:
         reject_unsupported(written)
         given = convert(written.value, Description)
-        _require_files(given, os.path.dirname(written.origin.file))
+        _require_files(written)
         for path in given.sources:
             texts += open_texts(os.path.join(os.path.dirname(written.origin.file), path), limits)
         return Files(written, given, discover(texts, limits), [written.within, *texts])
@@ -119,13 +119,14 @@ def open_files(paths: Sequence[str], limits: Limits, *, name: str) -> Files:
         raise written.origin.make_error(error.describe(), *error.keys) from None
 
 
-def _require_files(given: Description, folder: str) -> None:
-    """Raise InvalidKey for a missing file. Its reader would not know which line names it."""
-    for key, names in (("from", given.sources), ("workloads", given.workloads)):
-        for position, name in enumerate(names):
-            path = os.path.join(folder, name)
+def _require_files(description: Field) -> None:
+    """Raise InvalidInput for a missing file. Its reader would not know which line names it."""
+    for key in ("from", "workloads"):
+        for item in description.get(key).list_items():
+            path = os.path.join(os.path.dirname(description.origin.file), str(item.value))
             if is_missing(path):
-                raise reject_key((key, position), f"{path}: cannot be read: No such file or directory")
+                error = reject_key(item.keys, f"{path}: cannot be read: No such file or directory")
+                raise reject(item.source, error.describe())
 
 
 def merge_files(files: Files, release: str | None, build: Callable[[Tree], Built]) -> Built:

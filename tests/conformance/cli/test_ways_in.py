@@ -55,6 +55,14 @@ def test_given_manifests_get_the_invariants_and_the_settings_of_their_entry_and_
     assert list_results(f"verify {file}", "event", "verdict", "property") == [["install", "violated", "few"]]
 
 
+def test_a_mistake_in_the_entry_of_a_given_file_is_reported_with_its_own_line():
+    entries = [("other.yaml", "install"), ("web.yaml", "nothing")]
+    Path("kubeproof.toml").write_text(
+        "".join(f'[[manifests]]\nfiles = "{file}"\nevents = "{event}"\n' for file, event in entries)
+    )
+    assert "kubeproof.toml:6" in run("verify web.yaml --jobs 1")
+
+
 def test_the_current_folder_stands_for_its_configuration():
     Path("kubeproof.toml").write_text('check = ["missing.log"]\n')
     assert list_results("verify .", "subject") == [["missing.log"]]
@@ -87,6 +95,18 @@ def test_the_configuration_runs_the_same_search_as_the_command_line():
     assert list_results("verify", *fields) == expected
 
 
+@pytest.mark.parametrize(("file", "release"), [("web.yaml", "1.34"), ("cluster.yaml", "1.36")])
+def test_the_release_of_the_repository_applies_only_to_the_default_control_plane(file, release):
+    settings = 'set = {fault = "none", replicas = 1, delays = 0, deletions = 0}, no_suggestions = true'
+    Path("kubeproof.toml").write_text(f'release = "1.34"\nfailover = [{{files = "{file}", search = true, {settings}}}]\n')
+    assert list_results("verify", "verdict", "release") == [["holds", release]]
+
+
+def test_the_help_of_the_search_lists_its_rare_options():
+    assert "--always NAME=CEL" in run("failover --search --help")
+    assert "--always" not in run("failover --help")
+
+
 def test_a_mistake_in_a_description_is_not_hidden_by_a_search():
     Path("cluster.yaml").write_text(CLUSTER + "failures: [nothing]\n")
     assert list_results("failover cluster.yaml web.yaml", "verdict") == [["invalid"]]
@@ -96,6 +116,7 @@ def test_a_mistake_in_a_description_is_not_hidden_by_a_search():
     ("entry", "expected"),
     [
         ('files = ["cluster.yaml"]\nforbid = ["outage"]', "add `search = true`"),
+        ('files = ["web.yaml"]\npairs = true\nforbid = ["outage"]', "neither `pairs` nor `seeds`"),
         ("search = true\npairs = true", "neither `pairs` nor `seeds`"),
         ('search = true\nset = {fault = "zone_loss"}', "--event zone_loss"),
     ],
@@ -135,6 +156,11 @@ def test_an_invariant_may_be_named_like_a_key():
 def test_a_missing_file_is_reported_with_the_line_that_names_it(key, option):
     Path("cluster.yaml").write_text(f"{CLUSTER}{key}: [web.yaml, missing.yaml]\n")
     assert f"cluster.yaml:2: entry 2 of `{key}`: missing.yaml: cannot be read" in run(f"failover cluster.yaml {option}")
+
+
+def test_a_missing_file_in_a_block_list_is_reported_with_its_own_line():
+    Path("cluster.yaml").write_text(f"{CLUSTER}workloads:\n  - web.yaml\n  - missing.yaml\n")
+    assert "cluster.yaml:4: entry 2 of `workloads`" in run("failover cluster.yaml")
 
 
 def test_a_missing_file_of_a_scenario_is_reported_with_its_line():

@@ -76,6 +76,10 @@ def test_a_word_is_found_as_it_was_printed(words, expected):
     assert expected in run(*words)
 
 
+def test_the_present_meaning_of_a_word_comes_before_a_failure_that_had_its_name():
+    assert run("upgrade").startswith("upgrade: event")
+
+
 def test_programs_get_the_same_words():
     assert json.loads(run("holds", "--json"))["ids"][0] == "holds"
 

@@ -6,6 +6,7 @@ from collections import Counter
 import pytest
 from click.testing import CliRunner
 
+import kubeproof
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.failover.inputs import failures as outages
 from kubeproof.conformance.interactive.page.site import list_settings
@@ -69,6 +70,11 @@ def test_a_violation_is_accepted_under_each_spelling_of_its_event(spelling):
     acceptance = Acceptance("available", "known", f"drain+{spelling}")
     assert acceptance.covers("available", "drain+failover", [])
     assert not acceptance.covers("available", "drain", [])
+
+
+def test_a_search_from_the_page_for_stepping_names_its_faults():
+    start = kubeproof.step("failover", fault="node")
+    assert "fault=node_loss" in start.find("two_leaders", budgets={"faults": 0, "delays": 0, "deletions": 0}).message
 
 
 def test_the_page_for_stepping_offers_the_names():

@@ -63,7 +63,7 @@ def parse_commands(_context: click.Context, parameter: click.Parameter, texts: S
     help="Test this resource. Repeatable. Default: configmaps, and on started servers also pods and a custom resource.",
 )
 @click.option("--object", "objects", multiple=True, metavar="FILE", help="A valid object of such a resource. Repeatable.")
-@click.option("--no-races", is_flag=True, help="Omit the enumeration of races.")
+@click.option("--no-races", is_flag=True, help="Do not race two writes against each other at each step.")
 @click.option(
     "--duration",
     "duration",
@@ -74,7 +74,12 @@ def parse_commands(_context: click.Context, parameter: click.Parameter, texts: S
     help="Run the clients for this time without a fault, and then under each fault.",
 )
 @click.option(
-    "--rounds", type=click.IntRange(1), default=DEFAULTS.rounds, show_default=True, metavar="N", help="Do that N times."
+    "--rounds",
+    type=click.IntRange(1),
+    default=DEFAULTS.rounds,
+    show_default=True,
+    metavar="N",
+    help="Repeat the run under each fault N times.",
 )
 @click.option("--seed", type=click.IntRange(0), metavar="N", help="The seed of the clients' choices. Default: a random one.")
 @click.option(
@@ -85,15 +90,17 @@ def parse_commands(_context: click.Context, parameter: click.Parameter, texts: S
     help="Wait this long for a watch event, and four times as long for the recovery from a fault.",
 )
 @forbid_option
-@click.option("--out", type=click.Path(file_okay=False), metavar="DIR", help="Save all Runs in this folder.")
+@click.option("--out", type=click.Path(file_okay=False), metavar="DIR", help="Save the traces of all tests in this folder.")
 @add_acceptance_options
 @add_engine_options
 def apiserver(report: Report, **values: Any) -> int:
-    """Test API servers with concurrent clients, enumerated races and faults.
+    """Test whether an API server keeps its guarantees while clients write concurrently and faults are injected.
 
-    COMMAND starts a server, and gets the flags of kube-apiserver that the test needs. The default is the one on the PATH. With
-    --context nothing is started: the test writes only into namespaces of its own, removes them, and injects only
-    custom faults.
+    COMMAND starts your server, and kubeproof appends the flags of kube-apiserver that the test needs. Without COMMAND, it tests
+    the kube-apiserver on the PATH. Besides random requests, it races two writes against each other at each step.
+
+    With --context, kubeproof starts nothing and tests a running server. It then writes only into namespaces of its own, removes
+    them at the end, and injects only the faults that you give with --custom-fault.
 
     \b
     Examples:

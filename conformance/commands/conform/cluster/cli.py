@@ -45,26 +45,29 @@ from kubeproof.conformance.run.verdict import InvalidInput
 @click.option(
     "--rounds", type=click.IntRange(1, 10**4), default=ROUNDS, show_default=True, metavar="N", help="Run each failover N times."
 )
-@click.option("--cluster-nodes", metavar="IMAGE", help="Simulate no nodes, and run this image on those of the cluster.")
+@click.option(
+    "--cluster-nodes", metavar="IMAGE", help="Run pods with this image on the cluster's own nodes, instead of simulating nodes."
+)
 @click.option("--allow-workloads", is_flag=True, help="Test the cluster although it has workloads.")
 @click.option(
     "--patience",
     type=Seconds(0.1, 3600),
     default=f"{DEFAULTS.patience}s",
     show_default=True,
-    help="Wait this long for a missing write.",
+    help="Wait this long for a write that the cluster should make.",
 )
-@click.option("--no-shrink", is_flag=True, help="Report each difference with all the steps before it.")
+@click.option("--no-shrink", is_flag=True, help="Do not look for the fewest steps that reproduce a difference.")
 @make_release_option("the nearest to the cluster's")
 @add_acceptance_options
-@click.option("--out", type=click.Path(file_okay=False), metavar="DIR", help="Save the Runs in this folder.")
+@click.option("--out", type=click.Path(file_okay=False), metavar="DIR", help="Save the traces of the tests in this folder.")
 @make_jobs_option(f"{JOBS} plans, which mostly wait")
 @add_engine_options
 def cluster(is_listing: bool, failovers: dict[str, str], rounds: int, report: Report, **values: Any) -> int:
-    """Test the controllers and the scheduler of any running cluster, as a client.
+    """Test the controllers and the scheduler of a running cluster, with nothing but access to its API.
 
-    PLAN is a YAML file as for `kubeproof operator`, or the name of a plan that ships. Without PLAN, --generate and --failover,
-    all shipped plans and some generated ones run. The test changes only objects that it has created, and removes them.
+    A PLAN is a list of steps that a user might take, such as to create and then scale a Deployment. Give the name of a built-in
+    plan (see --list), or a YAML file as for `kubeproof operator`. If you give none of PLAN, --generate and --failover,
+    kubeproof runs all built-in plans and some random ones. It changes only objects that it has created, and removes them.
 
     \b
     Examples:

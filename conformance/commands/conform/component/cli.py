@@ -26,9 +26,12 @@ if TYPE_CHECKING:
 
 HELP = """Test an unmodified {title} with each crash, stale cache and change of leader.
 
-PLAN is a YAML file as for `kubeproof operator`, or the name of a plan that ships; without any, all of those run, with a
-selection of their tests. COMMAND starts the {title}, and gets the flags of kube-{name} that the tests need.
-The default is the one on the PATH.
+A PLAN is a list of steps that a user might take, such as to create and then scale a Deployment. kubeproof repeats it with a
+fault at each point. Give the name of a built-in plan (see --list), or a YAML file as for `kubeproof operator`. Without PLAN,
+kubeproof runs a selection of the tests of all built-in plans.
+
+COMMAND starts your {title}, and kubeproof appends the flags of kube-{name} that the tests need. Without COMMAND, it tests the
+kube-{name} on the PATH.
 
 \b
 Examples:
@@ -62,7 +65,9 @@ def make_command(name: str, example: str) -> click.Command:
         "plans", nargs=-1, metavar="[PLAN]... [-- COMMAND...]", shell_complete=make_completer(list_plan_names, or_files=True)
     )
     @click.option("--list", "is_listing", is_flag=True, help="List the plans that ship, with their files.")
-    @click.option("--scripts", is_flag=True, help="Run the scripts that test the reference, by default without faults.")
+    @click.option(
+        "--scripts", is_flag=True, help="Run the scripts that test kubeproof's own components, by default without faults."
+    )
     @forbid_option
     @click.option(
         "--custom-controller",
@@ -73,11 +78,13 @@ def make_command(name: str, example: str) -> click.Command:
     )
     @click.option("--no-flags", is_flag=True, help="Add no flags to COMMAND. It finds the cluster by $KUBECONFIG.")
     @click.option(
-        "--generate", type=click.IntRange(1, 10**8), metavar="N", help="Run N generated plans, and shrink those that fail."
+        "--generate", type=click.IntRange(1, 10**8), metavar="N", help="Run N random plans, and shorten each one that fails."
     )
     @click.option("--seed", type=int, metavar="S", help="With --generate: the seed of the plans. Default: 0.")
     @click.option("--baseline", metavar="PROGRAM", help="With --generate: fail only on what this program does not do too.")
-    @click.option("--family", "families", multiple=True, metavar="NAME", help="With --generate: only such plans. Repeatable.")
+    @click.option(
+        "--family", "families", multiple=True, metavar="NAME", help="With --generate: draw only plans of this family. Repeatable."
+    )
     @add_acceptance_options
     @add_campaign_options
     def check(is_listing: bool, execution: Execution, report: Report, **values: Any) -> int:

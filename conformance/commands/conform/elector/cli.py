@@ -42,8 +42,8 @@ def _make_marker_option(name: str, help_: str) -> Decorator:
 @click.command("elector", cls=Command, manual="electors.md")
 @click.argument("command", nargs=-1, metavar="-- COMMAND...")
 @_make_timer_option("lease", "The driver's lease duration.")
-@_make_timer_option("renew", "Its renew deadline.")
-@_make_timer_option("retry", "Its retry period.")
+@_make_timer_option("renew", "The driver's renew deadline.")
+@_make_timer_option("retry", "The driver's retry period.")
 @_make_marker_option("leading", "The line that it prints when its work starts.")
 @_make_marker_option("stopped", "The line that it prints when its work has ended.")
 @click.option("--existing-lease", is_flag=True, help="Start each test with an empty Lease, for an elector that creates none.")
@@ -54,11 +54,13 @@ def _make_marker_option(name: str, help_: str) -> Decorator:
 @add_acceptance_options
 @add_engine_options
 def elector(report: Report, **values: Any) -> int:
-    """Test leader election in any language, with a fault at each request.
+    """Test a library for leader election, in any language, by injecting a fault at each of its requests.
 
-    COMMAND starts a driver: a small program that runs the elector, and prints LEADING and STOPPED. It gets KUBECONFIG, and
-    ELECTOR_ID, ELECTOR_NAME, ELECTOR_NAMESPACE, ELECTOR_LEASE, ELECTOR_RENEW and ELECTOR_RETRY. No cluster is needed.
-    `kubeproof init --examples` writes drivers for Python, Go and Java.
+    COMMAND starts a driver: a small program that runs your library, prints LEADING when it starts to work as the leader, and
+    prints STOPPED when that work has ended. `kubeproof init --examples` writes drivers for Python, Go and Java.
+
+    kubeproof serves the API itself, so you need no cluster. The driver finds its settings in the environment variables
+    KUBECONFIG, ELECTOR_ID, ELECTOR_NAME, ELECTOR_NAMESPACE, ELECTOR_LEASE, ELECTOR_RENEW and ELECTOR_RETRY.
 
     \b
     Examples:

@@ -56,8 +56,9 @@ from kubeproof.conformance.commands.conform.store.options import DEFAULTS, Store
 def store(user: str | None, report: Report, **values: Any) -> int:
     """Check whether a store with etcd's API gives Kubernetes what it needs.
 
-    Each need is checked on its own, with the requests of kube-apiserver. All keys are below /kubeproof/, and are deleted at the
-    end. Other clients may use the store meanwhile.
+    kubeproof sends the requests that kube-apiserver would send, and gives a verdict for each behaviour on which Kubernetes
+    relies, such as the order of watch events. It writes only keys below /kubeproof/, and deletes them at the end, so other
+    clients may use the store meanwhile.
 
     \b
     Examples:
