@@ -215,7 +215,29 @@ UNCHANGED_TEMPLATE = Simplification(
     remedy="An invariant that compares such a field between objects and is not violated is `unknown`: give the versions with "
     "`--from`. For any other that reads one, the result names this assumption.",
 )
-BLINDING = (INVENTED_VALUES, UNWRITTEN_FIELDS, CONTAINERS, REJECTIONS, HOOK_STATUSES, HISTORY, EARLY_CLAIMS, UNCHANGED_TEMPLATE)
+INVENTED_NAMES = Simplification(
+    "names",
+    "invented value",
+    "Generated names, UIDs and the hashes of templates are invented. They are equal where real ones are.",
+    fields=(
+        *_list_fields("*.metadata", "uid", "labels.pod-template-hash", "labels.controller-revision-hash"),
+        *_list_fields("statefulsets.status", "currentRevision", "updateRevision"),
+        "poddisruptionbudgets.status.disruptedPods",
+    ),
+    remedy="An invariant may compare these fields with each other. One that compares them with a text, or looks a text up in "
+    "them, is `unknown`.",
+)
+BLINDING = (
+    INVENTED_VALUES,
+    INVENTED_NAMES,
+    UNWRITTEN_FIELDS,
+    CONTAINERS,
+    REJECTIONS,
+    HOOK_STATUSES,
+    HISTORY,
+    EARLY_CLAIMS,
+    UNCHANGED_TEMPLATE,
+)
 
 CURRENT_CACHES = Simplification(
     "current caches",
@@ -240,11 +262,6 @@ RELIABLE_PODS = Simplification(
     "fails, and no `activeDeadlineSeconds` or `ttlSecondsAfterFinished` passes.",
     steps="the failures that the event does not name",
     remedy="The event `bad_rollout` has pods that never become ready.",
-)
-INVENTED_NAMES = Simplification(
-    "names",
-    "invented value",
-    "Generated names, UIDs and the hashes of templates are invented. They are equal where real ones are.",
 )
 EVEN_LOAD = Simplification(
     "even load",
@@ -312,6 +329,6 @@ EXACT = (
     ),
 )
 """The reductions that lose nothing which their search reads. `world/traits.py` has their conditions."""
-OTHERS = (CURRENT_CACHES, TERMINATING_PODS, RELIABLE_PODS, INVENTED_NAMES, EVEN_LOAD, *EXACT)
+OTHERS = (CURRENT_CACHES, TERMINATING_PODS, RELIABLE_PODS, EVEN_LOAD, *EXACT)
 
 SIMPLIFICATIONS: tuple[Simplification, ...] = (*LIFTED, *BLINDING, *OTHERS)

@@ -29,6 +29,9 @@ def find_blind_spot(scope: Scope, invariant: Invariant) -> Gap | None:
     """Return the gap for an invariant that reads a field which may be wrong in every state."""
     if invented := [field for field in declared.INVENTED_VALUES.fields if reads_value(invariant, field)]:
         return _make_gap(invariant, declared.INVENTED_VALUES, invented[0])
+    for field in declared.INVENTED_NAMES.list_read_fields(invariant):
+        if any(_meets_text(node, field.rpartition(".")[2]) for node in invariant.program.tree.walk()):
+            return _make_gap(invariant, declared.INVENTED_NAMES, field, fix="compare the field with that of another object")
     for simplification in _list_applicable(scope):
         if fields := simplification.list_read_fields(invariant):
             return _make_gap(invariant, simplification, fields[0])
@@ -95,6 +98,24 @@ def _compares(node: Node, name: str) -> bool:
     if operation == "distinct":
         return name in list_words(node)
     return operation in ("_==_", "_!=_") and all(name in list_words(part) for part in node.parts)
+
+
+def _meets_text(node: Node, name: str) -> bool:
+    """Whether an operation compares a field with a text that the user has written, or looks such a text up in it."""
+    if name_operation(node) not in ("_==_", "_!=_", "@in", "_[_]", "_[?_]"):
+        return False
+    left, right = [part.parts[0] if name_operation(part) == "optional.of" else part for part in node.parts]
+    return any(
+        isinstance(text.value, str) and text.value and _name_field(field) == name
+        for text, field in ((left, right), (right, left))
+    )
+
+
+def _name_field(node: Node) -> object:
+    """Return the last field or key that an expression selects."""
+    if name_operation(node) in ("orValue", "value"):
+        return _name_field(node.parts[0])
+    return node.parts[1].value if name_operation(node) in ("_?._", "_[_]", "_[?_]") else node.name
 
 
 def _make_gap(invariant: Invariant, simplification: Simplification, field: str, fix: str = "") -> Gap:

@@ -210,11 +210,11 @@ class Controllers:
     def _plan_set(self, key: tuple[int, Objects, int, tuple[int, ...], tuple[int, ...]]) -> Plan:
         workload, objects, position, pods, nodes = key
         values = [self.objects[number] for number in objects]
+        if workload in self._stored.jobs:
+            return self._plan_job(workload, values[0], pods, JOB)
         pod_objects = [
             self._templates.object(pod, f"n{nodes[index] if nodes else index}", index) for index, pod in enumerate(pods)
         ]
-        if workload in self._stored.jobs:
-            return self._plan_job(workload, values[0], pods, JOB)
         plan = self._reconcile(workload, values, position, pod_objects)
         if values[0]["kind"] == "StatefulSet" and not values[0]["spec"]["updateStrategy"].get("rollingUpdate"):
             # Without that field, the status says which pods come back with the old template.

@@ -22,6 +22,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver import schema
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from tests.conformance.manifests import builders as b
+from tests.conformance.manifests import mechanisms as m
 
 READY = 'p.status.?conditions.orValue([]).exists(c, c.type == "Ready" && c.status == "True")'
 DELETED = "has(p.metadata.deletionTimestamp)"
@@ -189,6 +190,9 @@ AUTOSCALER["spec"]["scaleTargetRef"]["kind"] = "StatefulSet"
             "rollout",
             'objects("pods").map(p, p.metadata.creationTimestamp).distinct().size() < 2',
         ),
+        (declared.INVENTED_NAMES, [WEB], "rollout", count('p.metadata.labels["pod-template-hash"] == "5d8f"') + " == 0"),
+        (declared.INVENTED_NAMES, [WEB, BUDGET], "drain", f'!{PDB}.status.?disruptedPods[?"web-5d8f-x2x7q"].hasValue()'),
+        (declared.HOOK_STATUSES, [WEB, BUDGET, m.cron_job("web")], "drain", 'objects("jobs").all(j, !has(j.status.failed))'),
         (declared.UNWRITTEN_FIELDS, [WEB], "rollout", count("has(p.status.observedGeneration)") + " == 0"),
         (
             declared.CONTAINERS,
