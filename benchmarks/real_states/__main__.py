@@ -1,6 +1,6 @@
 """Records runs with consecutive seeds in FOLDER/SEED, and asks the searches about invariants that these runs refute.
 
-A recording that exists is only checked. The exit code is 1 if such an invariant holds.
+A recording that exists is only checked. The exit code is 1 if such an invariant holds, or if a search fails.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 
 RECORDING = "recording.json"
 RELEASE = "release.txt"
+PLAN = "plan.json"
 
 
 def record(folder: Path, seeds: Sequence[int]) -> None:
@@ -36,8 +37,10 @@ def record(folder: Path, seeds: Sequence[int]) -> None:
     with ExitStack() as stack:
         recorder = Recorder(stack, folder)
         for seed in seeds:
-            recording = recorder.record(draw_plan(seed), f"seed-{seed}")
+            plan = draw_plan(seed)
+            recording = recorder.record(plan, f"seed-{seed}")
             (folder / str(seed)).mkdir(exist_ok=True)
+            (folder / str(seed) / PLAN).write_bytes(msgspec.json.encode(plan))
             (folder / str(seed) / RELEASE).write_text(recorder.version.removeprefix("v").rpartition(".")[0])
             (folder / str(seed) / RECORDING).write_bytes(msgspec.json.encode(recording))
 
@@ -52,16 +55,16 @@ def decide(folder: Path, plan: Plan, invariants: Sequence[Refuted]) -> list[str]
         command += ["--always", f"mined{number}={invariant.expression}"]
     done = subprocess.run(command, cwd=folder, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
     (folder / "result.json").write_text(done.stdout)
-    if done.returncode > 2:
+    if done.returncode not in (0, 1, 2):
         print(f"{folder}: the search has ended with exit code {done.returncode}: {(done.stderr or done.stdout)[:300]}")
-        return ["invalid"] * len(invariants)
+        return ["failed"] * len(invariants)
     verdicts = json.loads(done.stdout.splitlines()[0])["properties"]
     return [verdicts.get(f"mined{number}", "unknown") for number in range(len(invariants))]
 
 
 def check(folder: Path, seed: int, count: int) -> Counter[str]:
     """Print how the search decides the invariants that a recorded run refutes. All verdicts go to verdicts.tsv."""
-    plan = draw_plan(seed)
+    plan = msgspec.json.decode((folder / PLAN).read_bytes(), type=Plan)
     states = [*list_states(msgspec.json.decode((folder / RECORDING).read_bytes(), type=Recording))]
     invariants = draw_refuted(states, find_measures(states, json.dumps(plan.objects)), count, Random(seed))
     verdicts = decide(folder, plan, invariants)
@@ -95,7 +98,7 @@ def main() -> int:
         return 0
     verdicts = sum((check(folder / str(seed), seed, arguments.invariants) for seed in seeds), Counter[str]())
     print(f"seeds {seeds[0]} to {seeds[-1]}: {_describe(verdicts)}")
-    return 1 if verdicts["holds"] else 0
+    return 1 if verdicts["holds"] or verdicts["failed"] else 0
 
 
 if __name__ == "__main__":

@@ -42,19 +42,20 @@ class Measure(NamedTuple):
 def find_measures(states: Sequence[State], written: str) -> list[Measure]:
     """Return the measures whose value changes in a run. They may name a text that occurs in the `written` manifests."""
     values: dict[tuple[str, Path], set[Any]] = defaultdict(set)
-    for value in {id(value): value for state in states for value in state}.values():
+    versions = [*{id(value): value for state in states for value in state}.values()]
+    for value in versions:
         for path, leaf in _list_leaves(value, ()):
             values[value["kind"], path].add(leaf)
     measures = [_count_objects(kind) for kind in sorted({kind for kind, _ in values})]
     for (kind, path), leaves in values.items():
-        if _changes(states, kind, path, leaves):
+        if _changes(versions, kind, path):
             measures += _measure_field(kind, path, sorted(leaves), written)
     return [measure for measure in measures if len({*map(measure.compute, states)}) > 1]
 
 
-def _changes(states: Sequence[State], kind: str, path: Path, leaves: set[Any]) -> bool:
-    """Whether objects differ in a field. If they do not, any count of it would only count the objects."""
-    return len(leaves) > 1 or not all(_read(value, path) for state in states for value in _select(state, kind))
+def _changes(versions: Sequence[Object], kind: str, path: Path) -> bool:
+    """Whether the versions of objects differ in a field. If they do not, any count of it would only count the objects."""
+    return len({frozenset(_read(value, path)) for value in _select(versions, kind)}) > 1
 
 
 def _measure_field(kind: str, path: Path, leaves: list[Any], written: str) -> Iterator[Measure]:
