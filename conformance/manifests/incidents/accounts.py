@@ -40,9 +40,9 @@ REASON = "the deployed version has it, too"
 UNFINISHED = "the search of the deployed version did not finish, and needs a longer --time-limit"
 
 LOSSES = {
-    "available": "an outage that no placement of the pods could prevent",
-    "budget_kept": "a broken budget that no placement of the pods could keep",
-    "pods_placed": "a lost pod that Kubernetes cannot replace",
+    "available": "can have an outage however the pods are placed",
+    "budget_kept": "can be broken however the pods are placed",
+    "pods_placed": "can lose a pod that Kubernetes does not replace",
 }
 """What is only a note, by the property that it would violate (losses.py)."""
 
@@ -233,9 +233,9 @@ def _list_outside(outcome: Outcome, inputs: Inputs, *, is_configured: bool) -> I
         harm = ""
         if webhooks := [webhook.name for webhook in find_fail_closed(inputs.objects) if webhook.service in outcome.outages]:
             needed = f"{'the webhook' if len(webhooks) == 1 else 'the webhooks'} {abbreviate_names(webhooks)}"
-            harm = f", although the API server then rejects the requests that need {needed}"
-        yield "available", f"the outage of a single pod is not counted for {names}{harm}; {option} counts it"
+            harm = f", and the API server then rejects the requests that need {needed}"
+        yield "available", f"with only one pod, {names} can be down{harm}; that fails the check only with {option}"
     for name in dict.fromkeys(loss.property for loss in outcome.losses if loss.property in outcome.checked):
         names = abbreviate_names([*dict.fromkeys(str(loss.subject) for loss in outcome.losses if loss.property == name)])
         option = spell_option("strict", is_configured=is_configured)
-        yield name, f"{LOSSES[name]} is not counted for {names}; {option} counts it"
+        yield name, f"{names} {LOSSES[name]}; that fails the check only with {option}"

@@ -96,7 +96,7 @@ def test_verify_advises_no_option_that_it_lacks(tmp_path, flags):
     (tmp_path / "kubeproof.toml").write_text('manifests = { files = ".", events = ["drain", "zone_loss"], zones = 1 }')
     text = run(["verify", "--jobs", "1", *flags], tmp_path).stdout
     assert "raise the number of zones (`zones` under `manifests`)" in text
-    assert "`single_replicas = true` under `manifests` counts it" in text
+    assert "that fails the check only with `single_replicas = true` under `manifests`" in text
     assert not re.findall("--(?:zones|single-replicas|forbid)", text)
 
 
@@ -302,7 +302,7 @@ def test_an_uncounted_outage_names_the_webhook_that_fails_closed(tmp_path, polic
     }
     file = shops.saved(tmp_path, [shops.workload(replicas=1), shops.service(), head | {"webhooks": [webhook]}])
     text = shops.kubeproof("manifests", file, "--event", "node_loss", "--jobs", 1)[1]
-    assert "the outage of a single pod is not counted" in text
+    assert "with only one pod, Service " in text
     assert ("rejects the requests that need the webhook check.example.com" in text) == (policy == "Fail")
 
 
