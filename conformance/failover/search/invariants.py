@@ -127,13 +127,17 @@ def explain_unmodelled(invariant: Invariant, owner: UserWorkload) -> str:
         return f"it reads the details of a pod's status, and in the search all containers of {owner.ref} start as one"
     if fidelity.list_kept("poddisruptionbudgets.status") and owner.budgets and not owner.allowed_evictions:
         return f"it reads the status of a budget, and that of {owner.ref} is searched only if it allows some evictions, not all"
+    if spec.get("paused") and "deployments.status.conditions" in fidelity.fields:
+        return f"it reads the conditions of {owner.ref}, which is not paused in the search"
     if owner.slack_s and "jobs.status.startTime" in fidelity.fields:
         return f"it reads the start of a Job, from which the search does not count the deadline of {owner.ref}"
     return ""
 
 
 def add_observed(given: Given, invariants: Sequence[Invariant], owner: UserWorkload, replicas: int) -> Given:
-    """Return a shrunk workload with what only invariants need: the status of its budget, and all the work of its Job."""
+    """Return a shrunk workload with what only invariants need: its budget, its strategy, and all the work of its Job."""
+    if owner.ref.kind == "Deployment":  # Even without a rollout, the strategy decides the condition Available.
+        given = replace(given, spec=owner.shrink(ROLLOUT, replicas, None)[0].spec | given.spec)
     if choose_fidelity(invariants).list_kept("poddisruptionbudgets.status") and owner.allowed_evictions and not given.budget:
         given = replace(given, budget=owner.shrink(EVICTION, replicas, None)[0].budget)
     if owner.ref.kind in JOBS and replicas == owner.replicas:

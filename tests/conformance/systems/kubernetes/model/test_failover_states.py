@@ -17,7 +17,7 @@ import pytest
 from benchmarks.real_states.measures import find_measures
 from kubeproof.conformance.explore.system import Property
 from kubeproof.conformance.explore.whole import WholeExploration
-from kubeproof.conformance.failover.search.result import Expectations, read_plan
+from kubeproof.conformance.failover.search.result import STATES_MAX, Expectations, read_plan
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.scenario import list_stated, load
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, parse_invariant_options
@@ -168,8 +168,13 @@ def search(case, measures, wanted, folder):
         return True
 
     with suppress(AllFound):
-        WholeExploration(replace(model, always=(Property("visit", "", visit_state),)), Limits()).run()
+        WholeExploration(replace(model, always=(Property("visit", "", visit_state),)), Limits(), skip_if_too_large).run()
     return missing
+
+
+def skip_if_too_large(exploration):
+    if exploration.statistics.distinct > STATES_MAX:
+        pytest.skip("the invariant would be unknown")
 
 
 def measure_state(measures, objects):
@@ -183,6 +188,8 @@ def find_missing(seed, folder, fields=()):
     states = [state for _ in range(RUNS) for state in record_run(case, random)]
     measures = find_measures(states, json.dumps([case.objects, "shop:2"]))
     random.shuffle(measures)
+    # These have a generated name as a key, which no invariant can know.
+    measures = [measure for measure in measures if ".disruptedPods." not in measure.field]
     if fields:
         chosen = [measure for measure in measures if measure.field in fields]
     else:
