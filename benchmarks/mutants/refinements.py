@@ -107,7 +107,7 @@ def measure(recorder: Recorder, known: Mapping[str, Measured]) -> dict[str, Meas
     from kubeproof.conformance.workers.processes import make_local_executor
 
     plain = checks.list_explorations() | checks.list_faultless_runs()
-    sought = dict.fromkeys(plain, guards.list_measured_guards())
+    sought = dict.fromkeys([name.rpartition("/")[2] for name in plain], guards.list_measured_guards())
     seeking = checks.list_explorations(guards=sought) | checks.list_faultless_runs(sought)
     groups = Groups(Limits, make_local_executor(1), frozenset(plain))
     measured = {}

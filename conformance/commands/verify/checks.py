@@ -88,12 +88,13 @@ def list_validations(*, is_quick: bool) -> Checks:
 
 
 def list_explorations(scenarios: Iterable[str] | None = None, guards: Mapping[str, Sequence[str]] | None = None) -> Checks:
-    """Return the explorations of these shipped scenarios, or of all quick ones. Each looks for the `guards` under its name."""
+    """Return the explorations of these shipped scenarios, or of all quick ones. `guards` has those to look for in each."""
     if scenarios is None:
         scenarios = [path.stem for path in list_shipped()]
     names = {f"explore/{scenario.partition('-')[0]}/{scenario}": scenario for scenario in scenarios}
     return {
-        name: partial(_verify_scenario, scenario, load_smallest, (guards or {}).get(name, ())) for name, scenario in names.items()
+        name: partial(_verify_scenario, scenario, load_smallest, (guards or {}).get(scenario, ()))
+        for name, scenario in names.items()
     }
 
 
@@ -101,7 +102,7 @@ def list_faultless_runs(guards: Mapping[str, Sequence[str]] | None = None) -> Ch
     """Return the run of each script without injected faults, which takes a small part of the time of its exploration."""
     names = {f"{FAULTLESS}/{path.stem}": path.stem for path in list_shipped() if path.stem.startswith("scripted-")}
     return {
-        name: partial(_verify_scenario, scenario, load_faultless, (guards or {}).get(name, ()))
+        name: partial(_verify_scenario, scenario, load_faultless, (guards or {}).get(scenario, ()))
         for name, scenario in names.items()
     }
 

@@ -90,9 +90,9 @@ def read_selection(file: Path = QUICK) -> frozenset[str]:
 
 
 def read_sought_guards(file: Path = QUICK) -> dict[str, list[str]]:
-    """Return the guards that each check looks for."""
+    """Return the guards to look for in each scenario. The full job has the faults that `--quick` may omit, and looks there."""
     rows = [row.split("\t") for row in file.read_text().splitlines()[1:]]
-    return {row[0]: " ".join(row[3:]).split() for row in rows}
+    return {row[0].rpartition("/")[2]: row[3].split() for row in rows if row[3:]}
 
 
 def describe_skipped(*, is_quick: bool = False) -> str | None:

@@ -98,25 +98,26 @@ def test_a_pod_that_was_bound_elsewhere_must_move_in_the_cache_of_the_scheduler(
 
 def test_each_sought_guard_exists_and_belongs_to_a_specification_of_its_scenario():
     measured = guards.list_measured_guards()
-    sought = [(check, guard) for check, its_guards in read_sought_guards().items() for guard in its_guards]
+    sought = [(name, guard) for name, its_guards in read_sought_guards().items() for guard in its_guards]
     assert len({guard for _, guard in sought}) == len(sought) > 0
-    for check, guard in sought:
+    for name, guard in sought:
         assert guard in measured
-        assert guard.partition(".")[0] in load(check.rpartition("/")[2]).refines
+        assert guard.partition(".")[0] in load(name).refines
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name, sought in read_sought_guards().items() if sought])
+@pytest.mark.parametrize("name", read_sought_guards())
 def test_a_refinement_reaches_the_guards_that_it_was_chosen_for(name):
     sought = read_sought_guards()
     explorations = checks.list_explorations(guards=sought) | checks.list_faultless_runs(sought)
-    assert guards.collect_reached_guards([explorations[name](Limits())]) == {*sought[name]}
+    [check] = [check for check in read_selection() & explorations.keys() if check.endswith(f"/{name}")]
+    assert guards.collect_reached_guards([explorations[check](Limits())]) == {*sought[name]}
 
 
 def test_a_sought_guard_counts_only_if_the_run_reaches_it():
     name = "explore/scripted/scripted-stale-claim-fixed"
     sought = ["stateful_set.request_pod.is_missing", "stateful_set.start.no_late_write", "job.create.leads"]
-    result = checks.list_explorations(guards={name: sought})[name](Limits())
+    result = checks.list_explorations(guards={"scripted-stale-claim-fixed": sought})[name](Limits())
     assert guards.collect_reached_guards([result]) == {sought[0]}  # No request of a script is late, and this one has no Job.
 
 
