@@ -7,7 +7,7 @@ it. Between the longest simulated time and the bound, it is unknown.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 from math import ceil, inf
@@ -173,6 +173,7 @@ class Checker:
         self._observations: dict[tuple[Schedule, Goal, int], Observation] = {}
         self._bounds: dict[tuple[str, Schedule], dict[str, OutageBound]] = {}
         self._advised: dict[str, list[Change]] = {name: [] for name in (API_WRITES, *spec.limits)}
+        self._worsenings: dict[Hashable, str] = {}
         self._defects = [*list_defects(spec)]
         self._unsafe_timers = [*list_unsafe_timers(spec)]
         self._concerns = [*self._defects, *list_skew_concerns(spec), *list_unread(spec), *self._unsafe_timers, *list_slips(spec)]
@@ -400,7 +401,7 @@ class Checker:
         """Prefer the changes that this limit or API writes need anyway, so that one cause has one fix."""
         own = self._advised[group[0].limit]
         advised = [*dict.fromkeys([*self._advised[API_WRITES], *own])]
-        fix = find_fix(self._spec, failure, group, self._limits, advised)
+        fix = find_fix(self._spec, failure, group, self._limits, advised, self._worsenings)
         if fix is None or fix.shortest:
             fix = find_stop(self._spec, failure, group[0].limit, self._limits) or fix
         if fix:

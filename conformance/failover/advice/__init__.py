@@ -1,7 +1,7 @@
 """Tells users what to change, and what else a failure can do.
 
     fixes  changes  locating    a small change after which a limit holds, and the line to edit
-    worsening                   whether such a change makes another outage too long
+    worsening                   whether such a change makes another outage too long, or adds a lasting hazard
     serving                     how soon a server that does not serve has to be stopped
     walkthrough                 the losses that are permanent after each step of a procedure, and what avoids them
     caveats                     the other effects of a failure, and the assumptions

@@ -19,7 +19,7 @@ from kubeproof.conformance.failover.advice.changes import (
 )
 from kubeproof.conformance.failover.advice.locating import locate_change, locate_failure
 from kubeproof.conformance.failover.advice.walkthrough import find_blockade
-from kubeproof.conformance.failover.advice.worsening import exceeds, find_worsening
+from kubeproof.conformance.failover.advice.worsening import exceeds, find_added_hazard, find_longer_outage, find_worsening
 from kubeproof.conformance.failover.bounds.outages import OutageBound, bound_failure
 from kubeproof.conformance.failover.inputs.failures import Failure, read_scripted, revise
 from kubeproof.conformance.failover.inputs.faults import list_steps
@@ -63,18 +63,23 @@ def advise(sentence: str | None, place: Place, *, is_tested: bool = True) -> Adv
 
 
 def find_fix(
-    spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound], limits: Limits, advised: Sequence[Change]
+    spec: ClusterSpec,
+    failure: Failure,
+    outages: Sequence[OutageBound],
+    limits: Limits,
+    advised: Sequence[Change],
+    worsenings: dict[Hashable, str],
 ) -> Advice | None:
     """Return the changes with which some outages keep their limit in all failures of this kind, or else come nearest to it.
 
     Changes are added, the mildest first, until the limit holds. Then those that are not needed are dropped again. None is
     returned if they are of little use. If the changes that are `advised` for other failures suffice, no others are tried.
+    Many failures have the same fix, so `worsenings` keeps what each fix makes worse.
     """
     names = {outage.name for outage in outages}
     limit = outages[0].limit
     pauses = [story for story in spec.scripted if any(fault.manner.pauses_processes for fault in story.schedule)]
-    all_kinds = spec.kinds
-    stories = spec.scripted
+    whole = spec
     spec = replace(spec, kinds=tuple(kind for kind in spec.kinds if kind.name in failure.kinds), scripted=())
     endpoint = ENDPOINT
     of_users = spec.plane.endpoint
@@ -145,10 +150,22 @@ def find_fix(
             needed = fewer
     workloads = [outage.profile.ref for outage in outages if outage.profile]
     changes = _describe_changes(spec, needed, endpoint, workloads)
-    before, after = (replace(each, kinds=all_kinds, scripted=stories) for each in (spec, apply(*needed)[1]))
-    if worsening := find_worsening(before, after, limits):
-        changes[-1].drawback = worsening
+    sentences, fixed = apply(*needed)
+    key = sentences, endpoint, limit == PODS_REPLACED
+    if key not in worsenings:
+        worsenings[key] = _compare(whole, spec, fixed, limits)
+    if worsening := worsenings[key]:
+        changes[-1].drawback = ", and ".join(filter(None, (changes[-1].drawback, worsening)))
     return Advice(changes, not worsening, shortest, needed)
+
+
+def _compare(whole: ClusterSpec, before: ClusterSpec, after: ClusterSpec, limits: Limits) -> str:
+    """Return what a fix makes worse in the `whole` cluster. It was found for some failures, and perhaps without workloads."""
+    before, after = (replace(each, kinds=whole.kinds, scripted=whole.scripted) for each in (before, after))
+    if outage := find_longer_outage(before, after, limits):
+        return outage
+    before, after = (replace(each, workloads=each.workloads or whole.workloads) for each in (before, after))
+    return find_added_hazard(before, after, limits)
 
 
 def _adds_leader(before: ClusterSpec, after: ClusterSpec, story: Failure) -> bool:

@@ -1,4 +1,4 @@
-"""Finds out whether a fix makes the table of outages worse. Such a fix is not called tested, whatever else it repairs."""
+"""Finds out whether a fix makes the table of outages or its quick search worse. Such a fix is not called tested."""
 
 from __future__ import annotations
 
@@ -12,6 +12,8 @@ from kubeproof.conformance.failover.inputs.periods import format_seconds
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.impl.control_plane.cluster import API_SERVER
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 
 
 def exceeds(seconds: float, limit: float) -> bool:
@@ -20,6 +22,11 @@ def exceeds(seconds: float, limit: float) -> bool:
 
 
 def find_worsening(before: ClusterSpec, after: ClusterSpec, limits: Limits) -> str:
+    """Return a sentence on what a change makes worse in the table or in its quick search, if anything. Raises LimitReached."""
+    return find_longer_outage(before, after, limits) or find_added_hazard(before, after, limits)
+
+
+def find_longer_outage(before: ClusterSpec, after: ClusterSpec, limits: Limits) -> str:
     """Return a sentence on an outage that a change makes permanent or longer than its limit, if any. Raises LimitReached."""
     try:
         stories = tuple(read_scripted(after.plane, story.name, story.steps) for story in after.scripted)
@@ -34,13 +41,42 @@ def find_worsening(before: ClusterSpec, after: ClusterSpec, limits: Limits) -> s
         row = failure.name if failure.is_story or after.plane.hosts == before.plane.hosts else tuple(failure.kinds)
         return row, outage.name
 
-    known = {identify(*excess) for excess in _list_excesses(before, limits)}
+    earlier = [*_list_excesses(before, limits)]
+    too_long = {identify(failure, outage) for failure, outage in earlier}
+    permanent = {identify(failure, outage) for failure, outage in earlier if outage.proven_s == inf}
     for failure, outage in excesses:
-        if identify(failure, outage) not in known:
+        if identify(failure, outage) not in (permanent if outage.proven_s == inf else too_long):
             limit = after.limits[outage.limit]
             extent = "never end" if outage.proven_s == inf else f"exceed your limit of {format_seconds(limit)}"
             return f"the outage of {outage.name} may then {extent} if {failure.clause}"
     return ""
+
+
+def find_added_hazard(before: ClusterSpec, after: ClusterSpec, limits: Limits) -> str:
+    """Return a sentence on a lasting hazard that the quick search finds only after a change, if any. Raises LimitReached."""
+    if _outline_search(before) == _outline_search(after):
+        return ""
+    # The model of failover takes a while to import.
+    from kubeproof.conformance.failover.advice.hazards import survey_workloads
+    from kubeproof.conformance.systems.kubernetes.harm.recovery import TRANSIENT
+
+    old, new = (survey_workloads(spec, spec.list_failures(1), limits).hazards for spec in (before, after))
+    limits.check()  # A survey that a limit has stopped may lack a hazard.
+    known = {(found.hazard, found.owner.ref) for found in old}
+    for found in new:
+        if found.hazard not in TRANSIENT and (found.hazard, found.owner.ref) not in known:
+            return f"{found.owner.ref} then has the hazard {found.hazard}"
+    return ""
+
+
+def _outline_search(spec: ClusterSpec) -> object:
+    """Return all that the quick search reads. It needs the timers only for the time that a CronJob has to spare."""
+    if spec.workloads is None:
+        return None
+    objects = spec.workloads.problem.objects
+    has_cron_jobs = any(value["kind"] == "CronJob" for value in objects)
+    timings = spec.plane.list_timings(CONTROLLER_MANAGER) if has_cron_jobs else []
+    return objects, timings, len(spec.plane.list_running(API_SERVER)) > 1
 
 
 def _list_excesses(spec: ClusterSpec, limits: Limits) -> Iterator[tuple[Failure, OutageBound]]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from kubeproof.conformance.failover.advice.worsening import find_worsening
+from kubeproof.conformance.failover.advice.worsening import find_longer_outage
 from kubeproof.conformance.failover.inputs.failures import read_scripted
 from kubeproof.conformance.failover.inputs.reading import read_kinds
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec, read_limits
@@ -24,7 +24,7 @@ def compare_tables(before: ClusterFiles, after: ClusterFiles, workload: Ref | No
         return ""
     if after.plane.hosts != before.plane.hosts:
         workload = None  # The Nodes among the objects are still those of the former machines.
-    return find_worsening(_build_spec(before, workload, limits), _build_spec(after, workload, limits), limits)
+    return find_longer_outage(_build_spec(before, workload, limits), _build_spec(after, workload, limits), limits)
 
 
 def _build_spec(cluster: ClusterFiles, workload: Ref | None, limits: Limits) -> ClusterSpec:
