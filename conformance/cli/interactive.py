@@ -77,7 +77,8 @@ def _serve(stepper: Stepper, path: str | None, output: TextIO, origin: Origin | 
     from kubeproof.conformance.interactive.page.site import Place, Site
     from kubeproof.conformance.record.interruption import interrupt_on_signals
 
-    site = Site(stepper, explain_settings(stepper.scenario.system), partial(answer_hazard, origin))
+    names = origin.read_names() if origin else {}
+    site = Site(stepper, explain_settings(stepper.scenario.system), partial(answer_hazard, origin), names)
     site.show(Place())  # A mistake in the model is reported here, like by any other command.
     with suppress(KeyboardInterrupt), interrupt_on_signals(), PageServer(site) as server:
         url = server.url

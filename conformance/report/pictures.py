@@ -25,6 +25,7 @@ from kubeproof.conformance.report.history import (
 from kubeproof.conformance.report.sequence import Diagram, draw_sequence
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.proof import SpecificationState
+from kubeproof.conformance.run.renaming import Renaming
 from kubeproof.conformance.run.run import SPECIFICATION
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -67,9 +68,18 @@ def cite_steps(steps: Iterable[str]) -> list[Evidence]:
 
 
 def draw_run(
-    path: str, evidence: Sequence[Evidence], line: int | None = None, *, is_fresh: bool = False, rules: str | None = None
+    path: str,
+    evidence: Sequence[Evidence],
+    line: int | None = None,
+    *,
+    is_fresh: bool = False,
+    rules: str | None = None,
+    names: Mapping[str, str] = {},
 ) -> Picture:
-    """Return the picture of a Run with a violation at `line`. It `is_fresh` if this command has written it."""
+    """Return the picture of a Run with a violation at `line`. It `is_fresh` if this command has written it.
+
+    A counterexample is drawn with the user's own `names` in place of the invented ones.
+    """
     try:
         history = read_history(path, line)
     except InvalidInput:  # The result says what is wrong with the file.
@@ -84,7 +94,7 @@ def draw_run(
         # A replay does not compare the requests and objects of a failover, which a saved Run may lack.
         needs_model = system == "raft" or (system == "failover" and not is_fresh)
         if steps := _restore_steps(path, history) if needs_model else history:
-            return _draw_steps(path, steps, evidence)
+            return _draw_steps(path, steps, evidence, names)
     if system == "raft":
         from kubeproof.conformance.report.raft import annotate_events
 
@@ -119,10 +129,10 @@ def _restore_steps(path: str, history: History) -> History | None:
     return build_history(header, enumerate(events, 2), None, whole=True) if events else None
 
 
-def _draw_steps(path: str, history: History, evidence: Sequence[Evidence]) -> Picture:
+def _draw_steps(path: str, history: History, evidence: Sequence[Evidence], names: Mapping[str, str]) -> Picture:
     has_steps = len(evidence) == len(history.events)
-    frames = _list_frames(path, history)
-    if sequence := draw_sequence(history):
+    frames = Renaming(names).rename(_list_frames(path, history))
+    if sequence := draw_sequence(history, names):
         return Picture(path, sequence=sequence, frames=frames, has_steps=has_steps)
     return Picture(path, _lay_out_events(history, history.lines[-1]), frames=frames, has_steps=has_steps)
 

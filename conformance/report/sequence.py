@@ -15,6 +15,7 @@ from http import HTTPStatus
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.report.history import History
+from kubeproof.conformance.run.renaming import Renaming
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.impl.apiserver.messages import Request
@@ -23,7 +24,7 @@ from kubeproof.impl.client.requests import Object
 API_SERVER = "API server"
 ELECTED = ("controller-manager-", "scheduler-")
 """The prefixes of the names of the processes that take part in a leader election."""
-NUMBERED = re.compile(r"(?<![\w-])(?<!pod )((?:kubelet-)?node|scheduler|controller-manager)-(\d+)\b")
+NUMBERED = re.compile(r"(node|scheduler|controller-manager)-(\d+)\b")
 """The names that a Run numbers from 0. All else on the page numbers them from 1."""
 LEGEND = {"leader": "holds the Lease", "paused": "paused", "former": "active without the Lease", "down": "down"}
 CAUSES = {"pause": "is paused", "crash": "crashes", "partition": "is cut off, and exits"}
@@ -65,22 +66,26 @@ class Diagram(NamedTuple):
         return {kind: text for kind, text in LEGEND.items() if any(band.kind == kind for band in self.bands)}
 
 
-def draw_sequence(history: History) -> Diagram | None:
-    """Return the diagram, or None for a Run that does not have its requests as data."""
+def draw_sequence(history: History, names: Mapping[str, str] = {}) -> Diagram | None:
+    """Return the diagram with the user's own `names`, or None for a Run that does not have its requests as data."""
     if history.header.system != "failover" or not history.events or "objects" not in (history.events[0].args or {}):
         return None
     drawing = _Drawing()
     for number, event in enumerate(history.events, 1):
         drawing.add_step(number, event, history.sentence(event) or event.action)
-    rows = [row._replace(lane=_renumber(row.lane), text=_renumber(row.text)) for row in drawing.rows]
-    bands = [replace(band, lane=_renumber(band.lane)) for band in drawing.bands]
+    rename = Renaming({**names, **_renumber(drawing.rows, names)}).rename
+    rows = [row._replace(lane=rename(row.lane), text=rename(row.text)) for row in drawing.rows]
+    bands = [replace(band, lane=rename(band.lane)) for band in drawing.bands]
     lanes = {row.lane for row in rows} - {API_SERVER}
     elected = sorted(lane for lane in lanes if lane.startswith(ELECTED))
     return Diagram([*elected, API_SERVER, *sorted(lanes.difference(elected))], rows, bands)
 
 
-def _renumber(text: str) -> str:
-    return NUMBERED.sub(lambda name: f"{name[1]}-{int(name[2]) + 1}", text)
+def _renumber(rows: Sequence[Row], names: Mapping[str, str]) -> dict[str, str]:
+    """Return what the rest of the page calls each node and process of the Run."""
+    found = [name for row in rows for name in NUMBERED.finditer(f"{row.lane} {row.text}")]
+    counted = {name[0]: f"{name[1]}-{int(name[2]) + 1}" for name in found}
+    return {recorded: names.get(shown, shown) for recorded, shown in counted.items()}
 
 
 class _Drawing:

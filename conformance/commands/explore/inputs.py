@@ -92,6 +92,15 @@ def load_input(
     return scenario.add_invariants(_write_invariants(inputs))
 
 
+def load_names(name: str, settings: Sequence[str], inputs: UserInputs, chosen: Scenario) -> dict[str, str]:
+    """Return the names in the user's files for the scenario that `load_input` has `chosen`. Raises InvalidInput."""
+    from kubeproof.conformance.failover.search.result import choose_names
+    from kubeproof.conformance.scenarios.scenario import list_stated, load
+
+    scenario = load(name, settings, None, inputs.files)
+    return choose_names(name, scenario, list_stated(name, settings), _read_expectations(inputs), chosen)
+
+
 def _has_several_searches(scenario: Scenario) -> bool:
     if scenario.files or not scenario.options.get("feature_gates"):
         return bool(scenario.files)

@@ -201,13 +201,21 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
             return {name: value for name, value in figures.items() if name not in AS_USUAL}
         return figures
 
+    def draw(self, steps: Sequence[Evidence]) -> Picture:
+        from kubeproof.conformance.report.pictures import draw_run
+
+        violation = self.details.violation
+        if self.run and violation and violation.names:
+            return draw_run(self.run, steps, is_fresh=True, names=violation.names)
+        return super().draw(steps)
+
     def draw_hazards(self) -> Iterator[tuple[ExploredHazard, Picture, list[Evidence]]]:
         """Yield each reachable hazard with its picture and its steps."""
         from kubeproof.conformance.report.pictures import Picture, cite_steps, draw_run
 
         for hazard in list_findings(self.result):
             steps = cite_steps(hazard.steps or ())
-            picture = draw_run(hazard.run, steps, is_fresh=True) if hazard.run else Picture()
+            picture = draw_run(hazard.run, steps, is_fresh=True, names=hazard.names or {}) if hazard.run else Picture()
             yield hazard, picture, steps
 
     def scale_levels(self) -> list[tuple[int, float]]:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.commands.explore.causes import Reached, describe_cause
 from kubeproof.conformance.commands.explore.hazards import list_reachable_hazards
-from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_input
+from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_input, load_names
 from kubeproof.conformance.commands.explore.searches import state_scope
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.screen import state_fix
@@ -39,6 +39,10 @@ class Origin(NamedTuple):
         """Whether it has files that can be read again, unlike a pipe."""
         files = self.inputs.files
         return bool(files) and all(os.path.isfile(path) or os.path.isdir(path) for path in files)
+
+    def read_names(self) -> dict[str, str]:
+        """Return the user's names of the nodes, the container and the image, which a scenario lacks. Raises InvalidInput."""
+        return load_names(self.name, self.settings, self.inputs, self.scenario) if self.is_repeatable else {}
 
 
 def answer_hazard(origin: Origin | None, scenario: Scenario, id_: str) -> list[str]:

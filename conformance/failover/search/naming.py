@@ -6,16 +6,18 @@ a Run has nothing of the user's containers.
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import TypeVar
 
 from msgspec import UNSET, structs
 
+from kubeproof.conformance.failover.search.planning import Search
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.search.running import SearchResult
 from kubeproof.conformance.run.details.exploration import ExploredHazard, ExploredViolation
+from kubeproof.conformance.run.renaming import Renaming
+from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.model.failover.items import NEW, OLD
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
@@ -26,36 +28,43 @@ Record = TypeVar("Record", ExploredHazard, ExploredViolation)
 
 def use_own_names(searched: SearchResult, cluster: ClusterFiles) -> SearchResult:
     """Return a result whose steps name the user's nodes, container and image."""
-    names = {f"node-{number}": name for number, name in enumerate(_choose_nodes(searched, cluster), 1)}
-    if owner := searched.search.owner:
-        container = get_job_spec(owner.value)["template"]["spec"]["containers"][0]
-        names |= {"containers.c.image": f"containers.{container['name']}.image", OLD: container.get("image", "the old image")}
-        names[NEW] = "a new image"
-    if not names or searched.same_as:
+    names = {} if searched.same_as else list_own_names(searched.search, searched.scenario, cluster)
+    if not names:
         return searched
-    # The loss of a machine is told with the user's names already, and one of these may look like a name of the model.
-    names |= {loss[key]: loss[key] for loss in searched.scenario.plane.get("losses", ()) for key in ("cause", "effect")}
-    renaming = _Renaming(names)
+    renaming = Renaming(names)
     details = searched.details
     details = structs.replace(
         details,
-        observable=[*map(renaming.rename_record, details.observable)] if details.observable else UNSET,
-        violation=renaming.rename_record(details.violation) if details.violation else UNSET,
+        observable=[_rename_record(hazard, names) for hazard in details.observable] if details.observable else UNSET,
+        violation=_rename_record(details.violation, names) if details.violation else UNSET,
         evidence=[structs.replace(item, what=renaming.rename(item.what)) for item in details.evidence or ()] or details.evidence,
     )
     return searched._replace(result=replace(searched.result, message=renaming.rename(searched.result.message), details=details))
 
 
-def _choose_nodes(searched: SearchResult, cluster: ClusterFiles) -> list[str]:
+def list_own_names(search: Search, scenario: Scenario, cluster: ClusterFiles) -> dict[str, str]:
+    """Return what people read in place of each name that the model has invented, at one size of a search."""
+    names = {f"node-{number}": name for number, name in enumerate(_choose_nodes(search.owner, scenario, cluster), 1)}
+    if names:
+        # The loss of a machine is told with the user's names already, and one of these may look like a name of the model.
+        told = [loss[key] for loss in scenario.plane.get("losses", ()) for key in ("cause", "effect")]
+        names |= {text: text for text in told if "node-" in text}
+    if search.owner:
+        container = get_job_spec(search.owner.value)["template"]["spec"]["containers"][0]
+        names |= {"containers.c.image": f"containers.{container['name']}.image", OLD: container.get("image", "the old image")}
+        names |= {NEW: "a new image", f"image {NEW}": "a new image"}
+    return names
+
+
+def _choose_nodes(owner: UserWorkload | None, scenario: Scenario, cluster: ClusterFiles) -> list[str]:
     """Return a node of the user for each one of the model, or none if the files lack so many."""
-    count = searched.scenario.size.get("nodes", 0)
-    owner = searched.search.owner
+    count = scenario.size.get("nodes", 0)
     if owner is None:
         names = [host.name for host in cluster.plane.hosts if host.name in cluster.plane.workers] if cluster.plane else []
-    elif cluster.has_invented_nodes:
+    elif cluster.has_invented_nodes or owner.ref.name == "node":  # The pods of that workload have the names of the nodes.
         names = []
     else:
-        names = _match_labels(owner, searched.scenario.given.get("node_labels", []), count)
+        names = _match_labels(owner, scenario.given.get("node_labels", []), count)
     return names[:count] if len(names) >= count else []
 
 
@@ -80,28 +89,15 @@ def _share_domain(node: Json, other: Json, keys: Iterable[str]) -> bool:
     return any(key in fields.labels(node) and fields.labels(node)[key] == fields.labels(other).get(key) for key in keys)
 
 
-class _Renaming:
-    """Replaces whole names in one pass, so that no name of the user is taken for one of the model."""
-
-    def __init__(self, names: Mapping[str, str]) -> None:
-        self._names = names
-        alternatives = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
-        self._pattern = re.compile(rf"(?<![\w-])(?:{alternatives})(?![\w-])")
-
-    def rename(self, text: str) -> str:
-        return self._pattern.sub(lambda found: self._names[found[0]], text)
-
-    def rename_record(self, record: Record) -> Record:
-        if not record.steps:
-            return record
-        record = structs.replace(record, steps=self._rename_all(record.steps), sentences=self._rename_all(record.sentences or ()))
-        if summary := record.summary:
-            key_steps = self._rename_all(summary.key_steps)
-            record.summary = structs.replace(summary, key_steps=key_steps, conflict=self.rename(summary.conflict))
-        if answer := record.answer:
-            causes = [structs.replace(cause, key_steps=self._rename_all(cause.key_steps)) for cause in answer.causes]
-            record.answer = structs.replace(answer, causes=causes)
+def _rename_record(record: Record, names: dict[str, str]) -> Record:
+    """Rename only the steps. The rest may have paths of files, and advice with the user's names."""
+    if not record.steps:
         return record
-
-    def _rename_all(self, texts: Iterable[str]) -> list[str]:
-        return [*map(self.rename, texts)]
+    rename = Renaming(names).rename
+    record = structs.replace(record, steps=rename(record.steps), sentences=rename(record.sentences), names=names)
+    if summary := record.summary:
+        record.summary = structs.replace(summary, key_steps=rename(summary.key_steps), conflict=rename(summary.conflict))
+    if answer := record.answer:
+        causes = [structs.replace(cause, key_steps=rename(cause.key_steps)) for cause in answer.causes]
+        record.answer = structs.replace(answer, causes=causes)
+    return record

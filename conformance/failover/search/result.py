@@ -13,7 +13,7 @@ from msgspec import structs
 
 from kubeproof.conformance.failover.search.fixes.advice import add_fixes
 from kubeproof.conformance.failover.search.merging import list_size_gaps, merge_accounts, merge_details
-from kubeproof.conformance.failover.search.naming import use_own_names
+from kubeproof.conformance.failover.search.naming import list_own_names, use_own_names
 from kubeproof.conformance.failover.search.planning import Search, SearchPlan, plan_searches
 from kubeproof.conformance.failover.search.reading import ClusterFiles, read_cluster
 from kubeproof.conformance.failover.search.running import Searcher, SearchResult
@@ -86,6 +86,14 @@ def choose_scenario(name: str, scenario: Scenario, stated: Sequence[str], expect
     if len(groups) > 1:
         chosen = structs.replace(chosen, options=chosen.options | {"fault": ",".join(groups)})
     return chosen, note
+
+
+def choose_names(
+    name: str, scenario: Scenario, stated: Sequence[str], expected: Expectations, chosen: Scenario
+) -> dict[str, str]:
+    """Return the user's own names for what `choose_scenario` has `chosen`. Raises InvalidInput."""
+    cluster, plan = read_plan(name, scenario, stated, expected, Limits())
+    return list_own_names(plan.searches[0], chosen, cluster)
 
 
 def _select(search: Search) -> str:

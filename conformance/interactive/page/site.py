@@ -15,10 +15,12 @@ from typing import NamedTuple
 from msgspec import Struct, convert, structs
 
 from kubeproof.conformance.interactive import documented
+from kubeproof.conformance.interactive.conditions import CONDITION
 from kubeproof.conformance.interactive.screen import DocumentedHazard, PastStep, Progress, Screen
 from kubeproof.conformance.interactive.stepper import Position, Stepper
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
+from kubeproof.conformance.run.renaming import Renaming
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
@@ -88,10 +90,18 @@ class Outcome(Struct, frozen=True):
 class Site:
     """Responds to the page of one scenario. Like the models, it must be used by one thread at a time.
 
-    `meanings` explains the settings that the manual describes. `answer_hazard` searches a whole scenario.
+    `meanings` explains the settings that the manual describes. `answer_hazard` searches a whole scenario. `names` has
+    the user's own name for each one that the model has invented.
     """
 
-    def __init__(self, stepper: Stepper, meanings: Mapping[str, str] = {}, answer_hazard: AnswerHazard | None = None) -> None:
+    def __init__(
+        self,
+        stepper: Stepper,
+        meanings: Mapping[str, str] = {},
+        answer_hazard: AnswerHazard | None = None,
+        names: Mapping[str, str] = {},
+    ) -> None:
+        self._names = names
         self._answer_hazard = answer_hazard if stepper.scenario.system in ANSWERED else None
         self._meanings = meanings
         self._stepper = stepper
@@ -115,6 +125,7 @@ class Site:
         stepper = self._get_stepper(place.hazard, place.settings)
         screen = self._open(place).make_screen()
         steps = screen.path if place.at is None else stepper.open(place.path).steps
+        screen, steps = Renaming(self._get_names(place)).rename((screen, steps))
         settings = list_settings(stepper.scenario)
         has_answers = self._answer_hazard is not None
         return Shown(_name_scenario(stepper.scenario), screen, steps, settings, stepper.condition_example, has_answers)
@@ -134,6 +145,9 @@ class Site:
         self, place: Place, goal: str | None, condition: str | None, budgets: Mapping[str, int]
     ) -> Iterator[Progress | Outcome]:
         """Yield the progress of a search from a place, and finally its outcome. To cancel it, stop iterating."""
+        for invented, own in self._get_names(place).items():
+            if own != invented and any(f"{quote}{own}{quote}" in (condition or "") for quote in "'\""):
+                raise InvalidInput(CONDITION, None, f"only the picture has the name {own}: expected a condition without it")
         for report in self._open(place).search(goal, condition=condition, budgets=budgets):
             if isinstance(report, Progress):
                 yield report
@@ -147,6 +161,10 @@ class Site:
         file = BytesIO()
         self._open(place).write(file)
         return file.getvalue()
+
+    def _get_names(self, place: Place) -> Mapping[str, str]:
+        """A documented hazard has nothing of the user's files."""
+        return {} if place.hazard else self._names
 
     def _open(self, place: Place) -> Position:
         end = self._get_stepper(place.hazard, place.settings).open(place.path)

@@ -168,6 +168,8 @@ class ExploredViolation(Struct):
     """With files, the changes that were tried against the hazard."""
     remains: str | UnsetType = UNSET
     """With files, what remains and how to live with it, if no change removes the hazard from some workload."""
+    names: dict[str, str] | UnsetType = UNSET
+    """With files, what the steps say in place of each name that `replay` prints, such as `worker-1` for `node-1`."""
 
 
 class ExploredHazard(Struct):
@@ -201,6 +203,8 @@ class ExploredHazard(Struct):
     """With files, the changes that were tried against the hazard."""
     remains: str | UnsetType = UNSET
     """With files, what remains and how to live with it, if no change removes the hazard from some workload."""
+    names: dict[str, str] | UnsetType = UNSET
+    """With files, what the steps say in place of each name that `replay` prints, such as `worker-1` for `node-1`."""
 
 
 class ExploredScenario(Struct):

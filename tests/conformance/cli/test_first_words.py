@@ -49,7 +49,7 @@ def save_path(folder, *arguments):
         (
             ["failover", "--forbid", "more_pods", "--set", "workload=replicaset", "fault=pause"],
             "HAZARD",
-            "as its pods have fixed names",
+            "let the application tolerate an extra pod",
         ),
     ],
     ids=["bug", "raft", "hazard"],

@@ -79,7 +79,8 @@ def list_grounds(answer: HazardAnswer) -> Iterator[str]:
         if cause.timing:
             reasons.setdefault(cause.timing, []).append(cause)
     for reason, causes in reasons.items():
-        yield f"if {state_causes(causes)}: {reason}"
+        needed = [cause for cause in causes if cause.faults]
+        yield f"if {state_causes(needed)}: {reason}" if needed else reason
     if answer.extent and answer.extent.theorem:
         yield f"unless etcd is restored, it is proven that {answer.extent.bound} [{answer.extent.theorem}]"
     if answer.recovery and answer.recovery.theorem:

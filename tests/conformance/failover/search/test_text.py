@@ -4,9 +4,15 @@ from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.commands.explore.inputs import UserInputs, load_input
+from kubeproof.conformance.commands.explore.stepping import Origin
 from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.interactive.page.site import Place, Site
+from kubeproof.conformance.interactive.stepper import Stepper
 from kubeproof.conformance.report.screen import format_screen
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.renaming import Renaming
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.replay import replay
 from tests.conformance.failover.search.files import ZONE, describe_plane, keep_apart, make_workload, search_files, write_objects
 
@@ -37,6 +43,24 @@ def test_common_hazards_share_a_line_and_steps_have_the_nodes_of_the_user(tmp_pa
     assert " to worker-1" in verbose
     # The two nodes of the model are in different zones, and worker-2 shares that of worker-1.
     assert [name for name in ("node-", "worker-2") if name in verbose] == []
+    [picture] = [picture for hazard, picture, _ in present(result).draw_hazards() if hazard.id == "broken_anti_affinity"]
+    for drawn in map(str, (picture.sequence, picture.frames)):
+        assert [name for name in ("worker-1", "node-", "app:1", "scheduler-0") if name in drawn] == ["worker-1"]
+
+
+def test_the_page_for_stepping_has_the_names_of_the_user_and_rejects_them_in_a_condition(tmp_path):
+    inputs = UserInputs([describe_plane(tmp_path), write_objects(tmp_path / "app.yaml", make_workload("Deployment", "web", 1))])
+    scenario = load_input("failover", SMALL, inputs)
+    site = Site(Stepper(scenario), names=Origin(scenario, "failover", SMALL, inputs).read_names())
+    shown = str(site.show(Place(path=site.run_on(Place()))).screen)
+    assert [name for name in ("worker-1", "web:1", "node-1", "app:1", "app:2") if name in shown] == ["worker-1", "web:1"]
+    with pytest.raises(InvalidInput, match="only the picture has the name worker-1"):
+        next(site.search(Place(), None, "objects('pods').exists(p, p.spec.nodeName == 'worker-1')", {}))
+
+
+def test_only_whole_names_are_replaced_and_each_only_once():
+    rename = Renaming({"node-1": "node-2", "node-2": "big"}).rename
+    assert rename(["kubelet-node-1 on node-2", "pod node-1 on node-12"]) == ["kubelet-node-2 on big", "pod node-1 on node-12"]
 
 
 def test_a_rollout_has_the_container_and_image_of_the_user_but_its_run_has_neither(tmp_path):
