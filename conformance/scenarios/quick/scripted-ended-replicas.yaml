@@ -1,0 +1,9 @@
+# One pod of a ReplicaSet fails, and then another succeeds. Each is replaced, although nothing else changes.
+system: scripted
+options: {script: ended-replicas}
+expected: holds
+distinct:
+  - {size: {}, states: 13, release: 1.34}
+  - {size: {}, states: 13, release: 1.36}
+  - {size: {}, states: 13, release: 1.37}
+  - {size: {}, states: 13, release: mixed}
