@@ -115,7 +115,8 @@ WHOLE_RECONCILES = Simplification(
     "reduction",
     "All writes of a reconcile are one step, except in a failover. A real controller sends them one by one.",
     steps="the states between two writes of a reconcile",
-    remedy="The search of an invariant that must always hold can stop a reconcile after each write.",
+    remedy="The search of an invariant that must always hold can stop a reconcile after each write, unless a Job replaces "
+    "a deleted pod that still runs: it then counts that pod in the same step.",
 )
 RESTARTS = Simplification(
     "restarts",

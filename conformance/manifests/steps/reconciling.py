@@ -181,7 +181,8 @@ class Reconciling:
         A part ends with an update, or with the first write of a pod. Only a StatefulSet writes its pods in a fixed order.
         """
         report = reconcile.plan.report
-        if any(isinstance(operation, Listing) for operation in report):
+        listed = [reconcile.pods[operation.pod][0] for operation in report if isinstance(operation, Listing)]
+        if not all(map(self._templates.has_ended, listed)):
             # The next reconcile would not count a pod as failed that it has replaced, if that has succeeded meanwhile.
             yield from [[*operations, *report] for operations in ways]
             return

@@ -34,9 +34,10 @@ from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.daemon_pods import GENERATION, REQUIRED
 from kubeproof.impl.controllers.daemon_set import Stage, daemon_set
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
-from kubeproof.impl.controllers.deployment_status import deadline_s
+from kubeproof.impl.controllers.deployment_status import COMPLETE, PROGRESSING, TIMED_OUT, deadline_s
 from kubeproof.impl.controllers.job import JOB, Expectations, job_controller
 from kubeproof.impl.controllers.job_pods import has_failed
+from kubeproof.impl.controllers.pods import condition
 from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.release import Release
@@ -251,8 +252,11 @@ class Controllers:
         workload, objects = key
         values = [self.objects[number] for number in objects]
         deadline = deadline_s(values[0])
-        plan = self._reconcile(workload, values, 0, [], now=NOW + deadline + 1) if deadline is not None else None
-        return plan if plan and plan.only_reports else None
+        progress = condition(values[0], PROGRESSING)
+        if deadline is None or progress is None or progress["reason"] in (COMPLETE, TIMED_OUT):
+            return None
+        plan = self._reconcile(workload, values, 0, [], now=NOW + deadline + 1)
+        return plan if plan.only_reports else None
 
     def _strip_statuses(self, workloads: tuple[Objects, ...]) -> tuple[Objects, ...]:
         if not self._stored.is_detailed:

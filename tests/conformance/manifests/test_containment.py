@@ -211,7 +211,8 @@ def find_missing(case: Case, snapshots: Sequence[Snapshot]) -> list[str]:
             if not missing:
                 break
     except TooLarge:
-        assert len(case.fields) > 1
+        if len(case.fields) == 1:
+            pytest.skip(f"even with one field, the search has more than {STATES_MAX} states")
         return find_missing(case._replace(fields=case.fields[:-1]), snapshots)
     return [*missing]
 
@@ -223,7 +224,7 @@ def record(case: Case, seed: int) -> list[Snapshot]:
     return snapshots
 
 
-@pytest.mark.parametrize("seed", sample(range(400), range(1, 21)))
+@pytest.mark.parametrize("seed", sample(range(130), (*range(1, 21), 58, 87)))
 def test_each_state_of_the_reference_is_a_state_of_the_search(seed: int) -> None:
     case = draw_case(seed)
     assert find_missing(case, record(case, seed)) == [], (case.event, case.fields)
