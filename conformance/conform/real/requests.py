@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.model.failover.fidelity import Fidelity
 from kubeproof.conformance.systems.kubernetes.model.failover.items import normalize_stored
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client import requests
@@ -96,7 +97,7 @@ def summarize(value: Object | None, *, with_status: bool) -> Object | None:
     }
     if with_status:
         # Real times are not those of the Run.
-        status = normalize_stored(value, "pod").value.get("status") or {}
+        status = normalize_stored(value, "pod", Fidelity()).value.get("status") or {}
         summary["status"] = status | {"lastScheduleTime": None, "disruptedPods": sorted(status.get("disruptedPods", ()))}
     return summary
 
