@@ -28,6 +28,8 @@ from kubeproof.conformance.run.verdict import InvalidInput
 RECORDING = "recording.json"
 RELEASE = "release.txt"
 PLAN = "plan.json"
+TIME_LIMIT = "150s"
+"""The search of failovers has no limit of its own once the replicas are set. What it has not decided by then is `unknown`."""
 
 
 def record(folder: Path, seeds: Sequence[int]) -> None:
@@ -51,6 +53,7 @@ def decide(folder: Path, plan: Plan, invariants: Sequence[Refuted]) -> list[str]
     (folder / "cluster.yaml").write_text(yaml.safe_dump(CONTROL_PLANE))
     command = [sys.executable, "-m", "kubeproof", *plan.list_arguments("objects.yaml", "cluster.yaml")]
     command += ["--release", (folder / RELEASE).read_text(), "--no-suggestions", "--jobs", "1", "--json"]
+    command += ["--time-limit", TIME_LIMIT]
     for number, invariant in enumerate(invariants):
         command += ["--always", f"mined{number}={invariant.expression}"]
     done = subprocess.run(command, cwd=folder, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
