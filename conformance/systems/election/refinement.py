@@ -278,11 +278,16 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
 
 # ---- progress
 
-UNNEEDED = frozenset({"leases_are_bounded", "fresh_request", "clocks_are_read", "responses_arrive", "lease_get", "elector_try"})
+UNNEEDED = frozenset(
+    {"leases_are_bounded", "fresh_request", "clocks_are_read", "responses_arrive", "lease_get", "elector_try", "elector_release"}
+)
 """The assumptions of the liveness theorem that need not be tested on this model.
 
 It has finitely many durations, numbers no requests, and serves each read from the Lease. Without a failure or a timeout, each
 response arrives in time. And the elector itself must ensure that reading the same record does not restart its wait.
+
+The theorem lets releases stop. Here a candidate that has begun one must go on with it, because no time passes while its request
+is due. Releases still stop, as each ends a call of Run.
 """
 
 
@@ -382,7 +387,7 @@ class Map:
             observed = before.observed
             answered = before.answered
             in_flight = before.in_flight
-        elif heard is not None or in_flight != before.in_flight or _is_deadline(cause):
+        elif heard is not None or in_flight != before.in_flight or _abandons_request(cause):
             in_flight = tuple(request._replace(over=names.get(request.over, request.over), new=True) for request in in_flight)
         late = after.late
         if late and before.in_flight:
@@ -602,9 +607,9 @@ def get_overwritten_version(request: Request) -> int | None:
     return request.resource_version or (NO_VERSION if request.verb is Verb.CREATE else None)
 
 
-def _is_deadline(cause: Event | Written | Answer) -> bool:
+def _abandons_request(cause: Event | Written | Answer) -> bool:
     """Return whether the event abandons the awaited request. One in flight afterwards is new, even if it looks the same."""
-    return isinstance(cause, Event) and cause.name == SIGNALS[Signal.DEADLINE_EXCEEDED].name
+    return isinstance(cause, Event) and cause.name in (Signal.DEADLINE_EXCEEDED.value, Signal.REQUEST_FAILED.value)
 
 
 def _read_timer(elector: ElectorState, options: Options) -> int | None:

@@ -62,6 +62,12 @@ def test_a_goal_that_is_never_missed_or_lacks_its_controller_is_not_checked(scen
     assert explore(scenario, (), Limits()).details["not_judged"] == {COLLECTED: reason, "ownership.collection_recovers": reason}
 
 
+def test_a_candidate_that_has_to_go_on_with_its_release_is_not_stuck():
+    settings = "candidates=1", "latency=true", "request_timeout=1", "lease_duration=7"
+    result = explore("election-drain", settings, Limits())
+    assert (result.verdict, result.details["properties"][LEADS]) == (Verdict.HOLDS, "holds")
+
+
 def test_a_collector_that_waits_for_deletions_leaves_garbage():
     # The cluster's own goal would end a scenario first.
     model = load_model_factory("control-plane")(cluster="late-collector", bugs=["deletions_of_owners_only"])

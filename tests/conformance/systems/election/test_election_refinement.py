@@ -152,6 +152,11 @@ def test_all_other_scenarios_are_spoken_of() -> None:
     assert not any(ELECTION.leaves_out(load(name, ()).model()) for name in named("quick") if name not in LEFT_OUT)
 
 
+def test_the_update_that_follows_a_failed_one_is_another_request_although_it_is_equal() -> None:
+    model, steps = explored(load("election-recovery", ("candidates=1", "failures=2")).model())
+    assert refine(ELECTION, model, steps).refused == []
+
+
 def test_only_a_leader_that_releases_first_gives_up_while_its_work_goes_on() -> None:
     used = judged("election-recovery").actions + judged("pauses and releases").actions
     assert set(spec.election.actions) - set(used) == {"elector_lose"}
