@@ -5,6 +5,7 @@ this one is false. Only there can an implementation that lacks the guard take a 
 "a pod is created only if there are too few" is reached once a leader syncs a ReplicaSet that has enough pods.
 
 The states are those before, between and after the actions of each checked step. What a mapping leaves unknown reaches nothing.
+The check does reject a step whose guard is unknown, so it may notice the lack of a guard that is not reached.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 
-from kubeproof.conformance.refinement.judge import Abstract, StepChecker, erase_ghosts
+from kubeproof.conformance.refinement.judge import Abstract, StepChecker, erase_ghosts, has_ghosts
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.evaluator import solutions
@@ -45,12 +46,23 @@ class Obstacle(NamedTuple):
 
 
 def list_guards(specification: Specification) -> list[str]:
-    """Return the guards that a refinement check evaluates, as "action.guard".
+    """Return the guards that can reject a step in a refinement check, as "action.guard"."""
+    return [name for name, guard in _index_guards(specification).items() if _explain_exemption(guard) is None]
 
-    It omits those that read history variables, and those that are the constant `true` in this specification.
-    """
-    actions = map(erase_ghosts, specification.actions.values())
-    return [f"{action.name}.{name}" for action in actions for name, guard in action.guards.items() if guard is not TRUE]
+
+def list_exempt_guards(specification: Specification) -> dict[str, str]:
+    """Return all other guards, each with the reason why it rejects no step."""
+    return {name: reason for name, guard in _index_guards(specification).items() if (reason := _explain_exemption(guard))}
+
+
+def _index_guards(specification: Specification) -> dict[str, Formula]:
+    return {f"{action.name}.{name}": guard for action in specification.actions.values() for name, guard in action.guards.items()}
+
+
+def _explain_exemption(guard: Formula) -> str | None:
+    if guard is TRUE:
+        return "it is always true"
+    return "it reads a history variable, which no code has" if has_ghosts(guard) else None
 
 
 def find_reached_guards(

@@ -135,7 +135,7 @@ def _check_steps(
             result.refused.append(Refused(step, why.with_traceback(None)))
     for actions, times in sequences.items():
         result.actions.update(dict.fromkeys(actions, times))
-    if not result.refused:
+    if guards and not result.refused:
         sought = {guard.removeprefix(f"{name}.") for guard in guards}
         result.reached_guards = find_reached_guards(mapping.specification, checker, map(reading.abstract, steps), sought, limits)
     return result

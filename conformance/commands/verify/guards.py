@@ -6,9 +6,9 @@ guards. That only directs the work: a guard counts if this run has found it, and
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
-from kubeproof.conformance.refinement.guards import list_guards
+from kubeproof.conformance.refinement.guards import list_exempt_guards, list_guards
 from kubeproof.conformance.report.diagnosis import Note
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.verdict import Result
@@ -47,6 +47,21 @@ def state_reached_guards(results: Sequence[Result]) -> Iterator[str]:
 
 
 def note_unreached_guards(results: Sequence[Result]) -> Iterator[Note]:
-    """Yield the guards that never alone stop a step in these results, unless none was reached."""
+    """Yield the guards that never alone stop a step in these results, and then the uncounted ones, unless none was reached."""
     if reached := collect_reached_guards(results):
-        yield Note("untested guards", tuple([guard for guard in list_measured_guards() if guard not in reached]))
+        yield Note("untested guards", (*_describe_unreached(reached), *_describe_uncounted()))
+
+
+def _describe_unreached(reached: Collection[str]) -> Iterator[str]:
+    for name in MEASURED:
+        specification = load(name)
+        for guard in list_guards(specification):
+            if (full_name := f"{name}.{guard}") not in reached:
+                hypothesis = specification.find_hypothesis(guard)
+                yield f"{full_name} (the hypothesis {hypothesis.name})" if hypothesis else full_name
+
+
+def _describe_uncounted() -> Iterator[str]:
+    for name in MEASURED:
+        for guard, reason in list_exempt_guards(load(name)).items():
+            yield f"{name}.{guard} (not counted: {reason})"

@@ -98,8 +98,10 @@ def read_sought_guards(file: Path = QUICK) -> dict[str, list[str]]:
 def describe_skipped(*, is_quick: bool = False) -> str | None:
     """Say in one line what is not checked; None if all is."""
     if is_quick:
-        share = f"{len(read_selection())} of {len(checks.list_all())}"
-        return f"--quick runs all proofs without their controls, and {share} other checks"
+        selection = read_selection()
+        faultless = checks.list_faultless_runs().keys()  # Each is a part of an exploration, and no further check of the full job.
+        share = f"{len(selection)} of {len(checks.list_all().keys() - faultless)} other checks"
+        return f"--quick runs all proofs without controls, and {share} ({len(selection & faultless)} without faults)"
     missing = {name: str(scenario.node) for name in NODE_SCENARIOS if find_skip_reason(scenario := load(name))}
     if not missing:
         return None

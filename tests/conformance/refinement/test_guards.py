@@ -6,7 +6,7 @@ from itertools import product
 
 import pytest
 
-from kubeproof.conformance.refinement.guards import find_reached_guards, list_guards
+from kubeproof.conformance.refinement.guards import find_reached_guards, list_exempt_guards, list_guards
 from kubeproof.conformance.refinement.judge import Abstract, Call, Known, StepChecker, World
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.models.logic import Action, Element, Specification
@@ -53,6 +53,13 @@ def find(*steps, sought=None):
 
 def test_only_guards_that_a_refinement_can_find_false_are_listed():
     assert list_guards(doors) == [*GUARDS.values()]
+
+
+def test_each_other_guard_has_a_reason():
+    assert list_exempt_guards(doors) == {
+        "push.reads_history": "it reads a history variable, which no code has",
+        "push.is_vacuous": "it is always true",
+    }
 
 
 def test_a_guard_is_reached_exactly_if_it_is_the_only_obstacle_of_some_door():

@@ -60,6 +60,13 @@ def test_the_reference_is_checked_against_each_specification():
     assert {spec for scenario in scenarios for spec in scenario.refines} == {*NAMES}
 
 
+def test_a_script_without_its_faults_is_not_counted_as_a_whole_check_or_as_another_one():
+    faultless = [name for name in read_selection() if name.startswith(checks.FAULTLESS)]
+    assert not read_selection() & {name.replace(checks.FAULTLESS, "explore/scripted") for name in faultless}
+    whole = [name for name in checks.list_all() if not name.startswith(checks.FAULTLESS)]
+    assert describe_skipped(is_quick=True).endswith(f" of {len(whole)} other checks ({len(faultless)} without faults)")
+
+
 def test_no_group_is_empty():
     for group in checks.list_interactions(), checks.list_replays(), checks.list_raft_simulations():
         assert read_selection() & group.keys()
@@ -209,6 +216,8 @@ def test_the_screen_counts_the_guards_of_passed_refinements_and_verbose_output_l
     text = capsys.readouterr().out
     assert "job.untrack.has_ended" in text
     assert "job.create.leads" not in text
+    assert "job.start.no_late_write (the hypothesis fencing)" in text
+    assert "job.start.new_process (not counted: it reads a history variable" in text
 
 
 def test_the_screen_says_when_results_were_kept(capsys):
