@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
+from itertools import product
 
 from kubeproof.conformance.manifests import simplifications
 from kubeproof.conformance.manifests.cluster.capacity import ZONE, compute_request
@@ -25,6 +26,7 @@ from kubeproof.conformance.manifests.outcomes import Note, Outcome
 from kubeproof.conformance.manifests.preferences import state_preference
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.world.world import Cluster
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
@@ -118,7 +120,17 @@ def list_guesses(cluster: Cluster, outcomes: Sequence[Outcome]) -> tuple[str, ..
     # A busy cluster may put all pods of a Service on the node that fails.
     if inventory.problem.scores == "even" and any(NODE_FAILURES.intersection(stage.events) for stage in stages):
         guesses.append(EVEN_LOAD)
-    return tuple(dict.fromkeys([*guesses, *[caveat for outcome in outcomes for caveat in outcome.caveats]]))
+    guesses += [caveat for outcome in outcomes for caveat in outcome.caveats]
+    return tuple(dict.fromkeys([*guesses, *_list_limits_of_passes(inventory.problem.invariants, outcomes)]))
+
+
+def _list_limits_of_passes(invariants: Sequence[Invariant], outcomes: Sequence[Outcome]) -> Iterator[str]:
+    """Yield the limits that apply in every search, if they could hide the violation of an invariant that holds."""
+    for outcome, invariant in product(outcomes, invariants):
+        if outcome.properties.get(invariant.name) is Verdict.HOLDS:
+            yield simplifications.CURRENT_CACHES.description
+            if outcome.event == "install" and not invariant.is_eventual:
+                yield simplifications.UNOBSERVED_INSTALLATION.description
 
 
 def list_met_limits(met: Collection[Simplification]) -> tuple[str, ...]:

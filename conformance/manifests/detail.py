@@ -15,6 +15,8 @@ from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import PODS
 from kubeproof.conformance.systems.kubernetes.invariants.reads import find_reads
 
+POD_CONDITIONS = "pods.status.conditions"
+
 
 class Detail(NamedTuple):
     """The simplified fields that some invariants read, and whether they read them in every state or only in converged ones."""
@@ -48,8 +50,12 @@ def find_detail(invariants: Iterable[Invariant]) -> Detail:
     is_stepwise = False
     for invariant in invariants:
         read = [field for simplification in LIFTED for field in simplification.list_read_fields(invariant)]
-        # All pods in `readyPods` run and are ready, so the steps before and after that cannot matter.
-        fields.update(read if lists_pods(invariant) else [field for field in read if field.partition(".")[0] != "pods"])
+        if lists_pods(invariant):
+            fields.update(read)
+        else:
+            # All pods in `readyPods` run and are ready, so only their other conditions can change: an eviction adds one.
+            fields.update([field for field in read if field.partition(".")[0] != "pods"])
+            fields.update({POD_CONDITIONS} & find_reads(invariant).named)
         is_stepwise |= not invariant.is_eventual
     return Detail(frozenset(fields), is_stepwise)
 

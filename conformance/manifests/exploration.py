@@ -239,6 +239,12 @@ def _collect_counterexamples(apart: Collection[Examination], together: Examinati
     return [*found.values()]
 
 
+def _has_found_more(later: Examination, earlier: Examination) -> bool:
+    """Whether an examination has more violations, or has decided more. A limit may stop only the search of one invariant."""
+    gain = len(later.counterexamples) - len(earlier.counterexamples)
+    return gain > 0 or (gain == 0 and later.unfinished < earlier.unfinished)
+
+
 class _Plan:
     """The tasks of all events, and their results so far.
 
@@ -287,7 +293,7 @@ class _Plan:
     def note(self, task: Task, examination: Examination) -> None:
         """Record the result of a task. One that a limit has cut short replaces an earlier one only if it has found more."""
         earlier = self._known.get(task)
-        if earlier and examination.limit and len(examination.counterexamples) <= len(earlier.counterexamples):
+        if earlier and examination.limit and not _has_found_more(examination, earlier):
             examination = replace(earlier, limit=examination.limit, gap_kind=examination.gap_kind, seconds=examination.seconds)
         self._known[task] = replace(examination, seconds=examination.seconds + (earlier.seconds if earlier else 0))
 

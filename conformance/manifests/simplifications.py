@@ -4,11 +4,12 @@ The built-in properties are decided with all of them. For an invariant there are
 
 - `LIFTED`: its search does without the simplification, as far as it reads the fields (`detail.py`).
 - `BLINDING`: no search has the real values. If it reads one of the fields, it is `unknown` (`search/blind_spots.py`).
-- `OTHERS`: they change no field. A limit that has omitted a step is named in the result.
+- `OTHERS`: they omit steps, or lose nothing. A result names the limits on which it rests (`caveats.py`).
 """
 
 from __future__ import annotations
 
+from kubeproof.conformance.systems.kubernetes.invariants.kinds import OF_CLUSTER
 from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 
 STATUS_FIELDS = {
@@ -50,7 +51,7 @@ def _list_fields(parent: str, *names: str) -> tuple[str, ...]:
 
 
 COMPUTED_STATUSES = Simplification(
-    "computed statuses",
+    "computed_statuses",
     "reduction",
     "Controllers and evictions get statuses that are computed from the present pods. A real status is stored, and lags behind.",
     fields=tuple([f"{resource}.status.{name}" for resource, names in STATUS_FIELDS.items() for name in names]),
@@ -65,10 +66,10 @@ GENERATIONS = Simplification(
         *[f"{resource}.metadata.generation" for resource in GENERATED],
         *("deployments.metadata.annotations", "daemonsets.metadata.annotations"),
     ),
-    remedy="The search of an invariant that reads them counts them.",
+    remedy="If an invariant reads one of these fields, its search counts the changes too.",
 )
 PROMPT_REMOVAL = Simplification(
-    "prompt removal",
+    "prompt_removal",
     "reduction",
     "A deleted pod is removed immediately if no controller and no placement rule reads it. A real one terminates first.",
     fields=("pods", GRACE_PERIOD),
@@ -76,7 +77,7 @@ PROMPT_REMOVAL = Simplification(
     remedy="The search of an invariant that lists pods other than `readyPods` keeps each deleted pod until it is removed.",
 )
 POD_PHASES = Simplification(
-    "pod phases",
+    "pod_phases",
     "reduction",
     "A pod becomes ready as it starts, and a deleted one runs until it is removed. A real one may run before its probe passes, "
     "and reaches the phase Failed or Succeeded before it is removed.",
@@ -85,38 +86,38 @@ POD_PHASES = Simplification(
     remedy="The search of an invariant that reads the phase has these steps.",
 )
 POD_REPORTS = Simplification(
-    "pod conditions",
+    "pod_conditions",
     "reduction",
-    "A pod has only the condition Ready, which it loses as it is deleted or as its node is found unreachable. In a real cluster, "
-    "the scheduler, the kubelet, evictions and the node controller each write its status in steps of their own.",
+    "A pod has only the condition Ready, and loses it as soon as it is deleted or its node becomes unreachable. In a real "
+    "cluster, the scheduler, the kubelet, evictions and the node controller each write its status in steps of their own.",
     fields=_list_fields("pods.status", "conditions", "containerStatuses", "startTime", "hostIP", "hostIPs", "podIP", "podIPs"),
-    steps="the writes of a pod's status that change neither its phase nor what a Service has",
+    steps="the writes of a pod's status that change neither its phase nor the endpoints of a Service",
     remedy="The search of an invariant that reads one of these fields has these steps.",
 )
 NODE_STEPS = Simplification(
-    "prompt taints",
+    "prompt_taints",
     "reduction",
-    "A node gets its taints as it is cordoned or found unreachable, and all nodes of a zone are found so together. The real "
-    "node controller writes each of these separately.",
+    "A node gets its taints as soon as it is cordoned or unreachable, and all nodes of a lost zone become unreachable together. "
+    "The real node controller writes each taint and each node separately.",
     fields=("nodes.spec.taints", "nodes.status.conditions"),
     steps="the separate writes of the node controller",
     remedy="The search of an invariant that reads one of these fields has these steps.",
 )
 FINISHED_JOBS = Simplification(
-    "finished Jobs",
+    "finished_jobs",
     "reduction",
-    "A Job completes during the installation, and nothing counts a disruption of its pods. A real one may run during any event.",
+    "A Job completes during the installation, so no event disrupts its pods. A real one may still run during any event.",
     fields=("jobs", "pods"),
     steps="the disruption of a running Job, and the removal of its pods' finalizers",
     remedy="For an invariant that lists Jobs or pods, a Job starts with the event, unless it is a hook or from a dump.",
 )
 WHOLE_RECONCILES = Simplification(
-    "whole reconciles",
+    "whole_reconciles",
     "reduction",
     "All writes of a reconcile are one step, except in a failover. A real controller sends them one by one.",
     steps="the states between two writes of a reconcile",
-    remedy="The search of an invariant that must always hold can stop a reconcile after each write, unless a Job replaces "
-    "a deleted pod that still runs: it then counts that pod in the same step.",
+    remedy="An `always` invariant sees the state after each write. The exception is a Job that replaces a deleted pod which "
+    "still runs: it creates the new pod and counts the old one as failed in one step.",
 )
 RESTARTS = Simplification(
     "restarts",
@@ -138,9 +139,9 @@ LIFTED = (
 )
 
 INVENTED_VALUES = Simplification(
-    "times and addresses",
+    "invented_values",
     "invented value",
-    "The search has no clock and no network. It knows whether an object has one of these fields, and invents the value.",
+    "The search has no clock, network or container runtime, so it invents times, addresses, IDs, messages and exit codes.",
     fields=(
         *_list_fields("*.metadata", "creationTimestamp", "deletionTimestamp", "resourceVersion"),
         *_list_fields("*.status", "startTime", "completionTime"),
@@ -153,9 +154,9 @@ INVENTED_VALUES = Simplification(
     remedy="An invariant may test such a field with `has()`. One that reads its value is `unknown`.",
 )
 UNWRITTEN_FIELDS = Simplification(
-    "unwritten fields",
+    "unwritten_fields",
     "limit",
-    "No component of the search writes these fields, although real ones do.",
+    "The search leaves some fields empty that real components write.",
     fields=(
         "*.metadata.managedFields",
         *_list_fields("pods.status", "observedGeneration", "conditions.observedGeneration", "initContainerStatuses"),
@@ -163,33 +164,49 @@ UNWRITTEN_FIELDS = Simplification(
         *_list_fields("nodes.status", "images", "volumesAttached", "volumesInUse"),
         *_list_fields("persistentvolumeclaims", "status", "spec.volumeName"),
         *_list_fields("persistentvolumes", "status", "spec.claimRef"),
-        *[f"{resource}.status" for resource in ("services", "resourcequotas", "horizontalpodautoscalers", "cronjobs")],
+        *[f"{kind}.status" for kind in ("services", "ingresses", "resourcequotas", "horizontalpodautoscalers", "cronjobs")],
     ),
     remedy=UNKNOWN,
+)
+UNSEEN_KINDS = Simplification(
+    "unseen_kinds",
+    "limit",
+    "The search does not show the objects that a real cluster creates of this kind.",
+    fields=OF_CLUSTER,
+    remedy="An invariant that reads one of these kinds is `unknown`.",
 )
 CONTAINERS = Simplification(
     "containers",
     "limit",
     "All containers of a pod start, become ready and stop together. Real ones do so one by one.",
     fields=_list_fields("pods.status.containerStatuses", "ready", "started", "state"),
-    remedy="If a pod has several containers, an invariant that must always hold and reads one of these fields is `unknown`.",
+    remedy="If a pod has several containers, an `always` invariant that reads one of these fields is `unknown`.",
 )
 REJECTIONS = Simplification(
-    "rejected pods",
+    "rejected_pods",
     "limit",
-    "No status says that a pod was rejected. A real ReplicaSet and its Deployment get the condition ReplicaFailure.",
+    "No status says that the API server has rejected a pod. A real ReplicaSet and its Deployment get the condition "
+    "ReplicaFailure.",
     fields=("replicasets.status.conditions", "deployments.status.conditions"),
     remedy="If the search meets a rejected pod, an invariant that reads one of these fields and is not violated is `unknown`.",
 )
-HOOK_STATUSES = Simplification(
-    "statuses of hooks",
+REFUSED_PODS = Simplification(
+    "refused_pods",
     "limit",
-    "The status of a hook, of a CronJob's Job and of a Job with pods in a dump is computed from its pods, without a lag.",
+    "A pod that its kubelet rejects is removed immediately. A real one stays, in the phase Failed.",
+    fields=("pods",),
+    remedy="If the search meets such a pod, an invariant that lists pods and is not violated is `unknown`.",
+)
+HOOK_STATUSES = Simplification(
+    "statuses_of_hooks",
+    "limit",
+    "The status of a Job is computed from its pods, without a lag, if the Job is a hook or comes from a CronJob or a dump.",
     fields=_list_fields("jobs.status", "active", "ready", "terminating", "failed", "uncountedTerminatedPods"),
-    remedy="If such a Job runs in an event, an invariant that must always hold and reads one of these fields is `unknown`.",
+    remedy="If such a Job runs in an event, an `always` invariant that reads one of these fields is `unknown`. Its `succeeded` "
+    "and its conditions can be read, and change in the same step in which its last pod succeeds.",
 )
 HISTORY = Simplification(
-    "revision history",
+    "revision_history",
     "limit",
     "Old ReplicaSets stay. A real Deployment deletes those beyond its `revisionHistoryLimit`.",
     fields=("replicasets",),
@@ -197,15 +214,15 @@ HISTORY = Simplification(
     remedy="If an event has more rollouts than that limit, an invariant that lists ReplicaSets is `unknown`.",
 )
 EARLY_CLAIMS = Simplification(
-    "early claims",
+    "early_claims",
     "limit",
-    "The claims of a StatefulSet exist for the most replicas that it may have. A real one creates each with its first pod.",
+    "All claims that a StatefulSet may need exist from the start. A real StatefulSet creates each claim with its pod.",
     fields=("persistentvolumeclaims",),
     steps="the creation and deletion of these claims",
     remedy="If the replicas of a StatefulSet with claims can change, an invariant that lists claims is `unknown`.",
 )
 UNCHANGED_TEMPLATE = Simplification(
-    "unchanged template",
+    "unchanged_template",
     "invented value",
     "Without `--from`, a rollout leaves the rest of the pod template as it is. A real one may change any field of it.",
     fields=(
@@ -213,13 +230,13 @@ UNCHANGED_TEMPLATE = Simplification(
         *_list_fields("pods.spec.containers", "command", "args", "env", "envFrom", "resources", "ports"),
         *_list_fields("pods.spec", "volumes", "serviceAccountName"),
     ),
-    remedy="An invariant that compares such a field between objects and is not violated is `unknown`: give the versions with "
-    "`--from`. For any other that reads one, the result names this assumption.",
+    remedy="An invariant that compares such a field between pods is `unknown` unless it is violated, so give both versions with "
+    "`--from`. If it only reads the field, the result names this assumption.",
 )
 INVENTED_NAMES = Simplification(
-    "names",
+    "invented_names",
     "invented value",
-    "Generated names, UIDs and the hashes of templates are invented. They are equal where real ones are.",
+    "Generated names, UIDs and the hashes of templates are invented. Two of them are equal only if the real ones would be.",
     fields=(
         *_list_fields("*.metadata", "uid", "labels.pod-template-hash", "labels.controller-revision-hash"),
         *_list_fields("statefulsets.status", "currentRevision", "updateRevision"),
@@ -232,8 +249,10 @@ BLINDING = (
     INVENTED_VALUES,
     INVENTED_NAMES,
     UNWRITTEN_FIELDS,
+    UNSEEN_KINDS,
     CONTAINERS,
     REJECTIONS,
+    REFUSED_PODS,
     HOOK_STATUSES,
     HISTORY,
     EARLY_CLAIMS,
@@ -241,31 +260,46 @@ BLINDING = (
 )
 
 CURRENT_CACHES = Simplification(
-    "current caches",
+    "current_caches",
     "limit",
-    "A controller or the scheduler decides on the present objects, except in a failover. A real one decides on a cache that "
-    "lags. That mostly equals an earlier decision, but it may also pick another pod to delete, or a node that was just cordoned.",
+    "Controllers and the scheduler see every write immediately, except in a failover. Real ones read caches that lag, so they "
+    "may delete a different pod, or bind a pod to a node that was just cordoned.",
     steps="the choices that only a lagging cache explains",
+    remedy="If an invariant holds, the result names this assumption. `kubeproof failover --search` has caches that lag.",
+)
+UNOBSERVED_INSTALLATION = Simplification(
+    "unobserved_installation",
+    "limit",
+    "An `always` invariant is not checked until the installation has converged, since most are false while no pod runs.",
+    steps="the checks in the earlier states of `install`",
+    remedy="If such an invariant holds in `install`, the result names this assumption.",
+)
+NO_CLOCK = Simplification(
+    "no_clock",
+    "reduction",
+    "The search has no clock, so `minReadySeconds`, `progressDeadlineSeconds`, tolerations and grace periods may expire at any "
+    "moment.",
+    remedy="This hides no violation, but a violation may need a step that takes unusually long.",
 )
 TERMINATING_PODS = Simplification(
-    "terminating pods",
+    "terminating_pods",
     "limit",
-    "No pod is created while more pods are terminating than the workloads can have otherwise, and a dead node keeps no more "
-    "terminating pods of a workload than it has replicas. In a real cluster they can pile up without bound.",
+    "No pod is created while the terminating pods outnumber all the pods that the workloads may run. A dead node keeps at most "
+    "one terminating pod for each replica. In a real cluster, terminating pods can pile up without bound.",
     fields=("pods",),
     steps="further creations and terminating pods",
     remedy="If this has omitted a step, the result says so, and an invariant that lists pods and is not violated is `unknown`.",
 )
 RELIABLE_PODS = Simplification(
-    "reliable pods",
+    "reliable_pods",
     "limit",
-    "New pods become ready, those of Jobs succeed, and deleted ones terminate, after any time. No container crashes, no request "
-    "fails, and no `activeDeadlineSeconds` or `ttlSecondsAfterFinished` passes.",
+    "Sooner or later, new pods become ready, those of Jobs succeed, and deleted ones terminate. No container crashes, no request "
+    "fails, and no `activeDeadlineSeconds` or `ttlSecondsAfterFinished` expires.",
     steps="the failures that the event does not name",
     remedy="The event `bad_rollout` has pods that never become ready.",
 )
 EVEN_LOAD = Simplification(
-    "even load",
+    "even_load",
     "invented value",
     "The scheduler picks any of its best-scoring nodes, and all nodes count as equally loaded.",
     steps="the bindings that only an uneven load explains",
@@ -284,28 +318,29 @@ EXACT = (
     Simplification(
         "bounds",
         "reduction",
-        "For one Deployment or StatefulSet of six or more equal pods, counting clears properties of the default events, and "
-        "walks and searches look for the rest. This is not done for dumps, quotas or pod affinity.",
+        "If a Deployment or StatefulSet has six or more equal pods, counting them proves some properties of the default events "
+        "without a search. Only the others are searched for. This is not done for dumps, quotas or pod affinity.",
         remedy=NOT_FOR_INVARIANTS,
     ),
     Simplification(
-        "shared budgets",
+        "shared_budgets",
         "reduction",
         "Workloads that share only budgets are searched separately, and their ready pods are added up. This is done only for the "
-        "default events, on nodes with capacity for all pods, and without dumps or dependencies.",
+        "default events, on nodes with capacity for all pods, and without dumps or dependencies. In a drain, the pods must "
+        "also be healthy, and none may belong to a CronJob.",
         remedy=NOT_FOR_INVARIANTS,
     ),
     Simplification(
         "twins",
         "reduction",
-        "Of such Deployments or StatefulSets without claims, those that differ only by names, labels and what their containers "
-        "run are searched once.",
+        "Deployments or StatefulSets that share only budgets and have no claims are searched only once if they differ only in "
+        "their names, their labels and what their containers run.",
         remedy=NOT_FOR_INVARIANTS,
     ),
     Simplification(
-        "equal renderings",
+        "equal_renderings",
         "reduction",
-        "Applications with equal workloads, Services and policies, down to their names, share all searches.",
+        "Applications share all searches if their workloads, Services and policies are equal, including the names.",
     ),
     Simplification(
         "symmetry",
@@ -315,21 +350,21 @@ EXACT = (
         remedy="The search of an invariant that lists nodes, or reads their names in pods, tells them all apart.",
     ),
     Simplification(
-        "merged nodes",
+        "merged_nodes",
         "reduction",
-        "A rollout is first explored with equal nodes as one. A violation must recur on separate nodes.",
+        "A rollout is first searched as if equal nodes were one node. A violation counts only if it recurs on separate nodes.",
         fields=("nodes", *OF_NODES),
         remedy="The search of an invariant that lists nodes, or reads their names in pods, does not use it.",
     ),
     Simplification(
-        "partial order",
+        "partial_order",
         "reduction",
         "A step whose timing cannot matter is taken immediately.",
         steps="the other orders of independent steps",
-        remedy="The search of an invariant uses it only in the installation, and for statuses that it reads only once converged.",
+        remedy="The search of an invariant uses it only in states that the invariant does not check.",
     ),
 )
 """The reductions that lose nothing which their search reads. `world/traits.py` has their conditions."""
-OTHERS = (CURRENT_CACHES, TERMINATING_PODS, RELIABLE_PODS, EVEN_LOAD, *EXACT)
+OTHERS = (CURRENT_CACHES, UNOBSERVED_INSTALLATION, NO_CLOCK, TERMINATING_PODS, RELIABLE_PODS, EVEN_LOAD, *EXACT)
 
 SIMPLIFICATIONS: tuple[Simplification, ...] = (*LIFTED, *BLINDING, *OTHERS)

@@ -29,6 +29,7 @@ from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT
 from kubeproof.conformance.manifests.starts import derive_problem
 from kubeproof.conformance.manifests.wiring import WIRING
 from kubeproof.conformance.manifests.world.world import Cluster
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.invariants.offences import CODE_PREFIX, is_no_worse
@@ -201,7 +202,9 @@ class _Comparison:
 
 def _is_decided(outcome: Outcome, name: str) -> bool:
     """Whether an outcome has all violations of a property. The wiring needs no search, nor does an event that cannot happen."""
-    is_finished = not outcome.gaps or not outcome.checked
+    # What one invariant cannot read says nothing about the search of another property.
+    gaps = [gap for gap in outcome.gaps if gap.kind is not GapKind.UNREAD or gap.properties is None or name in gap.properties]
+    is_finished = not gaps or not outcome.checked
     return is_finished or name in WIRING or outcome.properties.get(name) is Verdict.HOLDS
 
 

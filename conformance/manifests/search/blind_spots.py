@@ -16,7 +16,7 @@ from kubeproof.conformance.manifests.world.world import Scope
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words, name_operation
-from kubeproof.conformance.systems.kubernetes.invariants.reads import find_reads
+from kubeproof.conformance.systems.kubernetes.invariants.reads import ANY_RESOURCE, find_reads
 from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver.cel.syntax import Node
@@ -42,8 +42,8 @@ def find_omission(scope: Scope, invariant: Invariant, met: Collection[Simplifica
     """Return the gap for an invariant that a search has not refuted, if that has omitted states in which it may fail."""
     workloads = scope.group.workloads
     omissions = [declared.REJECTIONS] if declared.REJECTIONS in met else []
-    if declared.TERMINATING_PODS in met and lists_pods(invariant):
-        omissions.append(declared.TERMINATING_PODS)
+    if lists_pods(invariant):
+        omissions += [each for each in (declared.TERMINATING_PODS, declared.REFUSED_PODS) if each in met]
     if not invariant.is_eventual and len(scope.stages) > 1:
         if any(len(_get_spec(workload)["containers"]) > 1 or _get_spec(workload).get("initContainers") for workload in workloads):
             omissions.append(declared.CONTAINERS)
@@ -76,6 +76,7 @@ def list_unchanged_fields(scope: Scope, invariant: Invariant) -> list[str]:
 
 def _list_applicable(scope: Scope) -> Iterator[Simplification]:
     yield declared.UNWRITTEN_FIELDS
+    yield declared.UNSEEN_KINDS
     stages = scope.stages
     is_scaled = any("scale" in stage.events for stage in stages)
     for workload in scope.group.workloads:
@@ -105,10 +106,12 @@ def _meets_text(node: Node, name: str) -> bool:
     if name_operation(node) not in ("_==_", "_!=_", "@in", "_[_]", "_[?_]"):
         return False
     left, right = [part.parts[0] if name_operation(part) == "optional.of" else part for part in node.parts]
-    return any(
-        isinstance(text.value, str) and text.value and _name_field(field) == name
-        for text, field in ((left, right), (right, left))
-    )
+    return any(_has_text(text) and _name_field(field) == name for text, field in ((left, right), (right, left)))
+
+
+def _has_text(node: Node) -> bool:
+    """Whether a node is a text that is not empty, or a list with one."""
+    return any(map(_has_text, node.parts)) if node.kind == "list" else isinstance(node.value, str) and bool(node.value)
 
 
 def _name_field(node: Node) -> object:
@@ -118,8 +121,17 @@ def _name_field(node: Node) -> object:
     return node.parts[1].value if name_operation(node) in ("_?._", "_[_]", "_[?_]") else node.name
 
 
+def _name_read(invariant: Invariant, field: str) -> str:
+    """Name a field, or the value around it if the invariant reads that as a whole, as `size(object.status)` does."""
+    for path in sorted(find_reads(invariant).whole):
+        if field.replace(ANY_RESOURCE, path.partition(".")[0]).startswith(f"{path}."):
+            return f"all fields of {path}"
+    return field.removeprefix(f"{ANY_RESOURCE}.")
+
+
 def _make_gap(invariant: Invariant, simplification: Simplification, field: str, fix: str = "") -> Gap:
-    sentence = f"the invariant {invariant.name} reads {field.removeprefix('*.')}, which the search cannot decide"
-    fix = fix or "write the invariant without this field"
-    reason = f"{sentence}. {simplification.description} To check it, {fix}"
+    read = _name_read(invariant, field)
+    sentence = f"the search cannot decide the invariant {invariant.name}, because it reads {read}"
+    fix = fix or f"write it so that it does not read {read}"
+    reason = f"{sentence}. {simplification.description} To check the invariant, {fix}"
     return Gap(GapKind.UNREAD, reason, (invariant.name,), doubts=(Doubt(sentence, (simplification.description,), (fix,)),))

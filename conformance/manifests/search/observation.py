@@ -39,9 +39,11 @@ from kubeproof.impl.controllers.node_taints import PREFIX
 
 OF_WORKLOADS = ("deployments", "replicasets", "statefulsets", "daemonsets", "jobs")
 COUNTS = ("replicas", "readyReplicas", "availableReplicas", "updatedReplicas")
-OMITTED_IF_EMPTY = frozenset((*COUNTS, "conditions", "taints", "unschedulable"))
+OMITTED_IF_EMPTY = frozenset((*COUNTS, "conditions", "taints", "unschedulable", "volumes"))
 """The API omits these if they are empty. That would make every invariant ask whether they are there, so one that does not ask
 gets them anyway."""
+SUFFIX_LENGTH = 5
+"""The number of characters that the API server appends to a `generateName`."""
 HEALTHY = {
     "MemoryPressure": ("False", "KubeletHasSufficientMemory"),
     "DiskPressure": ("False", "KubeletHasNoDiskPressure"),
@@ -108,7 +110,7 @@ class Observation:
         world = self._world
         template = world.templates.get(pod)
         value = world.templates.object(pod, "" if slot == NOWHERE else world.topology.names[slot], index)
-        name = template.name or f"{value['metadata'].get('generateName', '')}{index}"
+        name = template.name or f"{value['metadata'].get('generateName', '')}{index:0{SUFFIX_LENGTH}}"
         owner = world.group.workloads[template.workload].ref
         self._owners[Ref("Pod", owner.namespace, name)] = owner
         metadata = value["metadata"] | {"name": name}
@@ -119,7 +121,8 @@ class Observation:
                 metadata["generation"] += 1
         if template.is_daemon and GENERATION_LABEL in metadata.get("labels", ()):
             metadata["labels"] = metadata["labels"] | {GENERATION_LABEL: str(template.revision + 1)}
-        return value | {"metadata": metadata, "status": self._omit_empty(value["status"])}
+        spec = self._omit_empty(_complete_spec(value["spec"], template.body["spec"]))
+        return value | {"metadata": metadata, "spec": spec, "status": self._omit_empty(value["status"])}
 
     def _build_node(self, node: int) -> Json:
         world = self._world
@@ -208,6 +211,16 @@ def _list_node_conditions(*, is_reachable: bool) -> list[Json]:
     invented = {"message": INVENTED, "lastHeartbeatTime": LONG_AGO, "lastTransitionTime": LONG_AGO}
     values = HEALTHY if is_reachable else dict.fromkeys(HEALTHY, ("Unknown", "NodeStatusUnknown"))
     return [{"type": type_, "status": status, "reason": reason, **invented} for type_, (status, reason) in values.items()]
+
+
+def _complete_spec(spec: Json, written: Json) -> Json:
+    """Return the spec of a pod with the written fields that the search leaves out. A pod on a node has passed its gates."""
+    names = ("resourceClaims",) if "nodeName" in spec else ("resourceClaims", "schedulingGates")
+    volumes = [*spec["volumes"]]
+    for index, volume in enumerate(written.get("volumes") or ()):
+        if "ephemeral" in volume:
+            volumes.insert(index, volume)
+    return spec | {name: written[name] for name in names if name in written} | {"volumes": volumes}
 
 
 def _complete_metadata(value: Json, given: Json, *, is_own: bool) -> Json:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.manifests.cluster.needs import NO_NEEDS
 from kubeproof.conformance.manifests.outcomes import Verb
+from kubeproof.conformance.manifests.simplifications import REFUSED_PODS
 from kubeproof.conformance.manifests.state import (
     AVAILABLE,
     AWAITED,
@@ -46,6 +47,7 @@ def find_kubelet_move(world: World, state: State, node: int, pod: int, *, may_be
         return _make_move(world, state, "available", node, pod, change_phase(pod, AVAILABLE))
     template = world.templates.get(pod)
     if (template.node_name or may_be_misplaced) and (reason := _find_kubelet_rejection(world, state, node, pod)):
+        world.met.add(REFUSED_PODS)
         return _make_move(world, state, "reject_pod", node, pod, NO_POD, reason)
     if template.final == STARTING or (template.claims and is_attached_elsewhere(world, state, node, pod)):
         return None

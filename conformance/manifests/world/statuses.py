@@ -26,6 +26,7 @@ ONLY_REPORTED = {"active", "ready", "terminating"}
 DESIRED = "desiredNumberScheduled"
 UNCOUNTED = "uncountedTerminatedPods"
 TIMES = ("lastTransitionTime", "lastUpdateTime", "lastProbeTime")
+PRESENT = timestamp(NOW)
 
 
 class StoredFields:
@@ -118,7 +119,7 @@ def describe_change(old: Json, new: Json) -> str:
 def _normalize(name: str, field: Any) -> object:
     """Return a field of a status without times and UIDs, which states do not have."""
     if name == "conditions":
-        return [each | {time: timestamp(NOW) for time in TIMES if time in each} for each in field]
+        return [each | {time: PRESENT for time in TIMES if time in each} for each in field]
     if name == UNCOUNTED:
         return {outcome: [f"{outcome}-{index}" for index in range(len(uids))] for outcome, uids in field.items()}
     return field

@@ -34,6 +34,7 @@ DB = b.workload("web", 2, "StatefulSet")
 AGENT = b.workload("web", 1, "DaemonSet")
 BATCH = b.namespaced("Job", "web", template={"spec": {"containers": [MAIN], "restartPolicy": "Never"}})
 BUDGET = b.budget("web", maxUnavailable=1)
+SCRATCH = {"name": "scratch", "ephemeral": {"volumeClaimTemplate": {"spec": b.claim_template("standard")["spec"]}}}
 
 
 def count(condition: str) -> str:
@@ -126,6 +127,37 @@ PAIRS = {
         f"{count(f'!{DELETED}')} >= 1",
         'objects("pods").size() <= 2',
     ),
+    "a starting pod gets its container statuses later": (
+        [b.workload("web", 1)],
+        "rollout",
+        count("has(p.spec.nodeName) != has(p.status.containerStatuses)") + " == 0",
+        count("!has(p.spec.nodeName) && has(p.status.containerStatuses)") + " == 0",
+    ),
+    "a Job lists its uncounted pods": (
+        [BATCH],
+        "drain",
+        f"!has({JOB}.status.uncountedTerminatedPods)",
+        f"!has({JOB}.status.succeeded) || has({JOB}.status.uncountedTerminatedPods)",
+    ),
+    "a Deployment is annotated": ([WEB], "rollout", f"!has({D}.metadata.annotations)", f"has({D}.metadata.annotations)"),
+    "a pod keeps its ephemeral volume": (
+        [b.workload("web", 1, pod={"volumes": [SCRATCH]})],
+        "rollout",
+        count("p.spec.volumes.exists(v, has(v.ephemeral))") + " == 0",
+        count("p.spec.volumes[0].name != 'scratch'") + " == 0",
+    ),
+    "a generated name ends with five characters": (
+        [WEB],
+        "rollout",
+        count("p.metadata.name.size() - p.metadata.generateName.size() > 1") + " == 0",
+        count("p.metadata.name.size() - p.metadata.generateName.size() != 5") + " == 0",
+    ),
+    "pods are compared by their identity": (
+        [WEB],
+        "rollout",
+        'objects("pods").all(p, objects("pods").all(q, p == q || p.spec.containers[0].image != q.spec.containers[0].image))',
+        'objects("pods").all(p, objects("pods").exists_one(q, p == q))',
+    ),
     "a taint follows a cordon": (
         [WEB],
         "drain",
@@ -139,6 +171,13 @@ PAIRS = {
 def test_an_invariant_is_decided_without_the_simplifications_that_it_reads(name: str) -> None:
     objects, event, false, true = PAIRS[name]
     verdicts = decide(make_problem(objects, false, true), event).properties
+    assert (verdicts["rule0"], verdicts["rule1"]) == ("violated", "holds")
+
+
+def test_an_eviction_marks_a_pod_that_is_still_among_the_ready_pods() -> None:
+    rules = [f'readyPods.all(p, p.status.conditions.all(c, c.type != "{type_}"))' for type_ in ("DisruptionTarget", "Other")]
+    invariants = [Invariant(f"rule{number}", text, resources=("deploy",)).resolve() for number, text in enumerate(rules)]
+    verdicts = decide(Problem((*b.nodes(2, 2), WEB), invariants=tuple(invariants)), "drain").properties
     assert (verdicts["rule0"], verdicts["rule1"]) == ("violated", "holds")
 
 
@@ -191,6 +230,9 @@ AUTOSCALER["spec"]["scaleTargetRef"]["kind"] = "StatefulSet"
             'objects("pods").map(p, p.metadata.creationTimestamp).distinct().size() < 2',
         ),
         (declared.INVENTED_NAMES, [WEB], "rollout", count('p.metadata.labels["pod-template-hash"] == "5d8f"') + " == 0"),
+        (declared.INVENTED_VALUES, [WEB], "rollout", f"size({D}.status) > 0"),
+        (declared.UNSEEN_KINDS, [DB], "rollout", 'objects("controllerrevisions").size() == 0'),
+        (declared.INVENTED_NAMES, [WEB], "rollout", count('p.metadata.labels["pod-template-hash"] in ["5d8f"]') + " == 0"),
         (declared.INVENTED_NAMES, [WEB, BUDGET], "drain", f'!{PDB}.status.?disruptedPods[?"web-5d8f-x2x7q"].hasValue()'),
         (declared.HOOK_STATUSES, [WEB, BUDGET, m.cron_job("web")], "drain", 'objects("jobs").all(j, !has(j.status.failed))'),
         (declared.UNWRITTEN_FIELDS, [WEB], "rollout", count("has(p.status.observedGeneration)") + " == 0"),
@@ -219,17 +261,34 @@ def test_what_no_search_has_makes_only_its_reader_unknown(simplification, object
     assert simplification.description in reason
 
 
+def test_a_pod_that_its_kubelet_rejects_does_not_vanish_from_an_invariant() -> None:
+    node = b.nodes(1)[0]["metadata"]["name"]
+    misplaced = b.workload("web", 1, pod={"nodeName": node, "nodeSelector": {"disk": "ssd"}})
+    outcome = decide(make_problem([misplaced], count("p.status.phase == 'Failed'") + " == 0"), "install")
+    assert outcome.properties["rule0"] == "unknown"
+    assert declared.REFUSED_PODS.description in " ".join(outcome.reasons)
+
+
+def test_an_invariant_that_holds_names_the_limits_of_every_search() -> None:
+    limits = declared.CURRENT_CACHES.description, declared.UNOBSERVED_INSTALLATION.description
+    true, false = [f'objects("pods").size() == {size}' for size in (2, 3)]
+    assert explore(make_problem([WEB], true), ["install"]).guesses == limits
+    assert explore(make_problem([WEB], true, is_eventual=True), ["install"]).guesses == limits[:1]
+    assert explore(make_problem([WEB], false), ["install"]).guesses == ()
+
+
 def test_an_invariant_that_only_reads_the_template_holds_and_names_the_assumption() -> None:
     problem = make_problem([WEB], 'objects("pods").all(p, p.spec.containers[0].env[0].value == "1")')
     exploration = explore(problem, ["rollout"])
     assert exploration.outcomes[0].properties["rule0"] == "holds"
     assert declared.UNCHANGED_TEMPLATE.description in exploration.guesses
-    assert not explore(make_problem([WEB], count('p.metadata.labels.app == "web"') + " >= 2"), ["rollout"]).guesses
+    selected = make_problem([WEB], count('p.metadata.labels.app == "web"') + " >= 2")
+    assert explore(selected, ["rollout"]).guesses == (declared.CURRENT_CACHES.description,)
 
 
 def test_a_limit_that_has_omitted_a_step_is_named(monkeypatch) -> None:
     problem = make_problem([WEB], 'objects("pods").size() <= 4')
-    assert not explore(problem, ["rollout"]).guesses
+    assert explore(problem, ["rollout"]).guesses == (declared.CURRENT_CACHES.description,)
     monkeypatch.setattr(World, "terminating_max", 0)
     exploration = explore(problem, ["rollout"])
     assert exploration.outcomes[0].properties["rule0"] == "unknown"
@@ -247,6 +306,22 @@ def test_a_search_that_is_too_large_names_the_fields_that_it_keeps() -> None:
 def test_what_a_cluster_changes_is_not_evaluated_as_written(field: str) -> None:
     invariant = Invariant("rule", f"[{D}.{field}].size() == 1").resolve()
     assert assess([invariant], [invariant], [WEB], [], ["rollout"]).searched == [invariant]
+
+
+@pytest.mark.parametrize(
+    ("expression", "is_searched"),
+    [
+        (f"!has({D}.metadata.annotations)", True),
+        (f"{D}.metadata.?annotations.orValue({{}}).size() == 0", True),
+        (f'has({D}.metadata.annotations) && "owner" in {D}.metadata.annotations', False),
+        (f'!has({D}.metadata.annotations) || !("debug" in {D}.metadata.annotations)', False),
+        ('objects("controllerrevisions").size() == 0', True),
+        ('objects("ipaddresses").size() == 0', True),
+    ],
+)
+def test_an_invariant_needs_a_search_if_what_a_cluster_adds_changes_its_value(expression: str, is_searched: bool) -> None:
+    invariant = Invariant("rule", expression).resolve()
+    assert bool(assess([invariant], [invariant], [WEB], [], ["rollout"]).searched) == is_searched
 
 
 @pytest.mark.parametrize(

@@ -14,6 +14,8 @@ READABLE = tuple(kind for kind in KINDS if kind.plural in (*DECISIVE, "configmap
 """The kinds that the states of a search have, with their defaults."""
 OF_CONTROLLERS = ("endpoints", "endpointslices", "events", "leases")
 """Neither states nor manifests have the objects that a cluster has of these, so an invariant would hold vacuously."""
+OF_CLUSTER = ("controllerrevisions", "volumeattachments", "csinodes", "csistoragecapacities", "ipaddresses", "resourceslices")
+"""A cluster creates these, too. An invariant may name them, but the objects among the manifests do not decide it."""
 CUSTOM_NAME = re.compile(r"(?P<name>[a-z][a-z0-9]*)(\.v\d\w*)?(\.(?P<group>[a-z0-9-]+(\.[a-z0-9-]+)+))?")
 _MODELLED = {(kind.group, kind.name) for kind in READABLE}
 _GROUPS = {kind.group for kind in KINDS}

@@ -30,6 +30,7 @@ from kubeproof.impl.apiserver.cel.syntax import Node
 from kubeproof.impl.apiserver.strategy import Kind
 
 ANY_RESOURCE = "*"
+IDENTITY = ("metadata", "metadata.namespace", "metadata.name")
 OF_READY_PODS = ("pods.metadata.deletionTimestamp", "pods.status.conditions.type", "pods.status.conditions.status")
 """The fields that decide whether a pod is among the `readyPods`."""
 
@@ -95,6 +96,11 @@ def _make_origin(kind: Kind, nesting: int) -> _Origin:
     return _Origin(kind.plural, schema.type_of(kind.api_version, kind.name), nesting)
 
 
+def _are_objects(origins: _Origins) -> bool:
+    """Whether a value is a whole object or a list of such, and not a field of one."""
+    return bool(origins) and all("." not in origin.path for origin in origins)
+
+
 def _select_field(origin: _Origin, name: str) -> _Origin:
     type_ = None
     if origin.type is not None and name in origin.type.fields:
@@ -141,6 +147,10 @@ class _Analysis:
                 # Without a schema, the field may be a list, whose items are then compared with the text.
                 self.read_whole(origin for origin in parts[1] if origin.nesting or origin.type is None)
                 self._select(parts[1], node.parts[0].value)
+                return _NONE
+            case "_==_" | "_!=_" | "@in" if all(map(_are_objects, parts)):
+                # No two objects of one state have the same kind, namespace and name, so no other field can matter.
+                self.named.update(f"{origin.path}.{field}" for part in parts for origin in part for field in IDENTITY)
                 return _NONE
             case "_[_]" | "_[?_]" | "first" | "last":
                 self._read_arguments(parts[1:])

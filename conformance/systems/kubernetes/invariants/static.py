@@ -22,17 +22,17 @@ from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import LI
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import WITH_STATUS, Invariant
-from kubeproof.conformance.systems.kubernetes.invariants.kinds import has_kind, is_as_written, is_modelled
+from kubeproof.conformance.systems.kubernetes.invariants.kinds import OF_CLUSTER, has_kind, is_as_written, is_modelled
 from kubeproof.conformance.systems.kubernetes.invariants.offences import View, find_offences, is_no_worse
+from kubeproof.conformance.systems.kubernetes.invariants.reads import find_reads
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 AUTOSCALER = "HorizontalPodAutoscaler"
 CREATORS = {"Job": "CronJob", "PersistentVolumeClaim": "StatefulSet"}
 """Only a search has the objects that these create. An invariant that also reads the creators has their templates instead."""
-CHANGED_BY_CLUSTER = (
-    *("status", "generation", "resourceVersion"),
-    *("deployment.kubernetes.io/revision", "deprecated.daemonset.template.generation"),
-)
+ADDED_ANNOTATIONS = {"Deployment": "deployment.kubernetes.io/revision", "DaemonSet": "deprecated.daemonset.template.generation"}
+"""The annotation that a cluster adds to each workload of a kind."""
+CHANGED_BY_CLUSTER = ("status", "generation", "resourceVersion", *ADDED_ANNOTATIONS.values())
 """The fields and annotations of a workload or a budget that no manifest sets, and that change in an event."""
 
 
@@ -146,7 +146,7 @@ def assess(
     for invariant in invariants:
         if not _covers(invariant, [*old, *new]):
             continue
-        needs_search = _needs_search(invariant, {value["kind"] for value in new}, events)
+        needs_search = _needs_search(invariant, {value["kind"] for value in new}, events) or _notices_annotations(invariant, new)
         if needs_search and has_pods:
             assessment.searched.append(invariant)
             continue
@@ -206,6 +206,8 @@ def _needs_search(invariant: Invariant, present: Collection[str], events: Sequen
     kinds = [kind.name for kind in (*invariant.kinds, *invariant.subjects)]
     if any(kind in ("Pod", "Node", "ReplicaSet") or CREATORS.get(kind) in {*present} - {*kinds} for kind in kinds):
         return True
+    if any(kind.plural in OF_CLUSTER for kind in (*invariant.kinds, *invariant.subjects)):
+        return True
     if kinds and len(invariant.written_kinds) == len(kinds):
         return False
     is_scaled = AUTOSCALER in present and any("scale" in event for event in (*events, *invariant.events))
@@ -215,6 +217,23 @@ def _needs_search(invariant: Invariant, present: Collection[str], events: Sequen
     return (
         invariant.reads_own_pods or invariant.may_read("status") or is_changed or (is_scaled and invariant.may_read("replicas"))
     )
+
+
+def _notices_annotations(invariant: Invariant, objects: Sequence[Json]) -> bool:
+    """Whether the annotations that a cluster adds change what offends, as they do for `!has(object.metadata.annotations)`."""
+    if not any(find_reads(invariant).includes(f"{kind.lower()}s.metadata.annotations") for kind in ADDED_ANNOTATIONS):
+        return False
+    written, annotated = [
+        {finding.objects for finding in evaluate(invariant, version)} for version in (objects, [*map(_annotate, objects)])
+    ]
+    return written != annotated
+
+
+def _annotate(value: Json) -> Json:
+    if value["kind"] not in ADDED_ANNOTATIONS or not is_modelled(value):
+        return value
+    annotations = {ADDED_ANNOTATIONS[value["kind"]]: "1"} | (value["metadata"].get("annotations") or {})
+    return value | {"metadata": value["metadata"] | {"annotations": annotations}}
 
 
 def evaluate(invariant: Invariant, objects: Sequence[Json]) -> list[Finding[Ref, Any]]:
