@@ -89,7 +89,7 @@ def test_a_second_run_with_a_new_tag_searches_nothing(name):
     edit("shop:1.0", "shop:1.1")
     second = read_results(COMMANDS[name])
     assert (any(are_kept(first)), all(are_kept(second))) == (False, True)
-    assert normalize(second) == normalize(first)
+    assert normalize(second) == normalize(first).replace("shop:1.0", "shop:1.1")  # The steps name the present image.
     assert name == "table" or re.search(r"cached result of [\d-]+ [\d:]+ UTC", run(COMMANDS[name]).stdout)
 
 
