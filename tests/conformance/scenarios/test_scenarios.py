@@ -22,8 +22,9 @@ def test_what_ships_comes_out_as_expected(path: Path, tmp_path: Path, monkeypatc
     result = explore(path.stem, (), Limits())
     assert result.details["as_expected"], result.message
     assert load(path.stem).get_pinned_count() == result.details["distinct"]
-    assert result.details["complete"] is (result.verdict is Verdict.HOLDS)
-    if result.verdict is Verdict.VIOLATED:
+    is_searched_to_the_end = result.verdict is Verdict.HOLDS or result.property == "refinement"  # That is checked afterwards.
+    assert result.details["complete"] is is_searched_to_the_end
+    if not is_searched_to_the_end:
         run = RunReader[object](str(result.details["counterexample"]))
         assert run.header.system == load(path.stem).system
         assert len(list(run)) >= int(str(result.details["steps"]))
