@@ -86,7 +86,8 @@ def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_
 
     WORD is what a result has printed: a word such as hazard or scope, the name of a failure, or the id of a property. It may
     also be a bug, a scenario, a specification, a setting, or a key in the description of a cluster. `kubeproof help words`
-    lists the words, and `kubeproof help README.md` the pages.
+    lists the words, and `kubeproof help README.md` the pages. `kubeproof help reference/properties.md` lists all properties,
+    and says what each means.
 
     \b
     Examples:
@@ -97,6 +98,7 @@ def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_
       kubeproof help conform store
       kubeproof help --all
       kubeproof help failover.md
+      kubeproof help reference/properties.md
     """
     root = context.find_root()
     assert isinstance(root.command, click.Group)

@@ -13,14 +13,14 @@ from kubeproof.conformance.commands.timers import CLOCK_RATIO, LEASE, RELEASES_L
 
 
 def make_timer_options(*, hides_rare: bool = False) -> Decorator:
-    """Return the options of a leader election. With `hides_rare`, only `help --all` lists those besides the three timers."""
+    """Return the options of a leader election. With `hides_rare`, only `help --all` lists those that few users need."""
     timer = partial(click.option, metavar="DURATION", show_default=True)
     rare = partial(click.option, hidden=hides_rare)
     options = [
         timer("--lease", default=LEASE, help="Your --leader-elect-lease-duration."),
         timer("--renew", default=RENEW, help="Your --leader-elect-renew-deadline."),
         timer("--retry", default=RETRY, help="Your --leader-elect-retry-period."),
-        rare(
+        click.option(
             "--clock-ratio",
             metavar="R",
             default=str(CLOCK_RATIO),

@@ -52,8 +52,9 @@ LABELS = {
     "limit what it says. With -v, the result lists all of them.",
     "assumed, assumes, assumption": "Your input does not say this, so kubeproof has chosen it, such as the number of nodes. "
     "If your cluster differs, describe it and check again.",
-    "not checked, unchecked property, unchecked properties": "The input cannot show these properties, so the verdict says "
-    "nothing about them. With --require PROPERTY, the verdict is `unknown` unless that property was checked.",
+    "not checked, unchecked property, unchecked properties": "The input cannot show these properties, or they are not "
+    "required of it, so the verdict says nothing about them. With --require PROPERTY, the verdict is `unknown` unless that "
+    "property was checked.",
     "not modelled": "kubeproof has no model of this part of your input, so the result says nothing about its effects.",
     "not proven": "The solver has neither proven nor refuted this property.",
     "simplified, simplification": "The search has replaced this part of your input or of Kubernetes by something simpler.",
@@ -129,6 +130,7 @@ SECTIONS = {
     "harmless differences": "where your store differs from etcd in a way that Kubernetes does not notice",
     "helper invariants": "further invariants with which the proof may succeed",
     "incident": "the whole timeline of what the logs show",
+    "late writes of a former leader": "whether a write of a former leader can be applied after its successor has taken over",
     "log": "the last lines that your program has printed",
     "masked fields": "the fields that are not compared, because they vary even without a fault",
     "more differences": "the differences from the reference after the first",

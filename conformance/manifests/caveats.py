@@ -25,6 +25,7 @@ from kubeproof.conformance.manifests.events import Stage, parse_event
 from kubeproof.conformance.manifests.outcomes import Note, Outcome
 from kubeproof.conformance.manifests.preferences import state_preference
 from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.settings import IN_CONFIGURATION
 from kubeproof.conformance.manifests.world.world import Cluster
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
@@ -62,7 +63,7 @@ def explain_impossible(inventory: Inventory, stages: Sequence[Stage]) -> str:
     if not workloads:
         return "it needs a workload, and the input has none"
     if "zone_loss" in events and len({node["metadata"]["labels"].get(ZONE) for node in inventory.nodes} - {None, ""}) < 2:
-        setting = "`zones` under `manifests`" if inventory.problem.is_configured else "--zones"
+        setting = f"`zones` {IN_CONFIGURATION}" if inventory.problem.is_configured else "--zones"
         return f"it needs nodes in at least two zones: raise the number of zones ({setting}), or add such Nodes to the input"
     if "scale" in events and not any(workload.limits for workload in workloads):
         return "it needs a workload with a HorizontalPodAutoscaler, and the input has none"

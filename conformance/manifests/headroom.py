@@ -36,7 +36,7 @@ class Demand(NamedTuple):
     def state(self, *, is_configured: bool) -> str:
         """Return the demand in a few words, with the setting that checks a smaller cluster."""
         subject = f"the rollout of {self.workload.name}" if self.has_surge else self.workload.name
-        setting = f"`{self.unit}s`" if is_configured else f"--{self.unit}s"
+        setting = f"`{self.unit}s` in kubeproof.toml" if is_configured else f"--{self.unit}s"
         return f"{subject} needs {self.number} {self.unit}s ({setting})"
 
     def explain(self) -> str:

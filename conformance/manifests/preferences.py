@@ -13,6 +13,7 @@ from kubeproof.conformance.manifests.cluster.workloads import Workload
 from kubeproof.conformance.manifests.detail import tells_nodes_apart
 from kubeproof.conformance.manifests.events import parse_event
 from kubeproof.conformance.manifests.outcomes import Outcome
+from kubeproof.conformance.manifests.settings import IN_CONFIGURATION
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -41,7 +42,7 @@ def state_preference(inventory: Inventory, outcomes: Sequence[Outcome]) -> Itera
     names = [*domains]
     if len(names) > NAMED_MAX:
         names = [names[0], format_count(len(names) - 1, "other workload")]
-    setting = '`scores = "any"` under `manifests`' if problem.is_configured else "--scores any"
+    setting = f'`scores = "any"` {IN_CONFIGURATION}' if problem.is_configured else "--scores any"
     yield (
         f"the scheduler spreads the pods of {join_with_and(names)} over {join_with_and(sorted({*domains.values()}))}, "
         f"which it prefers but does not guarantee; {setting} checks every placement"

@@ -14,6 +14,8 @@ import msgspec
 from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
 
+IN_CONFIGURATION = "under `manifests` in kubeproof.toml"
+
 Count = Annotated[int, msgspec.Meta(ge=1)]
 Text = Annotated[str, msgspec.Meta(pattern=r"\S", description="text that is not blank")]
 KindAndName = Annotated[
@@ -57,7 +59,7 @@ def spell_option(key: str, item: str | None = None, *, is_configured: bool) -> s
     """Return how a user turns a setting on, or adds an item to it. `verify` has only the keys of its configuration."""
     if is_configured:
         value = "true" if item is None else f'["{item}"]'
-        return f"`{key} = {value}` under `manifests`"
+        return f"`{key} = {value}` {IN_CONFIGURATION}"
     option = f"--{key.replace('_', '-')}"
     return option if item is None else f"{option} {item}"
 

@@ -460,7 +460,8 @@ def compare_with_release(release: Release) -> Iterator[tuple[str, tuple[str, ...
         if release.unmet:
             yield f"Besides, {release.product} does not meet some assumptions of the proofs:", release.unmet
     elif release.unmet:
-        yield f"The model follows the released {release.product}, but that does not meet all its assumptions:", release.unmet
+        unmet = f"But the proofs make assumptions that {release.product} does not always meet:"
+        yield f"The model follows the released {release.product}. {unmet}", release.unmet
     else:
         yield f"The model follows the released {release.product}.", ()
     if not (release.differs or release.unmet or release.caveats):

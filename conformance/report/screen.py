@@ -66,7 +66,7 @@ def format_screen(
 def _join_common(problems: Sequence[Problem]) -> Problem:
     sentences = "; ".join(dict.fromkeys(problem.sentence for problem in problems))
     ids = dict.fromkeys(id_ for problem in problems for id_ in problem.ids)
-    return Problem(Heading.HAZARD, f"as in any such cluster, {sentences}", tuple(ids))
+    return Problem(Heading.HAZARD, f"this is not specific to your cluster: {sentences}", tuple(ids))
 
 
 def format_problem(problem: Problem, *, is_verbose: bool = False) -> list[str]:

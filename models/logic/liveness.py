@@ -64,7 +64,10 @@ ENABLED = None
 
 
 def those(*sorts_and_body: Any) -> Tuples:
-    """Return a set as a part of a rank: `those(Pod, lambda p: ...)`. A formula alone is a flag, which falls by becoming false."""
+    """Return a set that must shrink in a proof of liveness, such as the pending pods: `those(Pod, lambda p: ...)`.
+
+    It is a part of the proof's rank. A formula without sorts is a flag, which counts as shrinking when it becomes false.
+    """
     *sorts, body = sorts_and_body
     if not sorts:
         return Tuples((), check_formula(body))

@@ -726,7 +726,10 @@ class Specification:
     def needs(
         self, hypothesis: Hypothesis, sentence: str, *, breaks: str | Sequence[str], script: Script, name: str = ""
     ) -> None:
-        """Declare a run that violates properties without this hypothesis, although their others hold. Each gets a mutant."""
+        """Show that a hypothesis is needed, by a run that violates the properties in `breaks` if only this one is dropped.
+
+        Each of these properties gets a mutant of the specification, which lacks the hypothesis.
+        """
         check_hypothesis("needs", hypothesis)
         for position, claim in enumerate([breaks] if isinstance(breaks, str) else breaks):
             label = f"{claim}_without_{hypothesis.name}"

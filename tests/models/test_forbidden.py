@@ -76,7 +76,10 @@ def test_a_step_that_the_specification_lacks_proves_nothing():
 
 def test_a_release_is_compared():
     assert list(compare_with_release(Release("etcd", unmet=("Clocks drift.",)))) == [
-        ("The model follows the released etcd, but that does not meet all its assumptions:", ("Clocks drift.",)),
+        (
+            "The model follows the released etcd. But the proofs make assumptions that etcd does not always meet:",
+            ("Clocks drift.",),
+        ),
     ]
     assert list(compare_with_release(Release("etcd", differs=("It fences.",)))) == [
         ("The model differs from the released etcd:", ("It fences.",))

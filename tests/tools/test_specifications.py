@@ -33,7 +33,7 @@ def test_a_page_and_those_below_it_state_each_assumption(name: str) -> None:
     for claim in select_targets(spec, None):
         assert claim.sentence in told
         assert all(hypothesis.sentence in told for hypothesis in list_hypotheses(spec, claim))
-    assert "The model follows the released Kubernetes." not in "\n".join(page(spec))
+    assert "The model follows the released Kubernetes." not in "\n".join(page(spec)).splitlines()
 
 
 def test_the_text_of_a_specification_tells_everything() -> None:

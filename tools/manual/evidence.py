@@ -102,8 +102,9 @@ def describe(spec: Specification) -> Iterator[str]:
         " and `kubeproof prove` checks that each is possible.\n"
         f"- **Do the real components behave like this?** Recordings of them cover {len(actions.covered)} of the model's"
         f" {actions.total} actions, and {len(guards.covered)} of its {guards.total} guards."
-        " An action is covered if it occurs in a recording. A guard is covered if it is the only one that rejects a"
-        " deliberately falsified recording. The index"
+        " An action is covered if it occurs in a recording. A guard is a condition of an action. To test one,"
+        " kubeproof edits a recording so that it shows a mistake. The guard is covered if the model rejects that recording,"
+        " and accepts it without this guard. The index"
         " [describes these recordings](README.md#evidence), and [lists what they miss](README.md#what-real-traces-do-not-cover)."
     )
 

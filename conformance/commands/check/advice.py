@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+
 from kubeproof.conformance.commands.check.writes import POLICY, needs_policy
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.manifests import ManifestViolation
@@ -19,6 +21,7 @@ FOR_ANSWERS = (
     "the recording differs from what kubeproof expects of Kubernetes: make sure that the program is of this release, and report "
     "it to its makers"
 )
+HOW_TO_MERGE = "this file was checked alone, so add --merge, or give a folder with all the logs"
 BY_FORMAT = {
     **dict.fromkeys(("etcd-raft", "raft-facts"), FOR_RAFT),
     "etcd-report": FOR_STORES,
@@ -78,5 +81,7 @@ def advise_on_missing_data(result: Result) -> str:
     if any(gap.properties == () for gap in result.gaps):
         return f"omit --require, or check a recording that has what the property needs{policy}"
     if details.format == "kubernetes":
-        return f"check the logs of all control-plane nodes together, over a longer time{policy}"
+        advice = f"check the logs of all control-plane nodes, or of all replicas of your controller, over a longer time{policy}"
+        is_alone = os.path.isfile(result.subject)
+        return f"{advice}; {HOW_TO_MERGE}" if is_alone else advice
     return f"check a recording that has what is missing{policy}"

@@ -117,16 +117,21 @@ def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: A
     of a Raft library or a Jepsen test, and whether it was allowed.
 
     PATH is a file, which may be compressed, a folder, or - for standard input. kubeproof recognises each format by its
-    content, and also reads every trace that it has saved itself. Give all logs of one cluster together, because some
-    violations only appear when logs are compared. For the logs of a control plane, it also prints the timeline of the
-    incident, and --report draws that as an HTML page.
+    content, and also reads every trace that it has saved itself. For the logs of a control plane, it also prints the
+    timeline of the incident, and --report draws that as an HTML page.
+
+    Some violations, such as two leaders, only appear when logs are compared. So put the logs of one cluster, or of all
+    replicas of your own controller, into one folder, or name them with --merge. Otherwise each log is checked alone.
+
+    To let your own program write a trace, look up its format with `kubeproof help PAGE`. The page is checking-traces.md for a
+    Raft library, client-histories.md for the clients of a store, and checking-against-specifications.md for any other program.
 
     \b
     Examples:
       kubeproof check logs-of-the-failover/ --report incident.html
       kubectl logs etcd-0 | kubeproof check -
       kubeproof check audit.log snapshot.txt
-      kubeproof check --merge server-1.log server-2.log server-3.log
+      kubeproof check --merge replica-1.log replica-2.log
       kubeproof check trace.ndjson --spec commit.py
       kubectl get pods -A -w -o json | kubeproof check -
     """

@@ -114,7 +114,12 @@ def failover(search: bool, interactive: bool, describe: bool, report: Report, **
     that can harm these workloads, such as a pod that is created twice. Without a description it uses a default control plane.
     `--search --help` lists the settings.
 
-    Without FILE, --lease, --renew and --retry check whether the timers of a leader election allow two leaders.
+    Without FILE, --lease, --renew and --retry check whether the timers of a leader election allow two leaders. You also learn
+    how long a failover takes, and the longest outage of the API server that the leader survives. All clocks are assumed to run
+    at the same rate, unless you allow for drift with --clock-ratio.
+
+    Use these options for your own controller, too, because its --leader-elect flags are not read from a FILE. With client-go it
+    has the times of kube-controller-manager, or those of kube-scheduler if it releases its Lease when it exits.
 
     \b
     Examples:

@@ -41,7 +41,7 @@ def list_tables(rows: Sequence[FailoverDetails]) -> Iterator[Table]:
     first, *others = _split_table(tabulate_outages(worst), TITLED_WIDTH_MAX)
     if others:
         first, *others = _split_table(tabulate_outages(worst, joins_leaders=True), TITLED_WIDTH_MAX)
-    yield structs.replace(first, title=f"{len(worst)} of {len(rows)} failures, with the longest outages")
+    yield structs.replace(first, title=f"the worst of the {len(rows)} failures that were tried")
     yield from others
 
 

@@ -45,9 +45,10 @@ def _describe_risk(by_clause: dict[str, ProcedureLayout], told: set[str], *, has
     others = [
         "; ".join(filter(None, (f"if {clause}: {by_clause[clause].risk}", by_clause[clause].proposal))) for clause in further
     ]
+    occasion = f"while {first}" if main.is_requested else f"during maintenance, for example while {first}"
     return Problem(
         Heading.HAZARD,
-        f"a failure can stop the control plane while {first}",
+        f"a failure can stop the control plane {occasion}",
         places=(main.place,) if main.place else (),
         why=(main.risk, *remarks),
         fixes=() if main.proposal in told else make_fixes(main.proposal),

@@ -11,13 +11,15 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
+from functools import partial
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.failover_time.options import TimingOptions
+from kubeproof.conformance.commands.failover_time.presenter import TimingPresenter
 from kubeproof.conformance.commands.job import Job
-from kubeproof.conformance.commands.table import present
-from kubeproof.conformance.commands.timers import RELEASES_LEASE
+from kubeproof.conformance.commands.table import prefer
+from kubeproof.conformance.commands.timers import LEASE, RELEASES_LEASE, RENEW, RETRY
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.timing import (
     CLAUSES,
@@ -87,6 +89,8 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
 
     timers = f"lease duration {float(lease):g} s, renew deadline {float(renew):g} s, retry period {float(retry):g} s"
     subject = f"{float(lease):g}/{float(renew):g}/{float(retry):g} s"
+    has_default_timers = [lease, renew, retry] == [*map(parse_duration, (LEASE, RENEW, RETRY))]
+    present = prefer(partial(TimingPresenter, has_default_timers=has_default_timers), TimingDetails)
     return [Job("timing", subject, check_timing, lambda result: replace(present(result), label=timers))]
 
 

@@ -7,6 +7,7 @@ afterwards, and whether two can be active at the same time. systems/election/fai
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem, Table, make_table
 from kubeproof.conformance.report.headings import Heading
@@ -24,10 +25,14 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 LONGER_FAILOVER = "a failover then takes that much longer"
+DEFAULT_TIMERS = "these timers are the defaults of Kubernetes, which do not rule this out"
 
 
+@dataclass
 class TimingPresenter(Presenter[TimingDetails]):
     """The timers of a leader election."""
+
+    has_default_timers: bool = False
 
     template = "commands/failover_time/section.html"
     hidden_figures = ("outage_survived",)
@@ -61,14 +66,15 @@ class TimingPresenter(Presenter[TimingDetails]):
         components = self.details.components
         unsafe = {component: names for component, failures in components.items() if (names := list_unsafe(failures))}
         overlap = max(components[component][name].together or 0 for component, names in unsafe.items() for name in names)
+        causes = [
+            f"{state_condition(names)}, {component} keeps working after its Lease has expired and its successor has started"
+            for component, names in unsafe.items()
+        ]
         yield Problem(
             Heading.VIOLATED,
             f"{join_with_and(unsafe)} can have two active leaders",
             ids=(ONE_LEADER,),
-            why=tuple(
-                f"{state_condition(names)}, {component} keeps working after its Lease has expired and its successor has started"
-                for component, names in unsafe.items()
-            ),
+            why=(*causes, DEFAULT_TIMERS) if self.has_default_timers else tuple(causes),
             fixes=(Fix(f"raise --leader-elect-lease-duration by {int(overlap) + 1} s", drawback=LONGER_FAILOVER),),
         )
 
@@ -88,7 +94,8 @@ class TimingPresenter(Presenter[TimingDetails]):
         yield f"{unavoidable}, no timers can prevent two leaders, so the check does not fail for that"
 
     def list_notes(self) -> Iterator[Note]:
-        yield Note("fencing", tuple(_describe_fencing(name, margin) for name, margin in self.details.fencing_margins.items()))
+        margins = self.details.fencing_margins
+        yield Note("late writes of a former leader", tuple(_describe_fencing(name, margin) for name, margin in margins.items()))
 
     @staticmethod
     def format_times(times: FailoverTimes) -> tuple[str, str]:

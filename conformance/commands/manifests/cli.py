@@ -100,6 +100,10 @@ def manifests(out: Path | None, jobs: int | None, cluster: Cluster | None, repor
     in kubeproof.toml apply, too.
 
     --search is an option of `kubeproof failover`, which also tries paused leaders and other failures of the control plane.
+    The --leader-elect flags of your controllers are not read here. To learn whether their timers allow two leaders, give them
+    to `kubeproof failover --lease DURATION --renew DURATION --retry DURATION`.
+
+    `kubeproof help reference/properties.md` lists all properties that kubeproof checks, and says what each means.
 
     \b
     Examples:

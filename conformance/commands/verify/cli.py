@@ -92,6 +92,11 @@ def verify(
     writes that configuration. If there is none, it checks kubeproof's own proofs, models and traces instead. The time limit
     is for all checks together.
 
+    It does not read the --leader-elect flags of your controllers. To learn whether their timers allow two leaders, give
+    them to `kubeproof failover --lease DURATION --renew DURATION --retry DURATION`.
+
+    `kubeproof help reference/properties.md` lists all properties that kubeproof checks, and says what each means.
+
     \b
     Examples:
       kubeproof verify deploy/web.yaml

@@ -39,6 +39,7 @@ INHERITED = "inherited"
 REASON = "the deployed version has it, too"
 UNFINISHED = "the search of the deployed version did not finish, and needs a longer --time-limit"
 
+NOT_REQUIRED = "this is not required by default, because"
 LOSSES = {
     "available": "can have an outage however the pods are placed",
     "budget_kept": "can be broken however the pods are placed",
@@ -234,8 +235,8 @@ def _list_outside(outcome: Outcome, inputs: Inputs, *, is_configured: bool) -> I
         if webhooks := [webhook.name for webhook in find_fail_closed(inputs.objects) if webhook.service in outcome.outages]:
             needed = f"{'the webhook' if len(webhooks) == 1 else 'the webhooks'} {abbreviate_names(webhooks)}"
             harm = f", and the API server then rejects the requests that need {needed}"
-        yield "available", f"with only one pod, {names} can be down{harm}; that fails the check only with {option}"
+        yield "available", f"{NOT_REQUIRED} with only one pod, {names} can be down{harm}; {option} requires it"
     for name in dict.fromkeys(loss.property for loss in outcome.losses if loss.property in outcome.checked):
         names = abbreviate_names([*dict.fromkeys(str(loss.subject) for loss in outcome.losses if loss.property == name)])
         option = spell_option("strict", is_configured=is_configured)
-        yield name, f"{names} {LOSSES[name]}; that fails the check only with {option}"
+        yield name, f"{NOT_REQUIRED} {names} {LOSSES[name]}; {option} requires it"

@@ -18,7 +18,7 @@ CLAUSES = {
     "pause": "the leader is paused",
     "partition": "the leader cannot reach the API server",
     "slow API server": "the API server is slow",
-    "dead connections": "a crash leaves standbys on dead connections",
+    "dead connections": "the leader crashes and the standbys' connections hang",
     "crash with its API server": "the leader and an API server crash",
     "crash and lost write": "the successor's first Lease update is lost",
     "older candidate": "an older version preempts the leader",

@@ -110,6 +110,7 @@ def read_text(*words):
         ("--lease 15s", "FAILED: 1 problem (lease duration 15 s, renew deadline 10 s, retry period 2 s, "),
         ("--lease 15s", "if the API server is slow, kube-controller-manager keeps working after its Lease has expired"),
         ("--lease 15s", "if the leader cannot reach the API server or the API server is slow, kube-scheduler keeps working"),
+        ("--lease 15s", "these timers are the defaults of Kubernetes"),
         ("--lease 15s", "if the leader is paused, no timers can prevent two leaders"),
         ("--lease 11s", "  kube-controller-manager and kube-scheduler can have two active leaders"),
         ("--lease 11s", "cannot reach the API server or the API server is slow, kube-controller-manager keeps working"),
@@ -189,8 +190,8 @@ def test_a_slow_disk_gets_one_latency_that_keeps_all_limits(tmp_path):
 
 def test_a_search_that_holds_says_what_holds():
     text = read_text("--search", "--set", "fault=none", "deletions=0", "--forbid", "more_pods", "--always", "any=true")
-    assert "HOLDS  no pod is bound twice, no update is lost, the workload can recover, " in text
-    assert "the property any holds, the hazard more_pods cannot happen" in text
+    assert "HOLDS  no pod is bound twice, no update is lost, the workload can recover (unless " in text
+    assert "the property any holds, the hazard more_pods cannot happen" in " ".join(text.split())
     assert "no order of events reaches a hazard: two_leaders, overcommitted_node" in text
 
 

@@ -89,7 +89,7 @@ def test_every_id_is_explained(list_ids):
     ("words", "expected"),
     [
         ("durable_state", "durable_state: property\n  what it says: "),
-        ("more_pods", "prevention: a StatefulSet"),
+        ("more_pods", "prevention: no setting"),
         ("bind_once", "bound_once, bind_once"),
         ("raft-vote-granted-twice", "run: kubeproof bugs raft-vote-granted-twice"),
         ("raft-crash", "A member crashes and restarts"),

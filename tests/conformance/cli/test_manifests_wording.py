@@ -86,7 +86,7 @@ def test_verify_names_what_has_passed(tmp_path):
 )
 def test_a_setting_is_spelled_as_an_option_or_as_a_key(setting, option, key):
     assert spell_option(*setting, is_configured=False) == option
-    assert spell_option(*setting, is_configured=True) == f"{key} under `manifests`"
+    assert spell_option(*setting, is_configured=True) == f"{key} under `manifests` in kubeproof.toml"
 
 
 @pytest.mark.parametrize("flags", [[], ["-v"]])
@@ -95,8 +95,8 @@ def test_verify_advises_no_option_that_it_lacks(tmp_path, flags):
     (tmp_path / "api.yaml").write_text(f"{Path(API).read_text().replace('replicas: 3', 'replicas: 1')}---\n{service}")
     (tmp_path / "kubeproof.toml").write_text('manifests = { files = ".", events = ["drain", "zone_loss"], zones = 1 }')
     text = run(["verify", "--jobs", "1", *flags], tmp_path).stdout
-    assert "raise the number of zones (`zones` under `manifests`)" in text
-    assert "that fails the check only with `single_replicas = true` under `manifests`" in text
+    assert "raise the number of zones (`zones` under `manifests` in kubeproof.toml)" in text
+    assert "`single_replicas = true` under `manifests` in kubeproof.toml requires it" in text
     assert not re.findall("--(?:zones|single-replicas|forbid)", text)
 
 

@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.execution import (
     Fault,
     Step,
 )
+from kubeproof.conformance.systems.kubernetes.scripted.harms import HARMS
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DISCONNECT, EXPIRE
@@ -194,9 +195,7 @@ def _make_invariant(id_: str, sentence: str) -> Property:
 
 
 def _make_hazard(rule: Rule) -> Property:
-    promise = rule.sentence.partition(". ")[0].removesuffix(".")  # Further sentences give exceptions or consequences.
-    sentence = f'Kubernetes can break the rule "{promise}".'
-    return Property(rule.id, sentence, lambda state: rule.id not in state.violated)
+    return Property(rule.id, HARMS[rule.id], lambda state: rule.id not in state.violated)
 
 
 def _make_coverage_goal(id_: str) -> Property:

@@ -54,7 +54,15 @@ def test_an_accepted_write_is_not_called_rejected(tell):
 def test_one_log_of_a_candidate_says_which_others_to_add(tell):
     text = tell((EXAMPLES / "failover/kcm-1.log").read_text())
     assert "the logs must show one process acquiring a Lease, and its former holder stopping" in text
-    assert "fix:  check the logs of all control-plane nodes together" in text
+    assert "fix:  check the logs of all control-plane nodes, or of all replicas of your controller" in text
+    assert "this file was checked alone, so add --merge" in text
+
+
+def test_logs_that_were_checked_together_are_not_told_to_merge(tmp_path):
+    (tmp_path / "kcm-1.log").write_text((EXAMPLES / "failover/kcm-1.log").read_text())
+    text = run(["check", ".", "--jobs", "1"], tmp_path).stdout
+    assert "over a longer time" in text
+    assert "--merge" not in text
 
 
 def test_a_misspelt_requirement_is_not_blamed_on_the_logs(tell):
