@@ -332,7 +332,7 @@ class Model:
     independent: tuple[str, ...] = ()
     """The invariants that each get a verdict: a search of whole states goes on after a violation while one of them is open."""
     undecided: Mapping[str, str] = field(default_factory=dict)
-    """The properties that a user has asked for, and that the model lacks the data for, each with the reason."""
+    """The properties of a user that are `unknown` unless they are violated, each with what the model lacks for them."""
     limits: Mapping[str, Callable[..., bool]] = field(default_factory=dict)
     """The limits in the structure of a whole model, each with the states in which it may omit a step."""
 

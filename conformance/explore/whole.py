@@ -145,8 +145,8 @@ class WholeExploration:
     def _visit_states(self) -> None:
         while not self.is_complete:
             self._check_level()
-            is_settled = self.broken.keys() >= {*self.model.independent} or not self.broken.keys() <= {*self.model.independent}
-            if self.broken and is_settled:
+            # It goes on after a violation only if independent invariants alone are violated, and some of them are still open.
+            if self.broken and not self.broken.keys() < {*self.model.independent}:
                 return
             if self._progress is not None:
                 self._progress(self)

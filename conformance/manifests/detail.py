@@ -68,10 +68,5 @@ def lists_pods(invariant: Invariant) -> bool:
 
 def tells_nodes_apart(invariant: Invariant) -> bool:
     """Whether an invariant may depend on which of two equal nodes a pod is on."""
-    return find_reads(invariant).includes("nodes") or any(reads_value(invariant, field) for field in OF_NODES)
-
-
-def reads_value(invariant: Invariant, field: str) -> bool:
-    """Whether an invariant may read the value of a field, and does not only test that it is present."""
-    # No expression names such a part, so it is read only together with the whole field.
-    return find_reads(invariant).includes(f"{field}.any part")
+    reads = find_reads(invariant)
+    return reads.includes("nodes") or any(map(reads.includes_value, OF_NODES))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES, HARMS
+from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.verdict import Verdict
@@ -83,8 +83,8 @@ def format_bounds(details: ExplorationDetails) -> Iterator[str]:
 
 
 def summarize_limits(details: ExplorationDetails, checked: Iterable[str]) -> Iterator[str]:
-    """Yield the limits of the model that have applied, if a user's invariant has passed. They can hide its violation."""
-    if details.limits and any(name not in GUARANTEES and name not in HARMS and not is_goal(name) for name in checked):
+    """Yield the limits of the model that have applied, if an invariant or a forbidden hazard has passed. They can hide it."""
+    if details.limits and any(name not in GUARANTEES and not is_goal(name) for name in checked):
         yield _name_limits(details.limits)
 
 

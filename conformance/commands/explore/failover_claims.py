@@ -24,7 +24,7 @@ GUARANTEES = {
     "one_leader": "a coordinated election has at most one leader unless a clock is behind",
     "leader_returns": "a coordinated election can always get a leader again",
 }
-NOT_RECOVERED = "recovery excludes abandoned evictions, stalled rollouts, blocked EndpointSlices and waits for a resync"
+NOT_RECOVERED = "unless an eviction is given up, a rollout stalls, or a controller waits for a resync or a deleted EndpointSlice"
 """What does not heal by itself according to docs/during-a-failover.md, and lies beyond the limits of the search."""
 CAUSES = {
     "crash": "a crashed leader",
@@ -87,13 +87,12 @@ def state_guarantees(held: Sequence[str], hazards: Sequence[ExploredHazard]) -> 
     guarantees = dict(GUARANTEES)
     if "stranded_pod" in reached:
         guarantees["no_lost_pod"] += " if its nodes return"
+    guarantees["no_lost_pod"] += f" ({NOT_RECOVERED})"
     clauses = [clause for name, clause in guarantees.items() if name in held]
     for name in held:
         if name not in GUARANTEES:
             clauses.append(f"the hazard {name} cannot happen" if name in HARMS else f"the property {name} holds")
     claim = ", ".join(clauses) or "no checked property is violated"
-    if "no_lost_pod" in held:
-        claim += f" ({NOT_RECOVERED})"
     if "lost_write" in reached:
         yield f"except after a restore: {claim}"
     elif "outage" in reached:

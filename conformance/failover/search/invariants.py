@@ -6,7 +6,7 @@ workloads is checked while one of them changes, and all others have their ready 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from msgspec.structs import replace
@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.invariants.static import evaluate
 from kubeproof.conformance.systems.kubernetes.model.failover.conditions import find_untracked
 from kubeproof.conformance.systems.kubernetes.model.failover.given import (
     CREATION,
+    DEADLINE,
     DELETION,
     EVICTION,
     ROLLOUT,
@@ -28,13 +29,18 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import (
     Given,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.observer import update_template
-from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import choose_fidelity, explain_undecidable
+from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import (
+    choose_fidelity,
+    explain_generated_names,
+    explain_undecidable,
+)
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, KINDS, UserWorkload, get_job_spec
+from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, KINDS, UNMODELLED_IN_JOBS, UserWorkload, get_job_spec
 from kubeproof.impl.apiserver.label_selectors import OPERATORS
 from kubeproof.impl.apiserver.selectors import Requirement
+from kubeproof.impl.controllers.deployment_status import NO_DEADLINE
 
 EVENTS = {ROLLOUT: "rollout", RUN: "rollout", DELETION: "drain", EVICTION: "drain", SCALING: "scale"}
 """The event of `kubeproof manifests` that is nearest to each activity, for the key `events` of an invariant."""
@@ -127,11 +133,29 @@ def explain_unmodelled(invariant: Invariant, owner: UserWorkload) -> str:
         return f"it reads the details of a pod's status, and in the search all containers of {owner.ref} start as one"
     if fidelity.list_kept("poddisruptionbudgets.status") and owner.budgets and not owner.allowed_evictions:
         return f"it reads the status of a budget, and that of {owner.ref} is searched only if it allows some evictions, not all"
-    if spec.get("paused") and "deployments.status.conditions" in fidelity.fields:
-        return f"it reads the conditions of {owner.ref}, which is not paused in the search"
     if owner.slack_s and "jobs.status.startTime" in fidelity.fields:
         return f"it reads the start of a Job, from which the search does not count the deadline of {owner.ref}"
-    return ""
+    for setting, field in _list_ignored_settings(owner):
+        if find_reads(invariant).includes(field):
+            return f"it reads {field}, and the search ignores the setting {setting} of {owner.ref}, which changes that"
+    return explain_generated_names(invariant, owner.ref.kind, owner.ref.name)
+
+
+def _list_ignored_settings(owner: UserWorkload) -> Iterator[tuple[str, str]]:
+    """Yield the settings of a workload that its model lacks, each with a field that it decides."""
+    spec = get_job_spec(owner.value)
+    if spec.get("paused"):
+        yield "paused", "deployments.status.conditions"
+    if spec.get("progressDeadlineSeconds") == NO_DEADLINE:
+        yield "progressDeadlineSeconds", "deployments.status.conditions"
+    if spec.get("revisionHistoryLimit") == 0:  # A search has one rollout, so any other limit keeps all revisions.
+        yield "revisionHistoryLimit", "replicasets" if owner.ref.kind == "Deployment" else "controllerrevisions"
+    if fields.at(spec, "ordinals", "start"):
+        for field in ("pods.metadata.name", "pods.spec.hostname", "pods.metadata.labels.apps.kubernetes.io/pod-index"):
+            yield "ordinals", field
+    for setting in UNMODELLED_IN_JOBS:
+        if setting in spec and not (setting == DEADLINE and owner.slack_s):
+            yield setting, "jobs.metadata.deletionTimestamp" if setting == "ttlSecondsAfterFinished" else "jobs.status"
 
 
 def add_observed(given: Given, invariants: Sequence[Invariant], owner: UserWorkload, replicas: int) -> Given:
@@ -184,9 +208,8 @@ def collect_originals(
 
 def _reads_spec_of_pods(invariant: Invariant) -> bool:
     reads = find_reads(invariant)
-    return any(path.startswith("pods.spec.") and path != "pods.spec.nodeName" for path in reads.named) or reads.includes(
-        "pods.spec.containers"
-    )
+    names_field = any(path.startswith("pods.spec.") and path != "pods.spec.nodeName" for path in reads.named)
+    return names_field or reads.includes("pods.spec.containers")
 
 
 def _omit(value: Any, names: set[str]) -> Any:

@@ -280,7 +280,8 @@ class _Planner:
                 continue
             if reason := of_invariants.explain_unmodelled(invariant, owner):
                 gap = Gap(GapKind.UNREAD, f"{invariant.name} is not checked: {reason}", (invariant.name,))
-                self._plan.account.gaps += [] if gap in self._plan.account.gaps else [gap]
+                if gap not in self._plan.account.gaps:
+                    self._plan.account.gaps.append(gap)
             else:
                 selected.append(invariant)
         return selected

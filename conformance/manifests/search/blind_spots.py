@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator
 
 from kubeproof.conformance.manifests import simplifications as declared
 from kubeproof.conformance.manifests.cluster.workloads import Workload, get_pod_template
-from kubeproof.conformance.manifests.detail import lists_pods, reads_value
+from kubeproof.conformance.manifests.detail import lists_pods
 from kubeproof.conformance.manifests.world.statuses import runs_with_event
 from kubeproof.conformance.manifests.world.world import Scope
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
@@ -27,11 +27,11 @@ ADDED_LABELS = ("pod-template-hash", "controller-revision-hash", "pod-template-g
 
 def find_blind_spot(scope: Scope, invariant: Invariant) -> Gap | None:
     """Return the gap for an invariant that reads a field which may be wrong in every state."""
-    if invented := [field for field in declared.INVENTED_VALUES.fields if reads_value(invariant, field)]:
+    reads = find_reads(invariant)
+    if invented := [*filter(reads.includes_value, declared.INVENTED_VALUES.fields)]:
         return _make_gap(invariant, declared.INVENTED_VALUES, invented[0])
-    for field in declared.INVENTED_NAMES.list_read_fields(invariant):
-        if any(_meets_text(node, field.rpartition(".")[2]) for node in invariant.program.tree.walk()):
-            return _make_gap(invariant, declared.INVENTED_NAMES, field, fix="compare the field with that of another object")
+    if invented := [*filter(reads.list_text_operations, declared.INVENTED_NAMES.fields)]:
+        return _make_gap(invariant, declared.INVENTED_NAMES, invented[0], fix="compare the field with that of another object")
     for simplification in _list_applicable(scope):
         if fields := simplification.list_read_fields(invariant):
             return _make_gap(invariant, simplification, fields[0])
@@ -99,26 +99,6 @@ def _compares(node: Node, name: str) -> bool:
     if operation == "distinct":
         return name in list_words(node)
     return operation in ("_==_", "_!=_") and all(name in list_words(part) for part in node.parts)
-
-
-def _meets_text(node: Node, name: str) -> bool:
-    """Whether an operation compares a field with a text that the user has written, or looks such a text up in it."""
-    if name_operation(node) not in ("_==_", "_!=_", "@in", "_[_]", "_[?_]"):
-        return False
-    left, right = [part.parts[0] if name_operation(part) == "optional.of" else part for part in node.parts]
-    return any(_has_text(text) and _name_field(field) == name for text, field in ((left, right), (right, left)))
-
-
-def _has_text(node: Node) -> bool:
-    """Whether a node is a text that is not empty, or a list with one."""
-    return any(map(_has_text, node.parts)) if node.kind == "list" else isinstance(node.value, str) and bool(node.value)
-
-
-def _name_field(node: Node) -> object:
-    """Return the last field or key that an expression selects."""
-    if name_operation(node) in ("orValue", "value"):
-        return _name_field(node.parts[0])
-    return node.parts[1].value if name_operation(node) in ("_?._", "_[_]", "_[?_]") else node.name
 
 
 def _name_read(invariant: Invariant, field: str) -> str:

@@ -43,6 +43,8 @@ class Reads:
     """The fields that it names, and the resources that it lists."""
     whole: frozenset[str]
     """The fields of which it may read any part."""
+    with_text: frozenset[tuple[str, str]] = frozenset()
+    """The fields that it uses other than by comparing them with fields, each with the function or operator that does so."""
 
     def includes(self, field: str) -> bool:
         """Whether it may read a field, or a part of that. The resource `*` stands for every built-in kind."""
@@ -50,6 +52,22 @@ class Reads:
         if resource == ANY_RESOURCE:
             return any(self.includes(path + dot + rest) for path in self.named if "." not in path)
         return any(_is_within(path, field) for path in self.named) or any(_is_within(field, path) for path in self.whole)
+
+    def includes_value(self, field: str) -> bool:
+        """Whether it may read the value of a field, and does not only test that it is present."""
+        # No expression names such a part, so it is read only together with the whole field.
+        return self.includes(f"{field}.any part")
+
+    def list_text_operations(self, field: str) -> set[str]:
+        """Return the operations whose result depends on how a name is spelt, and not only on which other names equal it.
+
+        `p.spec.nodeName == "worker-1"` is one, and so is looking up a text in a map whose keys are names.
+        """
+        resources = [path for path in self.named if "." not in path]
+        paths = {field.replace(ANY_RESOURCE, resource) for resource in resources}
+        operations = {operation for path, operation in self.with_text if path in paths}
+        has_key = any(path.rpartition(".")[0] in paths for path in self.named)
+        return operations | {"_[_]"} if has_key else operations
 
 
 @lru_cache(1024)
@@ -71,7 +89,7 @@ def find_reads(invariant: Invariant) -> Reads:
         if invariant.selector:
             analysis.named.update(f"{kind.plural}.metadata.labels.{each.key}" for each in invariant.selector.requirements)
     analysis.read_whole(analysis.follow(tree, variables))
-    return Reads(frozenset(analysis.named), frozenset(analysis.whole))
+    return Reads(frozenset(analysis.named), frozenset(analysis.whole), frozenset(analysis.with_text))
 
 
 def _is_within(path: str, field: str) -> bool:
@@ -116,6 +134,7 @@ class _Analysis:
     def __init__(self) -> None:
         self.named: set[str] = set()
         self.whole: set[str] = set()
+        self.with_text: set[tuple[str, str]] = set()
 
     def read_whole(self, origins: Iterable[_Origin]) -> None:
         """Count all parts of a value as read, so that it need not be followed further."""
@@ -147,6 +166,7 @@ class _Analysis:
                 # Without a schema, the field may be a list, whose items are then compared with the text.
                 self.read_whole(origin for origin in parts[1] if origin.nesting or origin.type is None)
                 self._select(parts[1], node.parts[0].value)
+                self._record_text(node, [_NONE, frozenset(origin for origin in parts[1] if origin.nesting)])
                 return _NONE
             case "_==_" | "_!=_" | "@in" if all(map(_are_objects, parts)):
                 # No two objects of one state have the same kind, namespace and name, so no other field can matter.
@@ -166,8 +186,18 @@ class _Analysis:
             case "value" | "optional.of" | "dyn" | "reverse" | "slice" | "@sortByAssociatedKeys":
                 self._read_arguments(parts[1:])
                 return parts[0]
+            case "distinct":
+                self._read_arguments(parts)
+                return parts[0]
         self._read_arguments(parts)
+        self._record_text(node, parts)
         return _NONE
+
+    def _record_text(self, node: Node, parts: list[_Origins]) -> None:
+        """Record the fields of an operation, unless it only relates them to each other, or to an empty text."""
+        are_related = [bool(origins) or part.value == "" for part, origins in zip(node.parts, parts, strict=True)]
+        if len(parts) == 1 or not all(are_related):
+            self.with_text.update((origin.path, name_operation(node)) for origins in parts for origin in origins)
 
     def _follow_loop(self, node: Node, variables: Mapping[str, _Origins]) -> _Origins:
         over, first, _, step, result = node.parts

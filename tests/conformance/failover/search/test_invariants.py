@@ -53,6 +53,57 @@ def test_each_of_several_invariants_gets_its_own_verdict():
     assert all(name in found.text for name in false)
 
 
+def test_invented_names_can_only_be_compared_with_each_other():
+    nodes = 'objects("pods").filter(p, has(p.spec.nodeName)).map(p, p.spec.nodeName)'
+    unknown = {
+        "node": 'objects("pods").all(p, p.spec.?nodeName.orValue("") != "worker-1")',
+        "among_nodes": f'!("worker-1" in {nodes}.distinct())',
+        "start_of_node": 'objects("nodes").all(n, n.metadata.name.startsWith("worker"))',
+        "hash": 'objects("pods").all(p, p.metadata.labels["pod-template-hash"] != "7c5ddbdf54")',
+        "pod": 'objects("pods").all(p, p.metadata.name != "web-7c5ddbdf54-x2x4q")',
+        "end_of_pod": 'objects("pods").all(p, !p.metadata.name.endsWith("-0"))',
+        "conditions": 'objects("nodes").all(n, n.status.conditions.all(c, c.status == "True"))',
+    }
+    true = {
+        "known_nodes": f'{nodes}.all(name, name != "" && objects("nodes").exists(n, n.metadata.name == name))',
+        "other_pod": 'objects("pods").all(p, p.metadata.name != "db-0")',
+    }
+    found = explore(WEB, always=unknown | true)
+    expected = dict.fromkeys(unknown, "unknown") | dict.fromkeys(true, "holds")
+    assert {name: found.properties[name] for name in expected} == expected
+
+
+def test_the_pods_of_a_stateful_set_have_their_real_names():
+    named = {"named": 'objects("pods").all(p, p.metadata.name == "db-0" && p.spec.subdomain == "peers")'}
+    assert explore(make_workload("StatefulSet", "db", 1, serviceName="peers"), always=named).holds
+
+
+def test_an_invariant_about_grace_periods_can_be_violated_but_never_holds():
+    web = make_workload("Deployment", "web", 1)
+    web["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 45
+    always = {
+        f"not_{seconds}": f'objects("pods").all(p, p.metadata.?deletionGracePeriodSeconds.orValue(1) != {seconds})'
+        for seconds in (45, 30, 0)
+    }
+    found = explore(web, always=always)
+    assert [found.properties[name] for name in always] == ["violated", "unknown", "unknown"]
+    assert "no violation of not_45" not in found.text
+
+
+@pytest.mark.parametrize(
+    ("kind", "setting", "expression"),
+    [
+        ("Deployment", {"revisionHistoryLimit": 0}, 'objects("replicasets").size() == 2'),
+        ("StatefulSet", {"ordinals": {"start": 5}}, 'objects("pods").all(p, p.metadata.name != "web-5")'),
+        ("Job", {"activeDeadlineSeconds": 1}, 'objects("jobs").all(j, j.status.succeeded == 1)'),
+    ],
+)
+def test_a_setting_that_the_search_ignores_decides_no_invariant(kind, setting, expression):
+    found = explore(make_workload(kind, "web", 1, **setting), deletions=0, eventually={"mine": expression})
+    assert found.properties["mine"] == "unknown"
+    assert next(iter(setting)) in found.text
+
+
 def test_a_converged_state_has_the_status_of_its_pods():
     agrees = {"agrees": f'objects("deployments").all(d, d.status.readyReplicas == {RUNNING})'}
     assert explore(WEB, eventually=agrees).holds
@@ -105,7 +156,8 @@ def test_a_result_names_only_the_limits_that_have_applied():
     found = explore(WEB, always=few, delays=1)
     assert "one_stale_sync" in found.text
     assert "lost_nodes" not in found.text
-    assert "recovery excludes abandoned evictions" in found.text
+    assert "the workload can recover (unless an eviction is given up" in found.text
+    assert "one_stale_sync" in explore(WEB, forbid=["two_leaders"], delays=1).text
 
 
 def test_each_simplification_is_declared_once():

@@ -19,7 +19,11 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.observer import COUNTS, Observer
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import GUARANTEES, HAZARDS
-from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import choose_fidelity, explain_undecidable
+from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import (
+    choose_fidelity,
+    explain_omission,
+    explain_undecidable,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Steps
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, select_collection
@@ -45,7 +49,7 @@ _DEFAULTED = frozenset(["conditions", *[name for names in COUNTS.values() for na
 
 
 class Invariants:
-    """The invariants of a scenario. The `undecided` ones read what no search has, and each has the reason."""
+    """The invariants of a scenario. No search can show that the `undecided` ones hold, and each has the reason."""
 
     def __init__(self, table: Mapping[str, Any], given: Given, *, is_first_revision: bool) -> None:
         """Raises InvalidInput."""
@@ -54,11 +58,14 @@ class Invariants:
         reasons = {} if is_first_revision else {invariant.name: explain_undecidable(invariant) for invariant in resolved}
         self.undecided = {name: f"{name} is not checked: {reason}" for name, reason in reasons.items() if reason}
         self._searched = {invariant.name: invariant for invariant in resolved if invariant.name not in self.undecided}
+        for name, invariant in self._searched.items():
+            if not is_first_revision and (reason := explain_omission(invariant)):
+                self.undecided[name] = f"no violation of {name} was found, but one may exist: {reason}"
         self.fidelity = Fidelity(is_first_revision=True) if is_first_revision else choose_fidelity([*self._searched.values()])
         self._make_observer = cache(partial(Observer, given, self.fidelity))
 
     def define_properties(self, steps: Steps) -> list[Property]:
-        """Return a property for each invariant that the search can decide."""
+        """Return a property for each invariant that the search can evaluate."""
 
         @cache
         def has_converged(items: Items) -> bool:
@@ -131,8 +138,10 @@ def _state_claim(invariant: Invariant) -> str:
 
 def _list_defaulted(invariant: Invariant) -> frozenset[str]:
     """Return the counts and conditions that an expression takes for granted. One whose presence it tests can be absent."""
-    tested = {_name_field(node) for node in invariant.program.tree.walk() if node.kind == "has" or "?" in node.name}
-    return _DEFAULTED - tested - {node.parts[0].value for node in invariant.program.tree.walk() if node.name == "@in"}
+    nodes = [*invariant.program.tree.walk()]
+    tested = {_name_field(node) for node in nodes if node.kind == "has" or "?" in node.name}
+    looked_up = {node.parts[0].value for node in nodes if node.name == "@in"}
+    return _DEFAULTED - tested - looked_up
 
 
 def _name_field(node: Node) -> str:

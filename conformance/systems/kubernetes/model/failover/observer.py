@@ -34,6 +34,7 @@ COUNTS = {
 """The counts that a status may lack while they are 0."""
 _OWNERS_OF_PODS = (*WITH_PODS, "ReplicaSet", "Job")
 _SET_BY_SERVER = ("uid", "generation", "creationTimestamp", "resourceVersion")
+_GRACE_PERIOD_S = 30
 _LAST_NUMBER = re.compile(r"\d+(?=\D*$)")
 
 
@@ -149,11 +150,16 @@ class Observer:
             metadata["generateName"] = f"{owner['name']}-"
             if TOKEN.fullmatch(metadata["name"]):
                 metadata["name"] = f"{owner['name']}-{metadata['name']}"
+        if metadata.get("deletionGracePeriodSeconds"):
+            metadata["deletionGracePeriodSeconds"] = template["spec"].get("terminationGracePeriodSeconds", _GRACE_PERIOD_S)
+        spec = _add_assigned_fields(template["spec"], pod)
+        if self._original and (service := self._original["spec"].get("serviceName")):
+            spec["subdomain"] = service
         status = pod["status"]
         if reported := status.get("containerStatuses"):
             containers = [{name: each[name] for name in ("name", "image")} for each in template["spec"]["containers"]]
             status = status | {"containerStatuses": [reported[0] | container for container in containers]}
-        return pod | {"metadata": metadata, "spec": _add_assigned_fields(template["spec"], pod), "status": status}
+        return pod | {"metadata": metadata, "spec": spec, "status": status}
 
     def _restore_labels(self, labels: dict[str, str]) -> dict[str, str]:
         return _omit_dummy_labels(labels) | fields.labels(self._get_template())

@@ -1,9 +1,11 @@
 """Declares each way in which the failover search differs from a real cluster, and what that means for an invariant.
 
-There are four groups:
+There are five groups:
 
 - A search goes without one of the `LIFTED` simplifications if one of its invariants reads what that changes (`choose_fidelity`).
-- No search has the `MISSING` fields, so an invariant that reads one is `unknown` (`explain_undecidable`).
+- No search has the `MISSING` fields, nor the real `TIMES` and `NAMES`. An invariant that depends on one of them could fail as
+  well as hold for a wrong reason, so it is not evaluated, and is `unknown` (`explain_undecidable`).
+- `REMOVAL` only omits states. So a violation is real, but an invariant that is not violated is `unknown` (`explain_omission`).
 - The `UNOBSERVABLE` ones change no field, or none in a way on which a true invariant can depend.
 - The `LIMITS` omit steps of a real cluster. A result names those that may have omitted one in its search (`limits`).
 
@@ -17,7 +19,7 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words, name_operation
-from kubeproof.conformance.systems.kubernetes.invariants.reads import Reads, find_reads
+from kubeproof.conformance.systems.kubernetes.invariants.reads import find_reads
 from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 from kubeproof.conformance.systems.kubernetes.model.failover.fidelity import Fidelity
 from kubeproof.conformance.systems.kubernetes.model.failover.reductions import REJECTED_MAX
@@ -47,6 +49,13 @@ _SOURCES = {
     **{f"{plural}.status.observedGeneration": (f"{plural}.metadata.generation",) for plural in _WITH_STATUS},
 }
 """The fields from which a controller computes another one."""
+_GENERATED = dict.fromkeys(("ReplicaSet", "DaemonSet", "Job"), ("pods",)) | {
+    "Deployment": ("pods", "replicasets"),
+    "CronJob": ("pods", "jobs"),
+}
+"""The resources whose names each kind of workload generates."""
+_ON_PREFIXES = {"_==_", "_!=_", "@in", "startsWith"}
+"""The start of a generated name decides these operations, unless the text has the same start and goes on."""
 _UNKNOWN = "An invariant that reads it is `unknown`."
 
 
@@ -109,20 +118,23 @@ LIFTED = (
         "A sync makes all its writes in one step, unless a delay or a fault interrupts it.",
         steps="the states between two writes of one sync",
         remedy="With any invariant, a sync can end after each of its writes, as it does after a conflict. Only that of a "
-        "CronJob cannot.",
+        "CronJob cannot. To change the order of the requests in a batch takes one of the `delays`.",
     ),
     Simplification(
         "shortcuts",
         "reduction",
-        "Under the loss of a node and under a restore, a kubelet removes a terminating pod of a ReplicaSet or Job immediately, "
-        "no creation of such a pod is delayed, and a Job's pod that has ended only waits to be counted.",
-        steps="other orders of these steps, and the states of a Job with two successes, a deleted pod and a lost node",
+        "If the only failures are the loss of a node and a restore, the pods of ReplicaSets and Jobs take some steps in a fixed "
+        "order. They are created without delay and removed as soon as they terminate, and a Job's pod that has ended only waits "
+        "to be counted.",
+        steps="the other orders of these steps, and with them the states in which a Job has two successes, a deleted pod and a "
+        "lost node",
         remedy="A search with any invariant has all orders.",
     ),
     Simplification(
         "idle_objects",
         "reduction",
-        "After the last eviction a state has no budget, and the evictions of a Deployment have only its ReplicaSet.",
+        "The search forgets a PodDisruptionBudget after the last eviction. While it evicts the pods of a Deployment, it keeps "
+        "only their ReplicaSet, because the Deployment does nothing then.",
         ("poddisruptionbudgets", "deployments"),
         remedy="A search with any invariant keeps both.",
     ),
@@ -133,10 +145,9 @@ LIFTED = (
 TIMES = Simplification(
     "invented_values",
     "invented value",
-    "Times, addresses, the ids of containers and images, and the messages of pods have fixed values. A pod is removed in one "
-    "write, so its grace period never becomes 0 first.",
+    "Times, addresses, the ids of containers and images, and the messages of pods have fixed values.",
     (
-        *_list_fields("*.metadata", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "resourceVersion"),
+        *_list_fields("*.metadata", "creationTimestamp", "deletionTimestamp", "resourceVersion"),
         *_list_fields("*.status", "startTime", "completionTime", "lastScheduleTime", "lastSuccessfulTime"),
         *_list_fields("*.status.conditions", "lastTransitionTime", "lastUpdateTime", "lastProbeTime"),
         *_list_fields("pods.status", "podIP", "podIPs.ip", "hostIP", "hostIPs.ip", "message", "conditions.message"),
@@ -145,12 +156,52 @@ TIMES = Simplification(
     ),
     remedy="An invariant may ask whether such a field is present. One that reads its value is `unknown`.",
 )
+NAMES = Simplification(
+    "names",
+    "invented value",
+    "UIDs, the hashes of templates and the names of nodes are invented, and equal nodes are interchangeable. Two such values "
+    "are equal exactly if the real ones are.",
+    (
+        *_list_fields("*.metadata", "uid", "ownerReferences.uid", "labels.pod-template-hash", "labels.controller-revision-hash"),
+        *_list_fields("nodes.metadata", "name", "labels.kubernetes.io/hostname"),
+        *_list_fields("statefulsets.status", "currentRevision", "updateRevision"),
+        "pods.spec.nodeName",
+        "controllerrevisions.metadata.name",
+        "poddisruptionbudgets.status.disruptedPods",
+    ),
+    remedy="An invariant may compare these fields with each other. One that compares them with a text is `unknown`.",
+)
+GENERATED_NAMES = Simplification(
+    "generated_names",
+    "invented value",
+    "A generated name starts with that of your workload and a hyphen, as a real one does. The rest is invented, and such pods "
+    "are interchangeable.",
+    ("pods.metadata.name", "replicasets.metadata.name", "jobs.metadata.name"),
+    remedy="An invariant may compare these names with each other, and test how they start. One that depends on the rest is "
+    "`unknown`.",
+)
+WORKLOAD_SETTINGS = Simplification(
+    "workload_settings",
+    "invented value",
+    "The search ignores some settings of your workload: `minReadySeconds`, `paused`, `revisionHistoryLimit`, `ordinals`, and a "
+    "Job's policies and most deadlines. It has the status of a budget only if that allows some evictions, but not all.",
+    remedy="An invariant that reads what such a setting decides is `unknown` for that workload.",
+)
+REMOVAL = Simplification(
+    "removal",
+    "reduction",
+    "The last deletion of a pod removes it in one write. A real API server first stores a grace period of 0.",
+    ("pods.metadata.deletionGracePeriodSeconds",),
+    steps="the state between these two writes",
+    remedy="An invariant that reads this value and is not violated is `unknown`.",
+)
 OTHER_CONDITIONS = Simplification(
     "other_conditions",
     "invented value",
     "A node has only the condition `Ready`, and a pod lacks those of disruptions and resizing.",
     _list_fields("nodes.status.conditions", "reason", "message", "lastHeartbeatTime", "lastTransitionTime"),
-    remedy="An invariant that reads one of these fields, or names another condition, is `unknown`.",
+    remedy="An invariant is `unknown` if it reads one of these fields, names another condition, or reads the conditions of "
+    "nodes without naming `Ready`.",
 )
 _ABSENT_CONDITIONS = frozenset(
     (
@@ -182,9 +233,10 @@ MISSING = (
     Simplification(
         "nodes",
         "invented value",
-        "A node has one CPU, which the pods share as they do yours, and no taints of yours.",
+        "A node has one CPU, and the pods request so much of it that as many fit as on your nodes. It has none of your taints.",
         (
             *_list_fields("nodes", "spec", "metadata.annotations"),
+            *_list_fields("nodes.status", "daemonEndpoints", "features", "runtimeHandlers"),
             *_list_fields(
                 "nodes.status", "allocatable", "capacity", "addresses", "nodeInfo", "images", "volumesAttached", "volumesInUse"
             ),
@@ -194,11 +246,13 @@ MISSING = (
     Simplification(
         "volumes",
         "invented value",
-        "A claim gets a volume immediately, and no state has that volume.",
+        "A claim gets a volume immediately, but the states have no objects for volumes or their drivers.",
         (
             *_list_fields("persistentvolumeclaims", "spec", "status", "metadata.annotations"),
             "persistentvolumes",
             "volumeattachments",
+            "csinodes",
+            "csistoragecapacities",
         ),
         steps="pods that wait for their volumes",
         remedy=_UNKNOWN,
@@ -206,13 +260,16 @@ MISSING = (
     Simplification(
         "other_statuses",
         "invented value",
-        "Services, autoscalers and quotas are as you have written them, and no object says who manages its fields.",
+        "Services, autoscalers and quotas are as you have written them, no object says who manages its fields, and "
+        "nothing allocates addresses or publishes devices.",
         (
             *[
                 f"{plural}.status"
                 for plural in ("services", "horizontalpodautoscalers", "resourcequotas", "namespaces", "ingresses")
             ],
             "*.metadata.managedFields",
+            "ipaddresses",
+            "resourceslices",
         ),
         remedy=_UNKNOWN,
     ),
@@ -221,13 +278,6 @@ MISSING = (
 # ---- what no true invariant can tell from a real cluster
 
 UNOBSERVABLE = (
-    Simplification(
-        "names",
-        "invented value",
-        "UIDs, generated names, hashes of templates and the names of nodes are invented. Pods and nodes are interchangeable.",
-        ("*.metadata.uid", "pods.metadata.name", "replicasets.metadata.name", "nodes.metadata.name", "pods.spec.nodeName"),
-        remedy="They are equal exactly if the real ones are, so an invariant can compare them with each other.",
-    ),
     Simplification(
         "rollout",
         "invented value",
@@ -240,12 +290,14 @@ UNOBSERVABLE = (
         "other_workloads",
         "reduction",
         "One workload changes at a time. The others have converged, so their counts are computed from their ready pods.",
-        remedy="An invariant that relates several workloads is `unknown` if it reads more of them than that.",
+        remedy="An invariant that relates several workloads is `unknown` if it reads more of them than phases, readiness and "
+        "counts.",
     ),
     Simplification(
         "void_delays",
         "reduction",
-        "A state omits requests that can only fail, caches that can cause no write, and a backup after the last fault.",
+        "The search forgets a late request that can only fail, a stale cache that can cause no write, and a backup that no "
+        "further fault can restore.",
         steps="steps that change nothing",
     ),
     Simplification(
@@ -253,13 +305,13 @@ UNOBSERVABLE = (
         "reduction",
         "A component gets only the objects and fields that it reads, and one that has caught up acts like one that has just "
         "listed all objects.",
-        steps="none that tests find in a comparison with components that have everything",
+        remedy="Tests compare this with components that get everything, and find no difference.",
     ),
     Simplification(
         "groups_of_faults",
         "reduction",
         "With one fault, each group of faults has a search of its own.",
-        steps="none, since a run has only one fault",
+        remedy="No run is lost, since each has only one fault.",
     ),
 )
 
@@ -270,21 +322,21 @@ LIMITS = (
         "one_binding",
         "limit",
         "A scheduler has no cache, and one binding in flight.",
-        steps="a former scheduler that binds all pods which fit in its cache",
+        steps="the runs in which a former leader binds several pods, because its old cache has room for all of them",
     ),
     Simplification(
         "one_stale_sync",
         "limit",
-        "A controller lags in one collection of one key. It catches up after one sync, unless it does not await its writes, and "
-        "that sync gets all its responses.",
-        steps="several syncs on one stale cache, and a fault or another write within one",
+        "A stale cache lags in one kind of object, and affects the syncs of one object. It is used for one sync, which nothing "
+        "interrupts, and then catches up. Only a controller that does not wait for its own writes can use it again.",
+        steps="further syncs on the same stale cache, and a fault or another component's write during such a sync",
         remedy="Each further one of the `delays` allows another stale sync.",
     ),
     Simplification(
         "one_delay_per_key",
         "limit",
-        "While a key has a delay in the leader, or in any former leader, it gets no second one there.",
-        steps="two former leaders whose watches both begin to lag after their pauses",
+        "The syncs of one object have at most one delay at a time in the leader, and one in all former leaders together.",
+        steps="the runs in which the watches of two former leaders both begin to lag after their pauses",
     ),
     Simplification(
         "nothing_after_an_error",
@@ -296,7 +348,8 @@ LIMITS = (
         "no_backoff",
         "limit",
         "A backoff has always ended, so a Job replaces a failed pod before it counts it.",
-        steps="the states between the two in the other order, unless they matter to the expectations of another process",
+        steps="the states in which a Job has counted a failed pod but not yet replaced it, unless they can mislead another "
+        "leader",
     ),
     Simplification(
         "rejected_pods",
@@ -307,17 +360,19 @@ LIMITS = (
     Simplification(
         "lost_nodes",
         "limit",
-        "An eviction from a lost node is retried until it succeeds. For your workloads, none begins on a node that is ready "
-        "again, and a pod tolerates `NoSchedule` only if it also tolerates `NoExecute` without a limit. For the built-in "
-        "workloads, a lost node gets no taint `NoSchedule`.",
-        steps="an eviction that is abandoned after five failures, and pods that are bound to a lost node and evicted again and "
-        "again",
+        "An eviction from a lost node is retried until it succeeds. With your workloads, no eviction begins once the node is "
+        "ready again, and a pod that will be evicted from a lost node is never bound to one. With the built-in workloads, a lost "
+        "node gets the taint `NoExecute`, but not `NoSchedule`.",
+        steps="an eviction that Kubernetes gives up after five failures, a toleration that ends just after its node has "
+        "returned, a pod that stays pending only because of `NoSchedule`, and pods that are bound to a lost node and evicted "
+        "again and again",
     ),
     Simplification(
         "fresh_nodes",
         "limit",
-        "Only the controllers of workloads, budgets and EndpointSlices, and the garbage collector's pods, can be stale.",
-        steps="a kubelet, an eviction or the protection of claims that acts on an old cache more than once",
+        "Only the controllers of workloads, budgets and EndpointSlices can have stale caches, and the garbage collector a stale "
+        "cache of pods. No cache of nodes is stale. For any other component, one stale sync appears as a late write.",
+        steps="the runs in which a kubelet, the eviction of pods or the protection of claims acts on an old cache more than once",
     ),
     Simplification(
         "no_lost_events",
@@ -327,10 +382,24 @@ LIMITS = (
         "slice",
     ),
     Simplification(
+        "short_lags",
+        "limit",
+        "A watch lags for less than two minutes.",
+        steps="the timeouts after which a budget forgets an eviction, and a controller stops waiting for its own writes",
+    ),
+    Simplification(
+        "fresh_standby",
+        "limit",
+        "A standby scheduler has observed all bindings when it takes over.",
+        steps="the bindings of a new leader whose watches have lagged while it waited",
+        remedy="`feature_gates=WatchListClient=false` finds the same steps, since a new leader may then start with a stale list.",
+    ),
+    Simplification(
         "no_hidden_conflicts",
         "limit",
-        "A write that changes only fields which states do not keep gives its object no new version.",
-        steps="the conflicts that such a write causes, apart from a sync that ends early for an invariant",
+        "If a write changes only fields that the search does not keep, its object gets no new version.",
+        steps="the conflicts that such a write causes",
+        remedy="With any invariant, a sync can end after each of its writes, which covers the effect of such a conflict.",
     ),
     Simplification(
         "healthy_containers",
@@ -339,7 +408,13 @@ LIMITS = (
         steps="crashes of containers, and probes that begin to fail",
     ),
 )
-SIMPLIFICATIONS: tuple[Simplification, ...] = (*LIFTED, TIMES, *MISSING, *UNOBSERVABLE, *LIMITS)
+SIMPLIFICATIONS: tuple[Simplification, ...] = (
+    *LIFTED,
+    *(TIMES, NAMES, GENERATED_NAMES, WORKLOAD_SETTINGS, REMOVAL),
+    *MISSING,
+    *UNOBSERVABLE,
+    *LIMITS,
+)
 
 
 def choose_fidelity(invariants: Sequence[Invariant]) -> Fidelity:
@@ -360,14 +435,35 @@ def choose_fidelity(invariants: Sequence[Invariant]) -> Fidelity:
 def explain_undecidable(invariant: Invariant) -> str:
     """Return why no search can decide a resolved invariant, or nothing."""
     missing = [field for simplification in MISSING for field in simplification.list_read_fields(invariant)]
-    missing += [f"the condition {name}" for name in sorted(list_words(invariant.program.tree) & _ABSENT_CONDITIONS)]
+    reads = find_reads(invariant)
+    words = list_words(invariant.program.tree)
+    missing += [f"the condition {name}" for name in sorted(words & _ABSENT_CONDITIONS)]
+    if not missing and reads.includes("nodes.status.conditions") and "Ready" not in words:
+        missing.append("the conditions of nodes other than Ready")
     if missing:
         return f"it reads {_name_some(missing)}, which this search does not keep"
-    reads = find_reads(invariant)
-    # A field that is only tested for its presence is not among these.
-    values = Reads(frozenset([*reads.whole, *[path for path in reads.named if "." not in path]]), reads.whole)
-    if invented := [*filter(values.includes, TIMES.fields)]:
+    if invented := [*filter(reads.includes_value, TIMES.fields)]:
         return f"it reads the value of {_name_some(invented)}, which this search invents"
+    if invented := [*filter(reads.list_text_operations, NAMES.fields)]:
+        return f"it depends on the spelling of {_name_some(invented)}, which this search invents: compare it with another field"
+    return ""
+
+
+def explain_generated_names(invariant: Invariant, kind: str, name: str) -> str:
+    """Return why an invariant depends on the invented part of the names that a workload generates, or nothing."""
+    prefix = f"{name}-"
+    names_more = any(word.startswith(prefix) and word != prefix for word in list_words(invariant.program.tree))
+    harmless = set() if names_more else _ON_PREFIXES
+    for plural in _GENERATED.get(kind, ()):
+        if find_reads(invariant).list_text_operations(f"{plural}.metadata.name") - harmless:
+            return f"it depends on how the names of {plural} continue after {prefix}, which this search invents"
+    return ""
+
+
+def explain_omission(invariant: Invariant) -> str:
+    """Return why a search can refute a resolved invariant, but cannot show that it holds, or nothing."""
+    if read := [*filter(find_reads(invariant).includes_value, REMOVAL.fields)]:
+        return f"it reads {_name_some(read)}, and this search omits the moment before a pod's removal at which that is 0"
     return ""
 
 
@@ -387,10 +483,9 @@ def _list_stored_fields(invariant: Invariant) -> Iterator[str]:
 
 def _asks_only_for_readiness(invariant: Invariant) -> bool:
     """Whether all that it reads of the details of pods is `readyPods`, or whether a condition `Ready` is `True`."""
-    reads = find_reads(invariant)
     if POD_DETAILS.list_read_fields(invariant) != ["pods.status.conditions"]:
         return False
-    if Reads(frozenset(), reads.whole).includes("pods.status.conditions.reason"):
+    if find_reads(invariant).includes_value("pods.status.conditions"):
         return False
     nodes = [*invariant.program.tree.walk()]
     tests = [node for node in nodes if _is_test_of_readiness(node)]

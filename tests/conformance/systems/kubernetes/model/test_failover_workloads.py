@@ -137,13 +137,13 @@ def test_symmetry_changes_no_shortest_path(workload: str) -> None:
     ],
 )
 def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    without_counted, without_availability = reductions.drop_counted_pods, reductions.drop_availability
+    without_counted = reductions.drop_counted_pods
     monkeypatch.setattr(system, "WITH_SHORTCUTS", ())
 
     def outcome() -> tuple[object, set[object], int]:
         found = explored(**settings, lag=9)
         states = {step.state for _, _, _, step in found.taken_steps() if isinstance(step.state, State)}
-        shapes = {tuple(sorted(without_availability(item).shape for item in without_counted([*each.items]))) for each in states}
+        shapes = {tuple(sorted(item.shape for item in without_counted([*each.items]))) for each in states}
         return found.witnessed, {*shapes}, len(states)
 
     with patch_model() as patched:
@@ -152,7 +152,6 @@ def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monke
         patched.setattr(reductions, "drop_unread_counts", lambda body: body)
         patched.setattr(reductions, "is_futile", lambda *_: False)
         patched.setattr(reductions, "depends_only_on_cache", lambda *_: False)
-        patched.setattr(reductions, "drop_availability", lambda item: item)
         *plain, many = outcome()
     *reduced, few = outcome()
     assert reduced == plain
@@ -281,7 +280,7 @@ def test_hazards_are_reported_with_runs_that_replay() -> None:
         "hazard/more_pods",
         "hazard/two_leaders",
     ]
-    assert b"prevented by a StatefulSet" in junit.getvalue()
+    assert b"tolerate an extra pod" in junit.getvalue()
     surplus = result.as_json()["observable"][0]  # type: ignore[index]
     assert replay(surplus["run"], Limits()).verdict is Verdict.HOLDS
 

@@ -84,7 +84,10 @@ class Process:
 
 
 class Cluster:
-    """Has some nodes and objects. A run may have one `fault` of the controller manager, and some `delays`."""
+    """Has some nodes and objects. A run may have one `fault` and some `delays`.
+
+    The fault `apiserver` costs the scheduler the response to a binding. All others hit the controller manager.
+    """
 
     def __init__(self, release, nodes, random):
         self.release = release
@@ -186,7 +189,21 @@ class Cluster:
     def _schedule(self):
         calls = [*self._scheduler.tick(self.time), *(self._scheduler.schedule(self.time, self._random.choice) or ())]
         for number, request in calls:
-            calls += self._scheduler.receive(number, self.send(request), self.time)
+            if self.fault == "apiserver" and request.path.endswith("/binding"):
+                self.fault = None
+                response = self._withhold_response(request, is_delayed=self.delays > 0 and self._random.random() < 0.5)
+            else:
+                response = self.send(request)
+            calls += self._scheduler.receive(number, response, self.time)
+
+    def _withhold_response(self, request, *, is_delayed):
+        """Apply a request later, now or never, and let it time out."""
+        if is_delayed:
+            self.delays -= 1
+            self._late.append(request)
+        elif self._random.random() < 0.5:
+            self.send(request)
+        return TIMEOUT
 
     def _wait(self):
         times = [time for process in self._processes if (time := process.workers.next_time()) is not None and time > self.time]
@@ -242,15 +259,12 @@ class Cluster:
     def _interrupt(self, task, work, request):
         """Return the response to a write of the leader after a fault or a delay, or None if its sync does not go on now."""
         leader = self._leader
-        fault, self.fault = self.fault, None
+        fault = None
+        if self.fault != "apiserver":
+            fault, self.fault = self.fault, None
         is_delayed = self.delays > 0 and not leader.suspended and self._random.random() < 0.5
         if fault == "etcd-leader":
-            if is_delayed:
-                self.delays -= 1
-                self._late.append(request)
-            elif self._random.random() < 0.5:
-                self.send(request)
-            return TIMEOUT
+            return self._withhold_response(request, is_delayed=is_delayed)
         if fault:
             self._leader = self._start_manager()
             if fault != "pause":
