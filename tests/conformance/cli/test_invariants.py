@@ -130,6 +130,13 @@ def test_separate_searches_find_the_offences_of_a_joint_one(name):
     assert found[0] == found[1]
 
 
+def test_an_undecidable_invariant_does_not_hide_that_another_violation_is_new():
+    rules = """'objects("pods").size() >= 4'\ninvariants.blind = 'objects("controllerrevisions").size() == 0'"""
+    commit(rule(rules, "install") | {"web.yaml": dump(web(2))})
+    write({"web.yaml": dump(web(1))})
+    assert find_offenders() == {None}
+
+
 @pytest.mark.slow
 def test_a_count_may_improve_but_not_get_worse():
     commit(rule("'objects(\"pods\").size() >= 4'", "install") | {"web.yaml": dump(web(2))})
