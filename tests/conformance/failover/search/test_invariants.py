@@ -116,6 +116,12 @@ def test_a_job_keeps_its_completions_and_its_counted_pods():
     assert (found.properties["two"], found.properties["three"]) == ("violated", "holds")
 
 
+def test_the_details_of_pods_keep_no_job_from_recovering():
+    job = make_workload("Job", "batch", parallelism=1, completions=1)
+    scheduled = 'objects("pods").all(p, !has(p.status.podIP) || has(p.spec.nodeName))'
+    assert explore(job, fault="apiserver", delays=1, deletions=0, always={"scheduled": scheduled}).holds
+
+
 @pytest.mark.parametrize("fault", ["partition", "apiserver"])
 def test_both_creations_of_a_batch_can_be_late(fault):
     """Kubernetes 1.34.3 makes five pods in this way."""

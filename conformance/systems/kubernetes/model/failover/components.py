@@ -302,7 +302,7 @@ def schedule(release: Release, name: str, node: str, ask: Ask, *, is_revised: bo
     """Let the scheduler bind a pod, if this node is among the best ones. If the model `is_revised`, `placing` applies.
 
     It is the scheduler as released, which takes a binding without a response for one that has failed. If it
-    `reports_failures`, it marks a pod for which it finds no node.
+    `reports_failures`, it marks a pod for which it finds no node, or whose binding has failed.
     """
     session = _Session(ask, release=release)
     scheduler = Scheduler(Configuration().with_release(release), AS_RELEASED)
@@ -319,7 +319,9 @@ def schedule(release: Release, name: str, node: str, ask: Ask, *, is_revised: bo
     scheduler.replace("pods", [*others, *pending], NOW)
     for number, request in scheduler.schedule(NOW, lambda best: node if node in best else best[0]) or ():
         if request.path.endswith("/binding") and intern_request(request).value["body"]["target"]["name"] == node:
-            scheduler.receive(number, session.send(named(request, "kube-scheduler")), NOW)
+            for _, report in scheduler.receive(number, session.send(named(request, "kube-scheduler")), NOW):
+                if reports_failures and report.path.endswith("/status"):
+                    session.send(named(report, "kube-scheduler"))
         elif reports_failures and request.path.endswith("/status") and node == nodes[0]["metadata"]["name"]:
             session.send(named(request, "kube-scheduler"))
     return SyncResult()

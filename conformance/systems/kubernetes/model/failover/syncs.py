@@ -282,6 +282,13 @@ class Syncs:
             syncs += [other for sync in syncs if sync.task.kind == KUBELET for other in self._generate_stages(items, sync)]
         return tuple(syncs)
 
+    def reports_stage(self, items: Items, sync: Sync) -> bool:
+        """Whether a sync reports one of the `pod_stages`. The kubelet itself does not send that, so it cannot be repeated."""
+        if not self._fidelity.has_phases or sync.task.kind != KUBELET or not sync.effect.exchanges:
+            return False
+        repeated = self.failed(items, sync, Lost(0, is_applied=False)).effect.exchanges
+        return not repeated or repeated[0].request is not sync.effect.exchanges[0].request
+
     def _generate_stages(self, items: Items, sync: Sync) -> Iterator[Sync]:
         """Yield the syncs in which a kubelet reports one of the `pod_stages` instead."""
         # The kubelet forgets stopped containers only once it has reported the end of their pod.

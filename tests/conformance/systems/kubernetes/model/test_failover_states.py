@@ -23,7 +23,11 @@ from kubeproof.conformance.scenarios.scenario import list_stated, load
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, parse_invariant_options
 from kubeproof.conformance.systems.kubernetes.model.failover import conditions
 from kubeproof.conformance.systems.kubernetes.model.failover.observer import Observer, update_template
-from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import choose_fidelity, explain_undecidable
+from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import (
+    choose_fidelity,
+    explain_omission,
+    explain_undecidable,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import make_claim_template
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.conformance.systems.kubernetes.model.users import send
@@ -168,22 +172,27 @@ def search(case, measures, wanted, folder):
         return True
 
     with suppress(AllFound):
-        WholeExploration(replace(model, always=(Property("visit", "", visit_state),)), Limits(), skip_if_too_large).run()
+        WholeExploration(replace(model, always=(Property("visit", "", visit_state),)), Limits(), require_small).run()
     return missing
 
 
-def skip_if_too_large(exploration):
-    if exploration.statistics.distinct > STATES_MAX:
-        pytest.skip("the invariant would be unknown")
+def require_small(exploration):
+    assert exploration.statistics.distinct <= STATES_MAX, "the search has not found all states of the reference within its limit"
+
+
+def can_hold(measure):
+    invariant = make_invariant([measure])
+    return not explain_undecidable(invariant) and not explain_omission(invariant)
 
 
 def measure_state(measures, objects):
     return tuple(measure.compute(objects) for measure in measures)
 
 
-def find_missing(seed, folder, fields=()):
+def find_missing(seed, folder, fields=(), **settings):
     """Return some measures, and their values in the states of the reference that the search lacks."""
     case = draw_case(seed)
+    case.settings.update(settings)
     random = Random(seed)
     states = [state for _ in range(RUNS) for state in record_run(case, random)]
     measures = find_measures(states, json.dumps([case.objects, "shop:2"]))
@@ -194,7 +203,7 @@ def find_missing(seed, folder, fields=()):
         chosen = [measure for measure in measures if measure.field in fields]
     else:
         # Most fields are those of pods. Half of the measures are about other kinds, so that their statuses get their turn.
-        decidable = [measure for measure in measures if not explain_undecidable(make_invariant([measure]))]
+        decidable = [*filter(can_hold, measures)]
         of_pods = [measure for measure in decidable if measure.field.startswith("pods")]
         chosen = of_pods[: MEASURES // 2] + [measure for measure in decidable if measure not in of_pods][: MEASURES // 2]
     observed = {measure_state(chosen, state) for state in states}
@@ -206,6 +215,12 @@ def find_missing(seed, folder, fields=()):
 def test_each_state_of_the_reference_is_a_state_of_the_search(seed, tmp_path):
     expressions, missing = find_missing(seed, tmp_path)
     assert not missing, f"{draw_case(seed).settings}: {expressions}"
+
+
+def test_so_is_each_state_after_a_binding_without_a_response(tmp_path):
+    fields = ("pods", "pods.spec.nodeName", "pods.status.phase", "pods.status.conditions.PodScheduled.status")
+    expressions, missing = find_missing(1, tmp_path, fields, fault="apiserver", scalings=0)
+    assert not missing, expressions
 
 
 @pytest.mark.parametrize(
