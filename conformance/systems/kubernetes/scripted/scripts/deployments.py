@@ -14,7 +14,16 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import controller, 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import replicas
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, new_image, scale, template, workload
+from kubeproof.conformance.systems.kubernetes.scripted.objects import (
+    ACCOUNT,
+    new_image,
+    owner,
+    pod,
+    remove,
+    scale,
+    template,
+    workload,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Change,
@@ -31,7 +40,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     together,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.replica_sets import create_empty_set
-from kubeproof.impl.client.requests import DEPLOYMENTS, REPLICA_SETS
+from kubeproof.impl.client.requests import DEPLOYMENTS, PODS, REPLICA_SETS
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
 from kubeproof.impl.controllers.events import with_events
@@ -70,6 +79,12 @@ def slow_rollout() -> Script:
     return _make_script(ROLLING, *actions, replicas=3, strategy=_make_strategy(0, "10%"), minReadySeconds=5)
 
 
+def longer_wait() -> Script:
+    """A Deployment gets minReadySeconds, which starts no rollout. Its ReplicaSet must have that when it is enlarged."""
+    actions = patch(DEPLOYMENTS, "web", spec={"minReadySeconds": 5}), Converge(1), scale(DEPLOYMENTS, 2), Wait(10)
+    return _make_script([replicas.new_pods_wait_as_specified, replicas.rollouts_complete], *actions, replicas=1)
+
+
 def recreation() -> Script:
     """A Deployment with the strategy Recreate gets another image while its pods are slow to end, shrinks, and is rolled back."""
     rules = replicas.recreated_after_the_end, replicas.rollouts_complete
@@ -86,6 +101,25 @@ def _end_containers(history: History) -> None:
         for running in machine.running(history.now):
             if running.is_stopping:
                 machine.release(running.uid, history.now)
+
+
+def unseen_old_pod() -> Script:
+    """A Deployment with the strategy Recreate knows of a terminating old pod only by the status of its ReplicaSet.
+
+    The script plays the ReplicaSet controller, as if that ran in another process: with a shared cache it would miss the pod too.
+    """
+
+    def report_replicas(count: int) -> Send:
+        return patch(REPLICA_SETS, lambda objects: name(objects.all("replicasets")[0]), status={"replicas": count})
+
+    def start_and_update(history: History) -> Send:
+        reference = owner(REPLICA_SETS, "ReplicaSet", name(history.objects.all("replicasets")[0]), controller=True)
+        old = pod("old", metadata={"ownerReferences": [reference]}, nodeName="a")
+        return together(old, report_replicas(1), new_image(DEPLOYMENTS, "app:2"), delete(PODS, "old"))
+
+    setup = ACCOUNT, workload(DEPLOYMENTS, replicas=1, strategy={"type": "Recreate"})
+    actions = Delay(["pods"]), Decide(start_and_update), Converge(1), together(remove("old"), report_replicas(0)), Converge(1)
+    return Script([replicas.recreated_after_the_end], setup, actions, [DEPLOYMENT])
 
 
 def obstructed_rollout() -> Script:
@@ -123,4 +157,4 @@ def obstructed_rollout() -> Script:
     return _make_script(rules, *actions, replicas=0, revisionHistoryLimit=0)
 
 
-SCRIPTS = rolling_update, stuck_rollout, slow_rollout, recreation, obstructed_rollout
+SCRIPTS = rolling_update, stuck_rollout, slow_rollout, longer_wait, recreation, unseen_old_pod, obstructed_rollout

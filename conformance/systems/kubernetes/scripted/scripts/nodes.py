@@ -187,6 +187,17 @@ def second_taint() -> Script:
     return Script(rules, [ACCOUNT], actions, controllers, kubelets="ac", has_heartbeats=True)
 
 
+def changing_taints() -> Script:
+    """While two pods wait for their eviction, one's node gets another taint in place of its own, and the other a toleration."""
+    tolerations = [{"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 20} for key in "xyz"]
+    setup = [ACCOUNT, node("a"), node("b"), *(pod(name, nodeName=name, tolerations=tolerations[:2]) for name in "ab")]
+    actions = [
+        *(together(taint("a", "NoExecute", "x"), taint("b", "NoExecute", "x")), Wait(15)),
+        *(together(taint("a", "NoExecute", "y"), patch(PODS, "b", spec={"tolerations": tolerations})), Converge(10)),
+    ]
+    return Script(EVICTION_RULES, setup, actions, [taint_eviction(AS_RELEASED)])
+
+
 def stranded_pods() -> Script:
     """Pods are left on a deleted node, on one that is out of service, and on one that the collector has not observed."""
     out = {"taints": [{"key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"}]}
@@ -303,5 +314,5 @@ def reporting_nodes() -> Script:
 
 SCRIPTS = (
     *(silent_nodes, late_heartbeats, taints, stranded_pods, ended_pods, ranges, zones),
-    *(condition_walk, unseen_nodes, reporting_nodes, outage, lost_nodes, ended_outage, second_taint),
+    *(condition_walk, unseen_nodes, reporting_nodes, outage, lost_nodes, ended_outage, second_taint, changing_taints),
 )

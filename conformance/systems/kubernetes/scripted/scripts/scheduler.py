@@ -228,6 +228,14 @@ def spread() -> Script:
     )
 
 
+def spread_replacement() -> Script:
+    """Both pods of one zone are terminating, and the other zone has one. Only the former zone may get the next pod."""
+    constraint = {"topologyKey": ZONE, "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": {"matchLabels": WEB}}
+    leaving = [action for name in ("one", "two") for action in (pod(name, WEB, nodeName="a"), delete(PODS, name))]
+    setup = [*ZONES, *leaving, pod("staying", WEB, nodeName="c")]
+    return make_scheduler_script(setup, pod("new", WEB, topologySpreadConstraints=[constraint]))
+
+
 def storage() -> Script:
     """Pods use volumes that only some nodes reach, that only one pod may use, or that are bound when a pod has a node."""
 
@@ -404,6 +412,7 @@ SCRIPTS = (
     returning_node,
     affinity,
     spread,
+    spread_replacement,
     storage,
     unusable_volumes,
     deleted_zone,

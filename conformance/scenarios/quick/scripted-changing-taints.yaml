@@ -1,0 +1,9 @@
+# While two pods wait for their eviction, a taint is replaced and a toleration is added. Neither restarts the wait.
+system: scripted
+options: {script: changing-taints}
+expected: holds
+distinct:
+  - {size: {}, states: 14, release: 1.34}
+  - {size: {}, states: 14, release: 1.36}
+  - {size: {}, states: 14, release: 1.37}
+  - {size: {}, states: 14, release: mixed}

@@ -1,0 +1,9 @@
+# A Deployment gets minReadySeconds, which starts no rollout. Its ReplicaSet has that when it is enlarged.
+system: scripted
+options: {script: longer-wait}
+expected: holds
+distinct:
+  - {size: {}, states: 28, release: 1.34}
+  - {size: {}, states: 28, release: 1.36}
+  - {size: {}, states: 28, release: 1.37}
+  - {size: {}, states: 28, release: mixed}

@@ -1,0 +1,9 @@
+# Both pods of one zone are terminating, and the other zone has one. Only the former zone may get the next pod.
+system: scripted
+options: {script: spread-replacement}
+expected: holds
+distinct:
+  - {size: {}, states: 5, release: 1.34}
+  - {size: {}, states: 5, release: 1.36}
+  - {size: {}, states: 5, release: 1.37}
+  - {size: {}, states: 5, release: mixed}
