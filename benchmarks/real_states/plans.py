@@ -91,7 +91,11 @@ def draw_plan(seed: int) -> Plan:
 def _draw_workload(random: Random, kind: str, replicas: int, template: Object) -> Object:
     if kind == "Job":
         template = template | {"spec": template["spec"] | {"restartPolicy": "Never"}}
-        spec = {"parallelism": replicas, "completions": replicas, "completionMode": random.choice(("Indexed", "NonIndexed"))}
+        spec: Object = {
+            "parallelism": replicas,
+            "completions": replicas,
+            "completionMode": random.choice(("Indexed", "NonIndexed")),
+        }
         return _make_object("batch/v1", kind, spec | {"template": template})
     spec = {"selector": {"matchLabels": template["metadata"]["labels"]}, "template": template}
     limits = random.choice(({"maxSurge": 1, "maxUnavailable": 0}, {"maxSurge": 0, "maxUnavailable": 1}))
