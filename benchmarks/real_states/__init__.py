@@ -8,5 +8,5 @@ chooses the invariants, so they also find omissions that the author of a search 
 - measures.py turns each field that changes in a run into a number, such as the count of pods in the phase `Failed`.
 - mining.py compares these numbers in pairs, and keeps comparisons that are true in the first state and false in a later one.
 
-`benchmarks/README.md` has the scores of `--seed 1 --runs 20 --invariants 50`.
+The figures of README.md have `--seed 101`.
 """
