@@ -90,7 +90,8 @@ def write_cache(terminal, name, metadata=None):
 def test_an_annotation_accepts_a_violation(terminal):
     command = "kubeproof manifests cache.yaml --event zone_loss --nodes 3 --zones 2 --single-replicas"
     write_cache(terminal, "cache.yaml")
-    assert "(pods_placed): StatefulSet cache can lose a pod that Kubernetes does not" in terminal.run(f"{command} -v", 1)
+    text = " ".join(terminal.run(f"{command} -v", 1).split())
+    assert "(pods_placed): this is not required by default, because StatefulSet cache can lose a pod" in text
     write_cache(terminal, "cache.yaml", yaml.safe_load(read_block("docs/manifests.md", "kubeproof.io/accept"))["metadata"])
     assert "the cache is rebuilt in minutes" in terminal.run(f"{command} -v")
 

@@ -119,7 +119,8 @@ def failover(search: bool, interactive: bool, describe: bool, report: Report, **
     at the same rate, unless you allow for drift with --clock-ratio.
 
     Use these options for your own controller, too, because its --leader-elect flags are not read from a FILE. With client-go it
-    has the times of kube-controller-manager, or those of kube-scheduler if it releases its Lease when it exits.
+    has the times of kube-controller-manager, or those of kube-scheduler if it releases its Lease when it exits. This assumes
+    that its requests for the Lease have a timeout, as theirs do.
 
     \b
     Examples:
