@@ -59,7 +59,9 @@ ENTRIES = dict(list_entry_keys(msgspec.inspect.type_info(Project)))
 COMMANDS = {**cli.commands, **{f"conform.{name}": command for name, command in cli.commands["conform"].commands.items()}}
 
 
-OF_OTHER_JOBS = {"failover": {"--search", "--set", "--forbid", "--out", "--jobs", "--lease", "--renew", "--retry"}}
+OF_OTHER_JOBS = {
+    "failover": {"--search", "--set", "--forbid", "--out", "--jobs", "--lease", "--renew", "--retry", "--clock-ratio"}
+}
 """These spell `explore` and `failover-time`, which have their own functions and keys."""
 
 
