@@ -75,8 +75,8 @@ class Command(click.Command):
         except click.BadParameter as error:
             if isinstance(error.param, Option) and (typed := flags.intersection(error.param.aliases)):
                 error.param_hint = f"'{min(typed)}', an alias of '{error.param.opts[0]}'"
-            values, surplus, _ = self.make_parser(ctx).parse_args(words)
-            ctx.params = values | ctx.params  # click has stopped before it assigned the others.
+            parsed, surplus, _ = self.make_parser(ctx).parse_args(words)
+            ctx.params = parsed | ctx.params  # click has stopped before it assigned the others.
             if not ctx.resilient_parsing and (hints := _list_hints(ctx, surplus)):
                 ctx.fail("; ".join([error.format_message().removesuffix("."), *hints]))
             raise

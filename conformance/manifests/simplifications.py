@@ -202,8 +202,15 @@ HOOK_STATUSES = Simplification(
     "limit",
     "The status of a Job is computed from its pods, without a lag, if the Job is a hook or comes from a CronJob or a dump.",
     fields=_list_fields("jobs.status", "active", "ready", "terminating", "failed", "uncountedTerminatedPods"),
-    remedy="If such a Job runs in an event, an `always` invariant that reads one of these fields is `unknown`. Its `succeeded` "
-    "and its conditions can be read, and change in the same step in which its last pod succeeds.",
+    remedy="If such a Job runs in an event, an `always` invariant that reads one of these fields is `unknown`.",
+)
+HOOK_SUCCESS = Simplification(
+    "success_of_hooks",
+    "limit",
+    "Such a Job counts as complete in the same step in which its last pod succeeds. A real one does so a little later.",
+    fields=_list_fields("jobs.status", "succeeded", "conditions", "completionTime", "completedIndexes"),
+    steps="the states in which the pod has succeeded, and the Job does not yet say so",
+    remedy="An `always` invariant that reads one of these fields, and also the status of that Job's pods, is `unknown`.",
 )
 HISTORY = Simplification(
     "revision_history",
@@ -254,6 +261,7 @@ BLINDING = (
     REJECTIONS,
     REFUSED_PODS,
     HOOK_STATUSES,
+    HOOK_SUCCESS,
     HISTORY,
     EARLY_CLAIMS,
     UNCHANGED_TEMPLATE,

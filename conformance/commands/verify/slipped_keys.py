@@ -18,7 +18,9 @@ def reject_slipped_invariants(project: Project) -> None:
     Invariants may have any name, and are otherwise only read with the manifests, which may be what has slipped.
     """
     for name, given in project.invariants.items():
-        candidates = {(name,): given, **{(name, key): given[key] for key in (given if isinstance(given, dict) else ())}}
+        candidates: dict[tuple[str, ...], Any] = {(name,): given}
+        if isinstance(given, dict):
+            candidates |= {(name, key): value for key, value in given.items()}
         for keys, value in candidates.items():
             if _fits_top(keys[-1], value) and (problem := _find_problem(name, given)):
                 raise reject_key(("invariants", *keys), problem)
@@ -28,7 +30,10 @@ def explain_slip(error: InvalidKey, table: Any) -> InvalidKey:
     """Return an error with the advice to move its key, if that is inside a table and would be valid at the top."""
     value = table
     for key in error.keys:
-        value = value[key] if isinstance(value, list) else value.get(key) if isinstance(value, dict) else None
+        if isinstance(value, list) and isinstance(key, int):
+            value = value[key]
+        else:
+            value = value.get(key) if isinstance(value, dict) else None
     if len(error.keys) < 2 or not _fits_top(error.keys[-1], value):
         return error
     advice = f"if `{error.keys[-1]}` is meant for the whole configuration, move this line above the heading of `{error.keys[0]}`"

@@ -47,8 +47,11 @@ def find_omission(scope: Scope, invariant: Invariant, met: Collection[Simplifica
     if not invariant.is_eventual and len(scope.stages) > 1:
         if any(len(_get_spec(workload)["containers"]) > 1 or _get_spec(workload).get("initContainers") for workload in workloads):
             omissions.append(declared.CONTAINERS)
-        if any(workload.ref.kind in ("Job", "CronJob") and not runs_with_event(workload) for workload in workloads):
+        hooks = [each for each in workloads if each.ref.kind in ("Job", "CronJob") and not runs_with_event(each)]
+        if hooks:
             omissions.append(declared.HOOK_STATUSES)
+        if find_reads(invariant).includes("pods.status") and any(invariant.may_match_pods(hook.versions[-1]) for hook in hooks):
+            omissions.append(declared.HOOK_SUCCESS)
     for simplification in omissions:
         if fields := simplification.list_read_fields(invariant):
             return _make_gap(invariant, simplification, fields[0])

@@ -66,7 +66,7 @@ class Budgets:
         self._hosts = hosts
         self._effort = effort
         self._written = Memo(self._run_controller)
-        self._statuses = Memo(lambda key: tuple(map(parse_budget_status, self._written[key])))
+        self._statuses: Memo[Inputs, Statuses] = Memo(lambda key: tuple(map(parse_budget_status, self._written[key])))
         self._evictions = Memo(self._request_eviction)
         self._as_counted = Memo(self._reduce_pod)
 

@@ -235,6 +235,13 @@ AUTOSCALER["spec"]["scaleTargetRef"]["kind"] = "StatefulSet"
         (declared.INVENTED_NAMES, [WEB], "rollout", count('p.metadata.labels["pod-template-hash"] in ["5d8f"]') + " == 0"),
         (declared.INVENTED_NAMES, [WEB, BUDGET], "drain", f'!{PDB}.status.?disruptedPods[?"web-5d8f-x2x7q"].hasValue()'),
         (declared.HOOK_STATUSES, [WEB, BUDGET, m.cron_job("web")], "drain", 'objects("jobs").all(j, !has(j.status.failed))'),
+        (
+            declared.HOOK_SUCCESS,
+            [WEB, BUDGET, m.cron_job("web")],
+            "drain",
+            count('p.status.phase == "Succeeded" && !has(p.metadata.deletionTimestamp)')
+            + ' <= objects("jobs").map(j, j.status.?succeeded.orValue(0)).sum()',
+        ),
         (declared.UNWRITTEN_FIELDS, [WEB], "rollout", count("has(p.status.observedGeneration)") + " == 0"),
         (
             declared.CONTAINERS,
