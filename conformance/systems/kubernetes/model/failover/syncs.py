@@ -385,8 +385,8 @@ class Syncs:
 
     def _make_sync_function(self, task: Task) -> Callable[[Ask], SyncResult]:
         if task.kind == SCHEDULER:
-            options = {"is_revised": self._is_revised, "reports_failures": self._fidelity.has_pod_details}
-            return partial(components.schedule, self.release, task.name, task.node, **options)
+            schedule = partial(components.schedule, is_revised=self._is_revised, reports_failures=self._fidelity.has_pod_details)
+            return partial(schedule, self.release, task.name, task.node)
         if task.kind == KUBELET:
             return partial(components.sync_pod, self._bugs.apply_to(NodeBugs()), task.node, task.name)
         if task.kind == HEARTBEAT:
