@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.harm.answering import answer_path,
 from kubeproof.conformance.systems.kubernetes.harm.recovery import Aftermath
 from kubeproof.conformance.systems.kubernetes.harm.wording import list_grounds, state_causes, state_harm
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import InvalidInvariant
-from kubeproof.conformance.systems.kubernetes.model.failover.conditions import compile_condition
+from kubeproof.conformance.systems.kubernetes.model.failover.conditions import compile_condition, explain_missed_states
 from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.model.failover.labels import label_moves
@@ -117,6 +117,9 @@ class FailoverPresenter(Presenter):
             hint = f"; a condition reads objects(KIND), as in {self.make_example()}" if "undeclared" in problem else ""
             raise InvalidInput(CONDITION, None, problem + hint) from None
         return lambda state: holds(_get_state(state))
+
+    def explain_missed_states(self, expression: str) -> str:
+        return explain_missed_states(expression, CONDITION)
 
     def make_example(self) -> str:
         return 'size(objects("pods")) > 2'

@@ -176,6 +176,10 @@ class Presenter:
         """Return whether a CEL expression is true in a state. Raises InvalidInput, and so does the returned function."""
         return compile_tree_condition(expression, self._model, self._trees)
 
+    def explain_missed_states(self, expression: str) -> str:  # noqa: ARG002
+        """Return why the real system may meet a valid condition that no state of the model meets, or nothing."""
+        return ""
+
     def make_example(self) -> str:
         """Return a condition that shows what conditions can read."""
         return make_example(self._model, self._trees)

@@ -48,6 +48,8 @@ class Search(Generic[End]):
     space: Space
     target: Callable[[GlobalState], bool] | Recoverable
     follow: Callable[[Model, Sequence[GlobalState]], End | None]
+    doubt: str = ""
+    """Why a real cluster may reach the target even if the model does not."""
 
     def run(self, states_max: int) -> Iterator[Progress | SearchResult[End]]:
         """Yield the progress every few states, and the result last."""
@@ -79,6 +81,8 @@ class Search(Generic[End]):
         within = settings and f" within the bounds {settings}"
         if path is None:
             message = f"not reachable from here{within}; the search has seen all {seen:,} states"
+            if self.doubt:
+                message += f". A real cluster may still meet the condition, because {self.doubt}"
             return SearchResult("unreachable", None, 0, seen, bounds, message)
         position = self.follow(self.space.model, path)
         assert position is not None, "the model without bounds lacks a step of the search"

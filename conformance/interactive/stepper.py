@@ -337,7 +337,7 @@ class Position:
         if (goal is None) == (condition is None):
             raise InvalidInput("goal", None, "expected either the id of a hazard or a property, or a condition")
         if condition is not None:
-            return Search(space, presenter.compile_condition(condition), self.follow)
+            return Search(space, presenter.compile_condition(condition), self.follow, presenter.explain_missed_states(condition))
         return Search(space, self.stepper.goals.get_target(str(goal)), self.follow)
 
     # ---- saving

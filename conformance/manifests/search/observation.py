@@ -132,8 +132,8 @@ class Observation:
         taints = [taint for taint in (*spec["taints"], *late) if (taint in spec["taints"]) != (taint in late)]
         written = world.topology.nodes[node]["spec"].get("taints") or ()
         taints = [taint if taint in written else taint | {"timeAdded": LONG_AGO} for taint in taints]
-        conditions = _list_node_conditions(is_reachable=phase != UNREACHABLE)
         given = world.topology.nodes[node]
+        conditions = _list_node_conditions(given["status"].get("conditions") or [], is_reachable=phase != UNREACHABLE)
         return given | {
             "spec": self._omit_empty({**spec, "taints": taints}),
             "status": given["status"] | {"conditions": conditions},
@@ -207,10 +207,16 @@ class Observation:
         return {name: field for name, field in fields.items() if field or name not in self._tested or name in required}
 
 
-def _list_node_conditions(*, is_reachable: bool) -> list[Json]:
+def _list_node_conditions(given: list[Json], *, is_reachable: bool) -> list[Json]:
+    """Return the conditions of a node. One from a dump keeps its pressures, and the conditions that no kubelet writes."""
     invented = {"message": INVENTED, "lastHeartbeatTime": LONG_AGO, "lastTransitionTime": LONG_AGO}
     values = HEALTHY if is_reachable else dict.fromkeys(HEALTHY, ("Unknown", "NodeStatusUnknown"))
-    return [{"type": type_, "status": status, "reason": reason, **invented} for type_, (status, reason) in values.items()]
+    kept = {each["type"]: each for each in given if is_reachable and each["type"] != "Ready"}
+    of_kubelet = [
+        {"type": type_, "status": status, "reason": reason, **invented} | kept.get(type_, {})
+        for type_, (status, reason) in values.items()
+    ]
+    return [*[each for each in given if each["type"] not in HEALTHY], *of_kubelet]
 
 
 def _complete_spec(spec: Json, written: Json) -> Json:

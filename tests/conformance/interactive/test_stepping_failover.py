@@ -171,6 +171,21 @@ def test_a_condition_reads_the_objects(start):
 
 
 @pytest.mark.parametrize(
+    ("condition", "doubt"),
+    [
+        ('objects("replicasets").exists(r, r.status.replicas > size(objects("pods")))', "replicasets.status and pods"),
+        ('objects("nodes").exists(n, size(n.status.conditions) > 1)', "the conditions of nodes other than Ready"),
+        ('objects("replicasets").exists(r, r.spec.replicas > 9)', ""),
+    ],
+)
+def test_an_unreachable_condition_names_the_simplified_fields_that_it_reads(start, condition, doubt):
+    found = start.find(condition=condition, budgets={"deletions": 0, "faults": 0})
+    assert found.outcome == "unreachable"
+    assert doubt in found.message
+    assert ("A real cluster may still meet the condition" in found.message) == bool(doubt)
+
+
+@pytest.mark.parametrize(
     ("condition", "problem"),
     [
         ('objects("pods").exists(p, p.metadata.name == "web-2")', "expected no name such as web-2"),

@@ -181,6 +181,16 @@ def test_an_eviction_marks_a_pod_that_is_still_among_the_ready_pods() -> None:
     assert (verdicts["rule0"], verdicts["rule1"]) == ("violated", "holds")
 
 
+def test_a_node_from_a_dump_keeps_its_other_conditions() -> None:
+    healthy, node = b.nodes(2)
+    conditions = [{"type": type_, "status": "True"} for type_ in ("KernelDeadlock", "PIDPressure", "Ready")]
+    node = node | {"status": node["status"] | {"conditions": conditions}}
+    tests = ("size() == 4", 'all(c, c.type != "PIDPressure" || c.status != "True")', "size() in [4, 5]")
+    invariants = make_problem([], *[f'objects("nodes").all(n, n.status.conditions.{test})' for test in tests]).invariants
+    verdicts = decide(Problem((healthy, node, b.workload("web", 1)), invariants=invariants), "rollout").properties
+    assert [verdicts[each.name] for each in invariants] == ["violated", "violated", "holds"]
+
+
 def test_a_converged_status_agrees_with_the_pods() -> None:
     agrees = f"{D}.status.availableReplicas == {count(f'!{DELETED} && {READY}')} && {D}.status.observedGeneration == 2"
     timed_out = f'{D}.status.conditions.exists(c, c.reason == "ProgressDeadlineExceeded")'
@@ -329,6 +339,21 @@ def test_what_a_cluster_changes_is_not_evaluated_as_written(field: str) -> None:
 def test_an_invariant_needs_a_search_if_what_a_cluster_adds_changes_its_value(expression: str, is_searched: bool) -> None:
     invariant = Invariant("rule", expression).resolve()
     assert bool(assess([invariant], [invariant], [WEB], [], ["rollout"]).searched) == is_searched
+
+
+@pytest.mark.parametrize("field", ["uid", "creationTimestamp"])
+def test_a_rule_about_what_is_written_finds_metadata_that_was_copied_from_a_cluster(field: str) -> None:
+    invariant = Invariant("rule", f"!has({D}.metadata.{field})").resolve()
+    copied = WEB | {"metadata": WEB["metadata"] | {field: "2026-01-01T00:00:00Z"}}
+    assessments = [assess([invariant], [invariant], [value], [], ["rollout"]) for value in (WEB, copied)]
+    assert [(each.evaluated, bool(each.findings)) for each in assessments] == [([invariant], False), ([invariant], True)]
+
+
+def test_a_rule_about_managed_fields_never_holds() -> None:
+    invariant = Invariant("rule", "!has(object.metadata.managedFields)", resources=("services",)).resolve()
+    with_pods, alone = [assess([invariant], [invariant], [b.service("web"), *more], [], ["rollout"]) for more in ([WEB], [])]
+    assert (with_pods.searched, with_pods.evaluated, alone.evaluated) == ([invariant], [], [])
+    assert decide(make_problem([WEB], f"!has({D}.metadata.managedFields)"), "rollout").properties["rule0"] == "unknown"
 
 
 @pytest.mark.parametrize(

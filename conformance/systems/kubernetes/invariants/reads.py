@@ -30,6 +30,7 @@ from kubeproof.impl.apiserver.cel.syntax import Node
 from kubeproof.impl.apiserver.strategy import Kind
 
 ANY_RESOURCE = "*"
+ANY_TYPE = "*"
 IDENTITY = ("metadata", "metadata.namespace", "metadata.name")
 OF_READY_PODS = ("pods.metadata.deletionTimestamp", "pods.status.conditions.type", "pods.status.conditions.status")
 """The fields that decide whether a pod is among the `readyPods`."""
@@ -45,6 +46,8 @@ class Reads:
     """The fields of which it may read any part."""
     with_text: frozenset[tuple[str, str]] = frozenset()
     """The fields that it uses other than by comparing them with fields, each with the function or operator that does so."""
+    item_types: frozenset[tuple[str, str]] = frozenset()
+    """The lists whose items it reads or counts, each with the `type` of the items that matter, or with `ANY_TYPE`."""
 
     def includes(self, field: str) -> bool:
         """Whether it may read a field, or a part of that. The resource `*` stands for every built-in kind."""
@@ -57,6 +60,13 @@ class Reads:
         """Whether it may read the value of a field, and does not only test that it is present."""
         # No expression names such a part, so it is read only together with the whole field.
         return self.includes(f"{field}.any part")
+
+    def list_condition_types(self, resource: str) -> set[str]:
+        """Return the types of a resource's conditions on which it may depend. Their number depends on `ANY_TYPE`."""
+        field = f"{resource}.status.conditions"
+        if self.includes_value(field):
+            return {ANY_TYPE}
+        return {type_ for path, type_ in self.item_types if path == field}
 
     def list_text_operations(self, field: str) -> set[str]:
         """Return the operations whose result depends on how a name is spelt, and not only on which other names equal it.
@@ -89,7 +99,9 @@ def find_reads(invariant: Invariant) -> Reads:
         if invariant.selector:
             analysis.named.update(f"{kind.plural}.metadata.labels.{each.key}" for each in invariant.selector.requirements)
     analysis.read_whole(analysis.follow(tree, variables))
-    return Reads(frozenset(analysis.named), frozenset(analysis.whole), frozenset(analysis.with_text))
+    return Reads(
+        frozenset(analysis.named), frozenset(analysis.whole), frozenset(analysis.with_text), frozenset(analysis.item_types)
+    )
 
 
 def _is_within(path: str, field: str) -> bool:
@@ -104,6 +116,8 @@ class _Origin(NamedTuple):
     """The type of the field, or of its items if it is a list. It is None without a schema."""
     nesting: int
     """How many lists enclose the values of that type: 1 for `objects("pods")`, and 0 for one pod."""
+    is_filtered: bool = False
+    """Whether a loop has already chosen these items by their `type`."""
 
 
 _Origins = frozenset[_Origin]
@@ -128,6 +142,40 @@ def _select_field(origin: _Origin, name: str) -> _Origin:
     return _Origin(f"{origin.path}.{name}", type_, 0)
 
 
+def _find_chosen_types(loop: Node) -> set[str] | None:
+    """Return the only values of `type` for which an item affects a loop, as in `exists(c, c.type == "Ready" && ...)`, or None."""
+    macro = name_operation(loop)
+    step = loop.parts[3]
+    if len(loop.names) != 1:  # The index of an item depends on the other items.
+        return None
+    if macro in ("all", "exists"):
+        return _find_types(step.parts[1], loop.names[0], outcome=macro == "exists")
+    if macro and name_operation(step) == "_?_:_":
+        return _find_types(step.parts[0], loop.names[0], outcome=True)
+    return None
+
+
+def _find_types(test: Node, item: str, *, outcome: bool) -> set[str] | None:
+    """Return the only values of an item's `type` for which a test can have an outcome, or None if any other may do."""
+    operation = name_operation(test)
+    if operation == "!_":
+        return _find_types(test.parts[0], item, outcome=not outcome)
+    if operation in ("_&&_", "_||_"):
+        operands = [_find_types(part, item, outcome=outcome) for part in test.parts]
+        limited = [types for types in operands if types is not None]
+        needs_both = (operation == "_&&_") == outcome
+        if needs_both:
+            return limited[0] if limited else None
+        return {type_ for types in limited for type_ in types} if len(limited) == len(operands) else None
+    if operation == ("_==_" if outcome else "_!=_") and any(_is_type_of(part, item) for part in test.parts):
+        return {part.value for part in test.parts if isinstance(part.value, str)} or None
+    return None
+
+
+def _is_type_of(node: Node, item: str) -> bool:
+    return (node.kind, node.name) == ("select", "type") and (node.parts[0].kind, node.parts[0].name) == ("variable", item)
+
+
 class _Analysis:
     """Collects the fields that an expression reads."""
 
@@ -135,6 +183,7 @@ class _Analysis:
         self.named: set[str] = set()
         self.whole: set[str] = set()
         self.with_text: set[tuple[str, str]] = set()
+        self.item_types: set[tuple[str, str]] = set()
 
     def read_whole(self, origins: Iterable[_Origin]) -> None:
         """Count all parts of a value as read, so that it need not be followed further."""
@@ -202,7 +251,7 @@ class _Analysis:
     def _follow_loop(self, node: Node, variables: Mapping[str, _Origins]) -> _Origins:
         over, first, _, step, result = node.parts
         inner = {**variables, **dict.fromkeys(node.names, _NONE)}
-        inner[node.names[-1]] = self._take_items(self.follow(over, variables))
+        inner[node.names[-1]] = self._take_items(self.follow(over, variables), _find_chosen_types(node))
         inner[node.name] = self.follow(first, variables)
         # A macro only adds to its accumulator, so one round shows all that this can contain.
         return self.follow(result, {**variables, node.name: inner[node.name] | self.follow(step, inner)})
@@ -216,7 +265,13 @@ class _Analysis:
         self.named.update(origin.path for origin in selected)
         return selected
 
-    def _take_items(self, origins: _Origins) -> _Origins:
-        """Return the items of a list. The size and the keys of anything else depend on all its fields."""
+    def _take_items(self, origins: _Origins, types: set[str] | None = None) -> _Origins:
+        """Return the items of a list, or those of some `types`. The size and keys of anything else depend on all its fields."""
         self.read_whole(origin for origin in origins if not origin.nesting)
-        return frozenset(origin._replace(nesting=origin.nesting - 1) for origin in origins if origin.nesting)
+        lists = [origin for origin in origins if origin.nesting]
+        self.item_types.update((each.path, type_) for each in lists if not each.is_filtered for type_ in types or [ANY_TYPE])
+        # If a list holds further lists, then its items are not yet those that have a type.
+        return frozenset(
+            each._replace(nesting=each.nesting - 1, is_filtered=each.is_filtered or (bool(types) and each.nesting == 1))
+            for each in lists
+        )

@@ -152,6 +152,8 @@ def assess(
             continue
         if needs_search and invariant.may_read("status") and "poddisruptionbudgets" in list_resources([invariant]):
             continue  # Their pods are in another application.
+        if _reads_managed_fields(invariant):
+            continue
         findings = evaluate(invariant, new)
         if not findings and _lacks_custom_objects(invariant, new):
             continue
@@ -206,7 +208,7 @@ def _needs_search(invariant: Invariant, present: Collection[str], events: Sequen
     kinds = [kind.name for kind in (*invariant.kinds, *invariant.subjects)]
     if any(kind in ("Pod", "Node", "ReplicaSet") or CREATORS.get(kind) in {*present} - {*kinds} for kind in kinds):
         return True
-    if any(kind.plural in OF_CLUSTER for kind in (*invariant.kinds, *invariant.subjects)):
+    if any(kind.plural in OF_CLUSTER for kind in (*invariant.kinds, *invariant.subjects)) or _reads_managed_fields(invariant):
         return True
     if kinds and len(invariant.written_kinds) == len(kinds):
         return False
@@ -217,6 +219,12 @@ def _needs_search(invariant: Invariant, present: Collection[str], events: Sequen
     return (
         invariant.reads_own_pods or invariant.may_read("status") or is_changed or (is_scaled and invariant.may_read("replicas"))
     )
+
+
+def _reads_managed_fields(invariant: Invariant) -> bool:
+    """Whether it names a field that decoding drops, so that it would hold even for a manifest which has that field."""
+    named = find_reads(invariant).named
+    return any(f"{resource}.metadata.managedFields" in named for resource in list_resources([invariant]))
 
 
 def _notices_annotations(invariant: Invariant, objects: Sequence[Json]) -> bool:

@@ -7,9 +7,15 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.failover.search import result as of_result
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.model.failover import limits
 from kubeproof.conformance.systems.kubernetes.model.failover.observer import update_template
-from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import LIMITS, SIMPLIFICATIONS
+from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import (
+    LIMITS,
+    SIMPLIFICATIONS,
+    explain_omission,
+    explain_undecidable,
+)
 from tests.conformance.failover.search.files import make_budget, make_workload, write_objects
 
 WEB = make_workload("Deployment", "web", 1)
@@ -63,14 +69,40 @@ def test_invented_names_can_only_be_compared_with_each_other():
         "pod": 'objects("pods").all(p, p.metadata.name != "web-7c5ddbdf54-x2x4q")',
         "end_of_pod": 'objects("pods").all(p, !p.metadata.name.endsWith("-0"))',
         "conditions": 'objects("nodes").all(n, n.status.conditions.all(c, c.status == "True"))',
+        "only_ready": 'objects("nodes").all(n, n.status.conditions.all(c, c.type == "Ready"))',
     }
     true = {
+        "ready_nodes": f'objects("nodes").all(p, {IS_READY})',
         "known_nodes": f'{nodes}.all(name, name != "" && objects("nodes").exists(n, n.metadata.name == name))',
         "other_pod": 'objects("pods").all(p, p.metadata.name != "db-0")',
     }
     found = explore(WEB, always=unknown | true)
     expected = dict.fromkeys(unknown, "unknown") | dict.fromkeys(true, "holds")
     assert {name: found.properties[name] for name in expected} == expected
+
+
+@pytest.mark.parametrize(("kind", "explain"), [("nodes", explain_undecidable), ("pods", explain_omission)])
+@pytest.mark.parametrize(
+    ("test", "is_decided"),
+    [
+        ('LIST.exists(c, c.status == "True" && "Ready" == c.type)', True),
+        ('LIST.all(c, c.type != "Ready" || c.status == "True")', True),
+        ('LIST.all(c, !(c.type == "Ready" && c.status == "False"))', True),
+        ('LIST.exists_one(c, c.type == "Ready")', True),
+        ('LIST.filter(c, c.type == "Ready")[0].status == "True"', True),
+        ('LIST.exists(c, c.type == "Ready") && LIST.size() < 6', False),
+        ('LIST[0].type == "Ready"', False),
+        ('LIST.all(c, c.type == "Ready")', False),
+        ('!LIST.exists(c, c.type != "Ready")', False),
+        ('LIST.exists(c, c.type == "Ready" || c.status == "False")', False),
+        ('LIST.exists(i, c, c.type == "Ready" && i == 0)', False),
+        ('LIST.map(c, c.type) == ["Ready"]', False),
+        ('LIST.exists(c, c.type == "Ready" && LIST.all(d, c.type != "Ready" || d.status == "True"))', False),
+    ],
+)
+def test_an_invariant_can_hold_only_if_it_chooses_conditions_by_their_type(kind, explain, test, is_decided):
+    expression = f'objects("{kind}").all(each, {test.replace("LIST", "each.status.conditions")})'
+    assert (not explain(Invariant("rule", expression).resolve())) == is_decided
 
 
 def test_the_pods_of_a_stateful_set_have_their_real_names():

@@ -22,6 +22,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.properties import G
 from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import (
     choose_fidelity,
     explain_omission,
+    explain_simplified,
     explain_undecidable,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
@@ -105,12 +106,21 @@ def compile_condition(expression: str, where: str = "--always", workload: Worklo
 
     Raises InvalidInput, and so does the returned function if the expression has no value.
     """
-    invariant = read_expression(Invariant("condition", "", file=where), expression, lambda *_: None).resolve(READABLE)
+    invariant = _read_condition(expression, where)
     if untracked := find_untracked(invariant):
         raise invariant.make_error(f"expected phases, readiness and counts, got {untracked[0]}, which this search does not keep")
     observer = Observer(workload.given if workload else Given(), Fidelity(), _list_defaulted(invariant))
     holds = cache(lambda items: is_true(invariant, observer.observe(items)))
     return lambda state: holds(state.items)
+
+
+def explain_missed_states(expression: str, where: str) -> str:
+    """Return why a real cluster may meet a condition that no state of the model meets, or nothing. Raises InvalidInput."""
+    return explain_simplified(_read_condition(expression, where))
+
+
+def _read_condition(expression: str, where: str) -> Invariant:
+    return read_expression(Invariant("condition", "", file=where), expression, lambda *_: None).resolve(READABLE)
 
 
 def is_true(invariant: Invariant, view: View) -> bool:

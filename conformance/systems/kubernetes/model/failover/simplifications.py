@@ -19,7 +19,7 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words, name_operation
-from kubeproof.conformance.systems.kubernetes.invariants.reads import find_reads
+from kubeproof.conformance.systems.kubernetes.invariants.reads import ANY_TYPE, find_reads
 from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 from kubeproof.conformance.systems.kubernetes.model.failover.fidelity import Fidelity
 from kubeproof.conformance.systems.kubernetes.model.failover.reductions import REJECTED_MAX
@@ -200,8 +200,9 @@ OTHER_CONDITIONS = Simplification(
     "invented value",
     "A node has only the condition `Ready`, and a pod lacks those of disruptions and resizing.",
     _list_fields("nodes.status.conditions", "reason", "message", "lastHeartbeatTime", "lastTransitionTime"),
-    remedy="An invariant is `unknown` if it reads one of these fields, names another condition, or reads the conditions of "
-    "nodes without naming `Ready`.",
+    remedy="An invariant is `unknown` if it reads one of these fields, names another condition, or does not choose a "
+    'condition of nodes with `c.type == "Ready"`. One that does not choose those of pods by their type is `unknown` unless it '
+    "is violated.",
 )
 _ABSENT_CONDITIONS = frozenset(
     (
@@ -438,7 +439,7 @@ def explain_undecidable(invariant: Invariant) -> str:
     reads = find_reads(invariant)
     words = list_words(invariant.program.tree)
     missing += [f"the condition {name}" for name in sorted(words & _ABSENT_CONDITIONS)]
-    if not missing and reads.includes("nodes.status.conditions") and "Ready" not in words:
+    if not missing and reads.list_condition_types("nodes") - {"Ready"}:
         missing.append("the conditions of nodes other than Ready")
     if missing:
         return f"it reads {_name_some(missing)}, which this search does not keep"
@@ -464,7 +465,17 @@ def explain_omission(invariant: Invariant) -> str:
     """Return why a search can refute a resolved invariant, but cannot show that it holds, or nothing."""
     if read := [*filter(find_reads(invariant).includes_value, REMOVAL.fields)]:
         return f"it reads {_name_some(read)}, and this search omits the moment before a pod's removal at which that is 0"
+    if ANY_TYPE in find_reads(invariant).list_condition_types("pods"):
+        return "it reads all conditions of pods, and this search omits DisruptionTarget: choose a condition by its type"
     return ""
+
+
+def explain_simplified(invariant: Invariant) -> str:
+    """Return why a search with all simplifications may lack the states in which a resolved expression is true, or nothing."""
+    if reason := explain_undecidable(invariant) or explain_omission(invariant):
+        return reason
+    read = [field for simplification in LIFTED for field in simplification.list_read_fields(invariant)]
+    return f"it reads {_name_some([*dict.fromkeys(read)])}, which this search simplifies" if read else ""
 
 
 def _name_some(fields: Sequence[str]) -> str:
