@@ -169,8 +169,8 @@ def format_diff(differences: Iterable[Difference], confidential: frozenset[str] 
                 format_difference_value(difference, value, confidential) for value in (difference.expected, difference.got)
             )
             if difference.original:
-                yield f"-   {format_field_path(difference.path)}: <agrees with {difference.original}>"
-                yield f"+   {format_field_path(difference.path)}: <another value>"
+                yield f"-   {format_field_path(difference.path)}: <contains {difference.original}, or a part or hash of it>"
+                yield f"+   {format_field_path(difference.path)}: <does not contain that value>"
             elif "\n" in old and "\n" in new:
                 yield f"    {format_field_path(difference.path)}:"
                 lines = [*difflib.unified_diff(old.splitlines(), new.splitlines(), lineterm="", n=1)][2:]

@@ -132,7 +132,7 @@ def _list_assumptions(assumed: RunAssumptions, logs: int) -> str:
         parts.append(f"an order of the {logs} logs")
     if not parts:
         return "nothing had to be assumed"
-    return f"the trace omits {_enumerate(parts)}, which kubeproof has filled in so that the trace fits"
+    return f"the trace omits {_enumerate(parts)}; the specification has a run that matches everything else"
 
 
 def _reject(trace: Trace, finding: TraceFinding, details: CheckDetails, properties: Sequence[Property]) -> CheckedTrace:

@@ -14,7 +14,6 @@ from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup
-from kubeproof.conformance.run.verdict import format_step_count
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 CAUSES_SHOWN = 10
@@ -55,7 +54,7 @@ def _state_difference(cause: DifferenceGroup) -> str:
     fields = f"`{first}`"
     if others:
         fields += f" and {format_count(len(others), 'more field')}"
-    occasion = f"in {format_step_count(cause.count)}"
+    occasion = f"in {cause.count} of the compared steps"
     if cause.first.state is None:
         occasion = f"at the start of {format_count(cause.count, 'member')}"
     return f"{occasion}, the library and the reference (kubeproof's own Raft) differ in {fields}"

@@ -26,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with
 
 LONGER_FAILOVER = "a failover then takes that much longer"
 DEFAULT_TIMERS = "these timers are the defaults of Kubernetes, which do not rule this out"
+DESPITE_FIX = "a pause of the leader has the same effect whatever the timers are, so the fix does not cover pauses"
 
 
 @dataclass
@@ -74,7 +75,7 @@ class TimingPresenter(Presenter[TimingDetails]):
             Heading.VIOLATED,
             f"{join_with_and(unsafe)} can have two active leaders",
             ids=(ONE_LEADER,),
-            why=(*causes, DEFAULT_TIMERS) if self.has_default_timers else tuple(causes),
+            why=(*causes, DEFAULT_TIMERS, DESPITE_FIX) if self.has_default_timers else (*causes, DESPITE_FIX),
             fixes=(Fix(f"raise --leader-elect-lease-duration by {int(overlap) + 1} s", drawback=LONGER_FAILOVER),),
         )
 

@@ -30,8 +30,10 @@ BY_REASON = {
     inter_pod_affinity.REJECTED_BY_OTHERS.reasons[0]: (
         "relax the required podAntiAffinity of the pods that keep it away, or add a node that they allow"
     ),
-    volume_restrictions.DISK_IN_USE.reasons[0]: "stop the other pod that uses its disk, or add a node",
-    volume_restrictions.CLAIM_IN_USE.reasons[0]: "stop the other pod that uses its claim, or give it a claim of its own",
+    volume_restrictions.DISK_IN_USE.reasons[0]: "stop the pod that already uses the disk, or add a node",
+    volume_restrictions.CLAIM_IN_USE.reasons[0]: (
+        "stop the pod of the same namespace that already uses the claim, or give each pod its own claim"
+    ),
 }
 """These are kube-scheduler's messages, for the plugins that reject a node for several causes."""
 

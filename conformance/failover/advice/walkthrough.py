@@ -170,10 +170,10 @@ def _describe_risk(steps: Sequence[StepLayout]) -> str:
         return ""
     first = min(risks)
     last = max(risks)
-    when = f"from step {first} ({steps[first].step})"
-    when += f" until step {last + 1} ({steps[last + 1].step})" if last + 1 < len(steps) else " to the end"
+    when = f"from `{steps[first].step}` (step {first} of the procedure)"
+    when += f" until `{steps[last + 1].step}` (step {last + 1})" if last + 1 < len(steps) else " to the end"
     if len(risks) <= last - first:
-        when = f"after the steps {', '.join(map(str, risks))}"
+        when = f"after the steps {', '.join(map(str, risks))} of the procedure"
     if len({len(steps[number].voters) for number in risks}) == 1:
         when += f", with {format_count(len(steps[first].voters), 'voter')}"
     names = " or ".join(f"`{name}`" for name in dict.fromkeys(name for own in risks.values() for name in own))

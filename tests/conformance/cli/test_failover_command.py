@@ -266,4 +266,4 @@ def test_only_the_limit_that_was_reached_is_to_be_raised(words, reached, other):
 def test_pairs_name_the_risk_of_a_procedure_once(tmp_path):
     text = read_text(write(tmp_path, failures=["member-replacement", "machine"]), "--pairs", "--seeds", "0")
     assert "permanently if you replace the member cp-1 and you lose cp-2" in text
-    assert text.count("from step 1 (remove the member cp-1) until step 5") == 1
+    assert text.count("from `remove the member cp-1` (step 1 of the procedure) until `promote cp-1` (step 5)") == 1

@@ -62,7 +62,7 @@ def state_harm(answer: HazardAnswer) -> str:
 def state_recovery(recovery: HazardRecovery) -> str:
     """Return when a harm heals, or what stays and how to repair it."""
     if recovery.repair:
-        return f"{recovery.outcome}, so {recovery.repair}"
+        return f"{recovery.outcome} (to recover, {recovery.repair})"
     if recovery.seconds is None:
         return recovery.outcome
     if not recovery.seconds:

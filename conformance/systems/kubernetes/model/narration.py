@@ -64,7 +64,7 @@ def _describe_step(system: Programs, before: tuple[Local, ...], action: Action, 
     observed = _describe_deliveries(before[component], event)
     writes = [*_describe_writes(system, before, action)]
     if event.name == "restore":
-        return sentences.compose_sentence("an administrator restores a backup from before the last write, which", writes)
+        return sentences.compose_sentence("an administrator restores a backup that lacks the last write; this restore", writes)
     final_state = next(local_step.step.state for local_step in reversed(action.taken) if local_step.component == component)
     clauses = [f"observes {observed}"] if observed else []
     if writes:

@@ -441,7 +441,9 @@ class Execution(Processes):
             self._record_step(CALL, f"{opening} {describe_call(call)}", CLOUD, call)
             self._offer_crash(process, CLOUD)
         elif (is_slow or self._slow_calls or self._resumed) and not isinstance(call, Read):
-            self._record_step("idle call", f"{process} calls {describe_call(call)}, which changes nothing", cause=call)
+            self._record_step(
+                "idle call", f"{process} calls {describe_call(call)}, but this call changes nothing in the cloud", cause=call
+            )
         return result
 
     def _interleave_before_access(self, request: Request) -> None:
@@ -524,7 +526,7 @@ class Execution(Processes):
             self._late_calls.remove(late)
             self._sender_cache = late.sender_cache
             self._cloud.apply(late.call, self.history.now)
-            sentence = f"the cloud applies {describe_call(late.call)}, for which no worker waits any more"
+            sentence = f"the cloud applies {describe_call(late.call)}, although the controller no longer waits for this call"
             self._record_step(CALL, sentence, CLOUD, late.call)
 
     def _pass_fault_point(self, process: str, subject: str, faults: dict[str, str], cause: object = None) -> str:

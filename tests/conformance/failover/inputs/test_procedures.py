@@ -103,7 +103,8 @@ def test_the_risk_is_named_with_a_safer_order(tmp_path):
     result = replace(tmp_path)
     text = format_results([result])
     assert "this assumes the steps of kubeadm" in text
-    assert "from step 1 (remove the member cp-1) until step 5 (promote cp-1), with 2 voters, `lose cp-2` or `lose cp-3`" in text
+    period = "from `remove the member cp-1` (step 1 of the procedure) until `promote cp-1` (step 5)"
+    assert f"{period}, with 2 voters, `lose cp-2` or `lose cp-3`" in text
     assert "does not check the tool that performs the maintenance" in text
     assert f"fix:  {ADD_FIRST}" in text
     assert [len(step.voters) for step in result.details.procedure.proposed_steps] == [3, 3, 3, 4, 3, 3]

@@ -81,7 +81,8 @@ def test_each_hazard_has_the_timers_of_its_component_and_a_lasting_one_comes_fir
         (
             "broken_anti_affinity",
             "a leader is paused for more than 432 s (pause)",
-            "2 pods share a node or zone despite their anti-affinity; Kubernetes never repairs this, so delete one of them",
+            "2 pods share a node or zone despite their anti-affinity; "
+            "Kubernetes never repairs this (to recover, delete one of them)",
         ),
         (
             "more_pods",
@@ -173,7 +174,7 @@ def test_a_theorem_is_quoted_only_within_its_assumptions(mode, is_proven, tmp_pa
 def test_fencing_is_no_repair_without_a_node_to_spare(tmp_path):
     app = write_objects(tmp_path / "app.yaml", make_workload("ReplicaSet", "web", 2, keep_apart("web")))
     hazard = find_hazards([describe_plane(tmp_path), app], "fault=node", "workload=creation", "delays=0")["stranded_pod"]
-    assert state_harm(hazard.answer) == "the pod stays missing because no other node can take it, so add a node"
+    assert state_harm(hazard.answer) == "the pod stays missing because no other node can take it (to recover, add a node)"
 
 
 def test_the_causes_in_a_coordinated_election_are_those_of_single_searches():
