@@ -52,7 +52,7 @@ def test_nothing_is_missing(site: Path) -> None:
 def test_the_description_has_no_links_into_the_repository(site: Path) -> None:
     [metadata] = site.glob("*.dist-info/METADATA")
     text = metadata.read_text()
-    assert "Architecture, contributing, changelog" in text
+    assert "Architecture, contributing and the changelog" in text
     assert not re.findall(r"\]\((?!https?:)", text)
 
 

@@ -430,7 +430,7 @@ def test_a_comparison_has_its_differences(tmp_path: Path) -> None:
     first = {"member": 1, "state": {}, "event": {"type": "MsgVote"}, "ours": {"term": 1}, "theirs": {"term": 2}}
     details = {"node": "n", "differences": [{"count": 1, "others": [], "fields": ["term"], "first": first}]}
     page = write(tmp_path / "page.html", Result("a", "comparison", Verdict.VIOLATED, details=details)).read_text()
-    assert re.search(r"term[^<]*\b1\b[^<]*\b2\b", page.partition('class="problem')[2].partition("</main>")[0])
+    assert "term: the library has 2, but the reference has 1" in page.partition('class="problem')[2].partition("</main>")[0]
 
 
 def run_elector(traits: str, only: str, out: Path) -> Result:
