@@ -148,10 +148,10 @@ def test_each_specification_with_a_mapping_rejects_a_documented_bug() -> None:
 def test_a_limit_while_its_steps_are_judged_is_unknown(monkeypatch: pytest.MonkeyPatch) -> None:
     judged: list[Refinement] = []
 
-    def control_only(*given: Any) -> Refinement:
+    def control_only(*given: Any, **options: Any) -> Refinement:
         if judged:
             raise LimitReached("too late")
-        judged.append(refine(*given))
+        judged.append(refine(*given, **options))
         return judged[0]
 
     monkeypatch.setattr("kubeproof.conformance.scenarios.explore.refine", control_only)
