@@ -278,8 +278,8 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
         account.details.assumed = [*OUTSIDE_FAILOVER] if model.is_whole else UNSET
         if isinstance(exploration, WholeExploration) and account.details.complete:
             account.details.limits = exploration.list_applied_limits() or UNSET
-        violated = {finding.property for finding in account.findings}
-        account.gaps += [Gap(GapKind.UNREAD, reason, (id_,)) for id_, reason in model.undecided.items() if id_ not in violated]
+        refuted = {finding.property for finding in account.findings}
+        account.gaps += [Gap(GapKind.UNREAD, reason, (id_,)) for id_, reason in model.undecided.items() if id_ not in refuted]
     else:
         account.details.sizes = dict(scenario.size)
         account.details.scenario = coverage.describe_scenario(scenario, model)
