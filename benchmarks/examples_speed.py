@@ -2,6 +2,7 @@
 
 `manifests` stands for `verify`, which runs the same job.
 The method is that of against_baseline.py, so the caches are filled. Both installations share one processor.
+They read the same files. If the other one is too old for these, run this program in that one's checkout.
 """
 
 from __future__ import annotations
