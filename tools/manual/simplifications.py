@@ -11,7 +11,7 @@ from kubeproof.conformance.systems.kubernetes.invariants.simplifications import 
 from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import SIMPLIFICATIONS as OF_FAILOVERS
 from tools.manual.markdown import code, table
 
-HEADS = ("simplification", "what the search does", "what that changes or omits", "what follows for you")
+HEADS = ("simplification", "what the search does, and what follows for you")
 
 
 def list_tables() -> dict[str, Callable[[], str]]:
@@ -20,16 +20,17 @@ def list_tables() -> dict[str, Callable[[], str]]:
 
 
 def _tabulate(simplifications: Iterable[Simplification]) -> str:
-    rows = [(f"{each.name} ({each.kind})", each.description, _describe_effect(each), each.remedy) for each in simplifications]
-    return table(HEADS, rows)
+    return table(HEADS, [(f"{each.name} ({each.kind})", _describe(each)) for each in simplifications])
 
 
-def _describe_effect(simplification: Simplification) -> str:
-    sentences = []
-    if simplification.fields:
-        sentences.append(f"It changes {_name_fields(simplification.fields)}.")
+def _describe(simplification: Simplification) -> str:
+    sentences = [simplification.description]
     if simplification.steps:
-        sentences.append(f"It omits {simplification.steps}.")
+        sentences.append(f"The search omits {simplification.steps}.")
+    if simplification.fields:
+        sentences.append(f"This affects {_name_fields(simplification.fields)}.")
+    if simplification.remedy:
+        sentences.append(simplification.remedy)
     return " ".join(sentences)
 
 
