@@ -2,7 +2,7 @@
 
 `manifests` stands for `verify`, which runs the same job.
 The method is that of against_baseline.py, so the caches are filled. Both installations share one processor.
-They read the same files. If the other one is too old for these, run this program in that one's checkout.
+Both read this checkout's examples. If the older installation cannot read them, run the older checkout's copy of this program.
 """
 
 from __future__ import annotations

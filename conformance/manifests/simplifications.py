@@ -245,12 +245,13 @@ INVENTED_NAMES = Simplification(
     "invented value",
     "Generated names, UIDs and the hashes of templates are invented. Two of them are equal only if the real ones would be.",
     fields=(
-        *_list_fields("*.metadata", "uid", "labels.pod-template-hash", "labels.controller-revision-hash"),
+        *_list_fields("*.metadata", "uid", "ownerReferences.uid", "labels.pod-template-hash", "labels.controller-revision-hash"),
         *_list_fields("statefulsets.status", "currentRevision", "updateRevision"),
         "poddisruptionbudgets.status.disruptedPods",
     ),
     remedy="An invariant may compare these fields with each other. One that compares them with a text, or looks a text up in "
-    "them, is `unknown`.",
+    "them, is `unknown`. The name of a pod or a ReplicaSet is not checked in this way, so do not "
+    "compare it with a generated one.",
 )
 BLINDING = (
     INVENTED_VALUES,

@@ -26,7 +26,7 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with
 
 LONGER_FAILOVER = "a failover then takes that much longer"
 DEFAULT_TIMERS = "these timers are the defaults of Kubernetes, which do not rule this out"
-DESPITE_FIX = "a pause of the leader has the same effect whatever the timers are, so the fix does not cover pauses"
+DESPITE_FIX = "a long enough pause of the leader causes this with any timers, so the fix does not cover pauses"
 
 
 @dataclass

@@ -211,8 +211,7 @@ def find_missing(case: Case, snapshots: Sequence[Snapshot]) -> list[str]:
             if not missing:
                 break
     except TooLarge:
-        if len(case.fields) == 1:
-            pytest.skip(f"even with one field, the search has more than {STATES_MAX} states")
+        assert len(case.fields) > 1, f"a state of the reference is not among the first {STATES_MAX} of the search"
         return find_missing(case._replace(fields=case.fields[:-1]), snapshots)
     return [*missing]
 
@@ -224,7 +223,11 @@ def record(case: Case, seed: int) -> list[Snapshot]:
     return snapshots
 
 
-@pytest.mark.parametrize("seed", sample(range(130), (*range(1, 21), 58, 87)))
+SEEDS = [seed for seed in range(130) if seed != 84]
+"""Seed 84 is undecided: even with one field, its search is too large to finish."""
+
+
+@pytest.mark.parametrize("seed", sample(SEEDS, (*range(1, 21), 58, 87)))
 def test_each_state_of_the_reference_is_a_state_of_the_search(seed: int) -> None:
     case = draw_case(seed)
     assert find_missing(case, record(case, seed)) == [], (case.event, case.fields)

@@ -349,6 +349,14 @@ def test_a_rule_about_what_is_written_finds_metadata_that_was_copied_from_a_clus
     assert [(each.evaluated, bool(each.findings)) for each in assessments] == [([invariant], False), ([invariant], True)]
 
 
+def test_reading_managed_fields_hides_no_other_offence() -> None:
+    expression = "!has(object.metadata.uid) && !has(object.metadata.managedFields)"
+    invariant = Invariant("rule", expression, resources=("services",)).resolve()
+    service = b.service("web")
+    copied = service | {"metadata": service["metadata"] | {"uid": "1"}}
+    assert assess([invariant], [invariant], [copied], [], ["rollout"]).findings
+
+
 def test_a_rule_about_managed_fields_never_holds() -> None:
     invariant = Invariant("rule", "!has(object.metadata.managedFields)", resources=("services",)).resolve()
     with_pods, alone = [assess([invariant], [invariant], [b.service("web"), *more], [], ["rollout"]) for more in ([WEB], [])]

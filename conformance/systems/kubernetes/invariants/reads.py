@@ -232,8 +232,12 @@ class _Analysis:
             case "_+_" | "or" | "orValue" | "_?_:_":
                 self._read_arguments(parts[:-2])
                 return parts[-2] | parts[-1]
-            case "value" | "optional.of" | "dyn" | "reverse" | "slice" | "@sortByAssociatedKeys":
+            case "value" | "optional.of" | "dyn" | "reverse" | "@sortByAssociatedKeys":
                 self._read_arguments(parts[1:])
+                return parts[0]
+            case "slice":
+                self._read_arguments(parts[1:])
+                self._take_items(parts[0])  # Which items it keeps depends on the others.
                 return parts[0]
             case "distinct":
                 self._read_arguments(parts)
@@ -243,9 +247,9 @@ class _Analysis:
         return _NONE
 
     def _record_text(self, node: Node, parts: list[_Origins]) -> None:
-        """Record the fields of an operation, unless it only relates them to each other, or to an empty text."""
+        """Record the fields of an operation, unless it only tests whether they equal each other or an empty text."""
         are_related = [bool(origins) or part.value == "" for part, origins in zip(node.parts, parts, strict=True)]
-        if len(parts) == 1 or not all(are_related):
+        if name_operation(node) not in ("_==_", "_!=_", "@in") or not all(are_related):
             self.with_text.update((origin.path, name_operation(node)) for origins in parts for origin in origins)
 
     def _follow_loop(self, node: Node, variables: Mapping[str, _Origins]) -> _Origins:

@@ -152,10 +152,8 @@ def assess(
             continue
         if needs_search and invariant.may_read("status") and "poddisruptionbudgets" in list_resources([invariant]):
             continue  # Their pods are in another application.
-        if _reads_managed_fields(invariant):
-            continue
         findings = evaluate(invariant, new)
-        if not findings and _lacks_custom_objects(invariant, new):
+        if not findings and (_lacks_custom_objects(invariant, new) or _reads_managed_fields(invariant)):
             continue
         before = [other for other in predecessors if other.name == invariant.name and findings and old]
         codes = [finding.code for other in before for finding in evaluate(other, old)]

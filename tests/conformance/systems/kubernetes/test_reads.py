@@ -121,3 +121,16 @@ def test_a_field_that_is_not_named_is_not_read(rule, read_field, unread_field):
     assert simplification.list_read_fields(read(rule)) == [read_field]
     assert simplification.is_read_by(read(rule))
     assert not Simplification("other", "reduction", "It changes one field.", fields=(unread_field,)).is_read_by(read(rule))
+
+
+def test_a_slice_of_conditions_depends_on_more_than_the_chosen_type():
+    rule = 'objects("nodes").all(n, n.status.conditions{}.exists(c, c.type == "Ready"))'
+    whole, sliced = [find_reads(read(rule.format(part))) for part in ("", ".slice(0, 1)")]
+    assert whole.list_condition_types("nodes") == {"Ready"}
+    assert sliced.list_condition_types("nodes") != {"Ready"}
+
+
+@pytest.mark.parametrize(("operation", "is_spelt"), [("{} == {}", False), ("{} < {}", True), ("{}.contains({})", True)])
+def test_only_equality_with_another_field_does_not_depend_on_spelling(operation, is_spelt):
+    test = operation.format("p.spec.nodeName", "p.metadata.labels.app")
+    assert bool(find_reads(read(f'objects("pods").all(p, {test})')).list_text_operations("pods.spec.nodeName")) == is_spelt

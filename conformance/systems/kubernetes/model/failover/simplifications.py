@@ -56,7 +56,7 @@ _GENERATED = dict.fromkeys(("ReplicaSet", "DaemonSet", "Job"), ("pods",)) | {
 """The resources whose names each kind of workload generates."""
 _ON_PREFIXES = {"_==_", "_!=_", "@in", "startsWith"}
 """The start of a generated name decides these operations, unless the text has the same start and goes on."""
-_UNKNOWN = "An invariant that reads it is `unknown`."
+_UNKNOWN = "An invariant that reads one of these is `unknown`."
 
 
 def _list_fields(parent: str, *names: str) -> tuple[str, ...]:
