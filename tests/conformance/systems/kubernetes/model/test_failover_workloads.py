@@ -158,15 +158,12 @@ def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monke
     assert few < many
 
 
-LOSES_STATES = pytest.mark.xfail(strict=True, reason="a known limit of the shortcuts: see docs/reference/simplifications.md")
-
-
 @pytest.mark.parametrize(
     "settings",
     [
         {"workload": "replicaset", "fault": "node", "deletions": 1},
         {"workload": "job", "fault": "restore", "deletions": 1},
-        pytest.param({"workload": "job", "fault": "node", "deletions": 1}, marks=[pytest.mark.slow, LOSES_STATES]),
+        pytest.param({"workload": "job", "fault": "node", "deletions": 1}, marks=pytest.mark.slow),
         pytest.param({"workload": "job", "fault": "node", "replicas": 2, "delays": 0}, marks=pytest.mark.slow),
         pytest.param({"workload": "job", "fault": "restore", "replicas": 2, "deletions": 1}, marks=pytest.mark.slow),
         pytest.param({"workload": "deployment", "fault": "node"}, marks=pytest.mark.slow),
