@@ -1,5 +1,6 @@
 """Checks the trace of a whole cluster, for `kubeproof conform cluster` and `kubeproof check`. It sends no request.
 
-checking.py is the entry point. replay.py passes the writes and rests of a trace (systems/kubernetes/whole/) to the rules, the
-reference and the specifications. reading.py makes traces of files.
+checking.py is the entry point. reading.py makes traces (systems/kubernetes/whole/) of files. replay.py goes through a trace:
+cluster.py keeps the state, writes.py and rests.py pass it to the rules, the reference and the specifications, and results.py
+collects what these find.
 """

@@ -10,7 +10,9 @@ from math import inf
 from kubeproof.conformance.conform.excuses.scene import Scene, parse_version
 from kubeproof.conformance.conform.generated.excusing import EXCUSES
 from kubeproof.conformance.conform.specifications.views import Views
-from kubeproof.conformance.conform.whole.replay import CHECKER, Found, Replay, Settings
+from kubeproof.conformance.conform.whole.cluster import ReplayedCluster
+from kubeproof.conformance.conform.whole.replay import check_last_state, check_periods
+from kubeproof.conformance.conform.whole.results import CHECKER, Found, Settings
 from kubeproof.conformance.operators.harness.record import ErrorResponse, Key
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.evidence import Evidence
@@ -34,11 +36,11 @@ ADVICE = "look for the bug in the component of the cluster whose job this is"
 class _ClusterScene(Scene):
     """The scene of a finding in a whole cluster, whose components' faults and errors no client observes."""
 
-    def __init__(self, replay: Replay, step: int, release: Version | None, *, has_race: bool) -> None:
+    def __init__(self, cluster: ReplayedCluster, step: int, release: Version | None, *, has_race: bool) -> None:
         self.step = self.first_step = step
         self.faults = {}
-        self.recorded = [write for write in replay.recorded if write.step <= step]
-        self.views = Views(replay.setup, self.recorded)
+        self.recorded = [write for write in cluster.recorded if write.step <= step]
+        self.views = Views(cluster.setup, self.recorded)
         self.history = self.views.writes
         self.objects = self.views.get_present(len(self.recorded))
         self.start = sum(write.step < step for write in self.recorded)
@@ -79,11 +81,10 @@ def check_trace(
     settings = Settings(_list_releases(release), custom, profiles, limits or Limits())
     periods = [*list_periods(trace, trace.rests)]
     with _blame_invalid_objects(trace):
-        replay = Replay(trace, settings)
-        replay.check(periods)
-        confirmed = replay.found if has_global_versions(trace) else _confirm_in_other_orders(replay.found, trace, settings)
-    account = Account(sorted(replay.checked), outside=replay.unchecked)
-    for found in replay.found:
+        cluster, results = check_periods(trace, periods, settings)
+        confirmed = results.found if has_global_versions(trace) else _confirm_in_other_orders(results.found, trace, settings)
+    account = Account(sorted(results.checked), outside=results.unchecked)
+    for found in results.found:
         if found not in confirmed:
             account.outside[found.finding.property] = UNORDERED
     if any(change.is_listed for period in periods if not period.faults for change in period.changes):
@@ -98,7 +99,7 @@ def check_trace(
         finding = found.finding
         step = finding.step or 1
         for possible in settings.releases:
-            scene = _ClusterScene(replay, step, parse_version(possible), has_race=len(periods[step - 1].requests) > 1)
+            scene = _ClusterScene(cluster, step, parse_version(possible), has_race=len(periods[step - 1].requests) > 1)
             finding = apply_excuses(finding, EXCUSES, scene.release, scene)
         general: AnyFinding = finding
         advice = "" if finding.excuse else ADVICE
@@ -122,11 +123,9 @@ def join_plans(accounts: Iterable[Account]) -> Account:
 
 def list_unmet(trace: Trace, now: float, release: Release | None = None) -> list[AnyFinding]:
     """Return what would be wrong if the cluster were at rest at a time. Raises InvalidInput."""
+    settings = Settings(_list_releases(release), (), (), Limits())
     with _blame_invalid_objects(trace):
-        replay = Replay(trace, Settings(_list_releases(release), (), (), Limits()))
-        for period in list_periods(trace, trace.rests):
-            replay.take(period, is_checked=False)
-        return [found.finding for found in replay.list_unmet(Rest(now))]
+        return [found.finding for found in check_last_state(trace, list_periods(trace, trace.rests), Rest(now), settings)]
 
 
 def _list_releases(release: Release | None) -> Sequence[Release]:
@@ -138,9 +137,8 @@ def _confirm_in_other_orders(suspects: Sequence[Found], trace: Trace, settings: 
     confirmed = [*suspects]
     for kind in sorted({found.change.kind for found in suspects if found.change}):
         for delay_s in DELAYS_S:
-            replay = Replay(trace, settings)
-            replay.check(list_periods(trace, trace.rests, {kind: delay_s}))
-            wrong = [found.change for found in replay.found]
+            replay = check_periods(trace, list_periods(trace, trace.rests, {kind: delay_s}), settings)
+            wrong = [found.change for found in replay.results.found]
             confirmed = [found for found in confirmed if not found.change or found.change.kind != kind or found.change in wrong]
     return confirmed
 

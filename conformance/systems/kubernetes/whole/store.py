@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from copy import copy
 
 from kubeproof.conformance.systems.kubernetes.objects.states import Key, Store, Unrecorded
 from kubeproof.conformance.systems.kubernetes.whole.trace import Trace
@@ -43,3 +44,11 @@ class WatchedStore(Store):
         if key is None and kind not in self._watched:  # A reference shows that the kind has had objects.
             raise Unrecorded(kind)
         self.require(kind)
+
+
+def spare_kinds(store: Store, kinds: Collection[str]) -> Store:
+    """Return a view of a WatchedStore in which some kinds count as empty if they are not watched."""
+    assert isinstance(store, WatchedStore)
+    view = copy(store)
+    view.spared = kinds
+    return view

@@ -11,7 +11,8 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.conform.whole.checking import list_unmet
-from kubeproof.conformance.conform.whole.replay import Replay, Settings
+from kubeproof.conformance.conform.whole.replay import check_periods
+from kubeproof.conformance.conform.whole.results import Settings
 from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
@@ -81,9 +82,8 @@ def test_the_reference_holds_by_rules_specifications_and_comparison(lines):
 
 def test_each_write_is_attributed_to_its_sender(lines):
     trace = make_trace(lines)
-    replay = Replay(trace, Settings([DEFAULT_RELEASE], (), (), Limits()))
-    replay.check(list_periods(trace, trace.rests))
-    pairs = {(true, write.actor) for true, write in zip(record_rollout().actors, replay.recorded, strict=True)}
+    replay = check_periods(trace, list_periods(trace, trace.rests), Settings([DEFAULT_RELEASE], (), (), Limits()))
+    pairs = {(true, write.actor) for true, write in zip(record_rollout().actors, replay.cluster.recorded, strict=True)}
     assert {pair for pair in pairs if pair[0] != pair[1]} == {
         ("", "the test"),
         ("kubelet", "the cluster"),

@@ -1,0 +1,133 @@
+"""Checks that a whole cluster has converged at a rest: by the rules, by the reference, and for lost writes.
+
+An object that a rule rejects is not also compared, so that one cause has one finding.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from dataclasses import replace
+from functools import partial
+
+from kubeproof.conformance.conform.explanations import EXPLAINED
+from kubeproof.conformance.conform.whole.cluster import ReplayedCluster
+from kubeproof.conformance.conform.whole.results import CHECKER, Found, Results
+from kubeproof.conformance.operators.harness.record import Key, RuleFinding
+from kubeproof.conformance.operators.harness.rules import ESTABLISHED_BY
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.systems.kubernetes.objects.fields import controller, is_deleted, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
+from kubeproof.conformance.systems.kubernetes.rules.checker import describe
+from kubeproof.conformance.systems.kubernetes.rules.rule import (
+    CONFORM,
+    CONVERGED,
+    Check,
+    Mismatch,
+    Rule,
+    each_of,
+    list_mismatches,
+)
+from kubeproof.conformance.systems.kubernetes.whole import failovers, reference
+from kubeproof.conformance.systems.kubernetes.whole.actors import OF_WORKLOAD
+from kubeproof.conformance.systems.kubernetes.whole.exemptions import PARTS, find_absence, find_neglect
+from kubeproof.conformance.systems.kubernetes.whole.store import spare_kinds
+from kubeproof.conformance.systems.kubernetes.whole.trace import NOWHERE, Rest
+from kubeproof.impl.control_plane.names import ALL_ACCOUNTS
+
+PERIODIC = frozenset(
+    {
+        "attachdetach-controller",
+        "cronjob-controller",
+        "horizontal-pod-autoscaler",
+        "namespace-controller",
+        "node-controller",
+        "persistent-volume-binder",
+        "resourcequota-controller",
+        SCHEDULER,
+    }
+)
+"""These have passes or backoffs that outlast a short rest."""
+CONVERGED_RULES = sorted((rule for rule in CHECKER.rules if CONVERGED in rule.kinds), key=lambda rule: CONFORM in rule.needs)
+"""The rules that only tests have come last, since a missing pod says more than a wrong count of pods."""
+
+
+def check_rest(rest: Rest, cluster: ReplayedCluster, results: Results) -> list[Found]:
+    """Return what keeps the present state from being converged, lost writes first."""
+
+    def describe_all(id_: str, check: Check) -> Iterator[Found]:
+        for mismatch in results.count(id_, check):
+            yield Found(cluster.make_finding(id_, mismatch), [*cluster.cite(mismatch.about), *_cite_rest(rest)])
+
+    found: list[Found] = []
+    for rule in CONVERGED_RULES:
+        found += describe_all(rule.id, _check_converged(rule, rest, cluster, results))
+    wrong = [value for each in found for value in each.finding.evidence[0].values]
+    excluded = {*map(uid, wrong), *map(controller, wrong)}
+    for check in _compare_state(cluster.view_at_rest(rest), cluster.trace.listed_at, excluded, results):
+        found += describe_all(EXPLAINED, check)
+    lost = [*_list_lost_writes(rest, cluster, results)]
+    return [*reversed(lost), *found]
+
+
+def _check_converged(rule: Rule, rest: Rest, cluster: ReplayedCluster, results: Results) -> Check:
+    trace = cluster.trace
+    actors = {ALL_ACCOUNTS.get(name, name) for name in ESTABLISHED_BY[rule.id]}
+    if actors <= trace.absent:
+        results.unchecked[rule.id] = f"the cluster has no {min(actors)}"
+        return None
+    if rest.is_short and not PERIODIC.isdisjoint(actors):
+        return None
+    history = cluster.view_at_rest(rest)
+    # Either kind alone is enough to publish a Service.
+    if rule.id == "endpoints_are_ready_pods" and reference.PUBLISHERS.keys() & trace.listed_at:
+        history = replace(history, store=spare_kinds(history.store, reference.PUBLISHERS))
+    check = results.run(rule.id, partial(rule.holds, None, history))
+    if history.unsettled:
+        results.unchecked[rule.id] = history.unsettled
+    if not isinstance(check, Mismatch):
+        return check
+    kept = []
+    for mismatch in list_mismatches(check):
+        if exemption := _find_exemption(mismatch, actors, rest, cluster):
+            results.unchecked[rule.id] = exemption
+        else:
+            kept.append(mismatch)
+    return each_of(kept)
+
+
+def _find_exemption(mismatch: Mismatch, actors: Collection[str], rest: Rest, cluster: ReplayedCluster) -> str:
+    """Return why the `actors` are not to blame for a mismatch, or ""."""
+    if not mismatch.about:
+        return find_absence(cluster.trace, "", mismatch.code, actors)
+    kind = cluster.get_kind(mismatch.about)
+    absence = find_absence(cluster.trace, kind, mismatch.code, actors)
+    return absence or find_neglect(cluster.trace, kind, mismatch.about, mismatch.code, rest.time)
+
+
+def _compare_state(history: History, watched: Collection[str], excluded: Collection[str], results: Results) -> Iterator[Check]:
+    """Compare the objects of the `watched` kinds with the reference, except those whose uids are `excluded`."""
+    comparisons = [(OF_WORKLOAD[kind], kind, partial(reference.compare_workload, kind)) for kind in reference.CONTROLLERS]
+    for kind in reference.PUBLISHERS:
+        if kind in watched:
+            comparisons.append((PARTS[kind], "services", partial(reference.compare_ports, kind)))
+    for pod in history.objects.all("pods") if "pods" in watched else ():
+        yield results.run(EXPLAINED, partial(reference.compare_unbound, pod))
+    for actor, kind, compare in comparisons:
+        for owner in history.objects.all(kind) if kind in watched else ():
+            results.settings.limits.check()
+            if uid(owner) not in excluded and not is_deleted(owner):
+                yield results.compare(actor, partial(compare, owner), history)
+
+
+def _list_lost_writes(rest: Rest, cluster: ReplayedCluster, results: Results) -> Iterator[Found]:
+    for sent, check in failovers.check_durability(cluster.trace, cluster.view_at_rest(rest), rest.time):
+        for mismatch in results.count(failovers.DURABLE, check):
+            message = f"{sent.method} {sent.path} is acknowledged, and then lost: {describe(mismatch)}"
+            finding: RuleFinding = Finding(failovers.DURABLE, message, mismatch.code, (Key(sent.kind, *sent.key),), cluster.step)
+            yield Found(finding, [Evidence(*sent.line, "the request"), *_cite_rest(rest)])
+
+
+def _cite_rest(rest: Rest) -> list[Evidence]:
+    return [] if rest.line == NOWHERE else [Evidence(*rest.line, "the cluster is at rest")]
