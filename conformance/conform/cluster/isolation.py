@@ -11,8 +11,10 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.conform.cluster.api import KINDS
+from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
+from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER
 
 SANDBOX = "kubeproof.io/sandbox"
 NODE_NAME = re.compile(r"node-\d+")
@@ -77,6 +79,7 @@ class Isolation(NamedTuple):
     """If there is one, all containers run it on the cluster's nodes."""
     assigns_nodes: bool = False
     """Whether pods are created with a node, since no scheduler would keep them in the sandbox."""
+    environment: Environment = Environment()
 
     @property
     def taint(self) -> Object:
@@ -105,6 +108,8 @@ class Isolation(NamedTuple):
         if kind == "Node" and "taints" in (value.get("spec") or ()):
             value["spec"]["taints"] = [*(value["spec"]["taints"] or ()), self.taint]
         spec = at(value, *POD_SPECS.get(kind, ("spec", "template", "spec")))
+        if isinstance(spec, dict) and is_whole and self.environment.scheduler != DEFAULT_SCHEDULER:
+            spec.setdefault("schedulerName", self.environment.scheduler)
         if isinstance(spec, dict) and not self.image:
             self._confine_pod(spec, is_whole=is_whole)
         return value

@@ -40,7 +40,6 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     name,
     node_of,
 )
-from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER
 from kubeproof.conformance.systems.kubernetes.whole.failovers import BACKOFF_S, DURABLE
 from kubeproof.impl.client.times import micro_timestamp
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
@@ -301,7 +300,7 @@ class _Player:
         return SCHEDULER in self._survey.present and any(
             is_active(pod) and not node_of(pod) and not condition(pod, "PodScheduled")
             for pod in self._sandbox.list_own("Pod")
-            if pod["spec"].get("schedulerName") in (None, DEFAULT_SCHEDULER)
+            if pod["spec"].get("schedulerName") in (None, self._bed.environment.scheduler)
         )
 
     def _list_starting(self) -> list[Object]:

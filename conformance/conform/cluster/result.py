@@ -16,6 +16,7 @@ import yaml
 from kubeproof.conformance.conform.cluster.api import OWNERS, Api
 from kubeproof.conformance.conform.cluster.campaign import Agenda, Campaign
 from kubeproof.conformance.conform.cluster.cleanup import remove_all
+from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.conform.cluster.features import list_features
 from kubeproof.conformance.conform.cluster.player import RECOVERS, Played
 from kubeproof.conformance.conform.cluster.repeating import Sighting
@@ -52,6 +53,7 @@ class Target(NamedTuple):
     image: str | None
     allows_workloads: bool
     patience_s: float
+    scheduler: str
 
 
 def check_cluster(
@@ -68,7 +70,16 @@ def check_cluster(
         with closing(Watches(api, served)) as watches:
             nodes = f"pods that run {target.image}" if target.image else "simulated nodes"
             tell(f"creating namespaces, {nodes}, volumes and classes under {watches.prefix}-* at {target.access.url}")
-            bed = Testbed(api, watches, [*served], release, target.image, target.patience_s, threading.Event())
+            bed = Testbed(
+                api,
+                watches,
+                [*served],
+                release,
+                target.image,
+                target.patience_s,
+                threading.Event(),
+                Environment(target.scheduler),
+            )
             campaign = Campaign(bed, agenda, limits, tell)
             try:
                 campaign.run()

@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.conform.cluster.api import KINDS, NO_RESPONSE, Api, get_path
 from kubeproof.conformance.conform.cluster.cleanup import remove_objects
+from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.conform.cluster.isolation import NODE_NAME, Isolation
 from kubeproof.conformance.conform.cluster.kubelets import Kubelets
 from kubeproof.conformance.conform.cluster.watches import RELIST, Event, Watches
@@ -51,6 +52,7 @@ class Testbed(NamedTuple):
     image: str | None
     patience_s: float
     stopped: threading.Event
+    environment: Environment = Environment()
 
 
 class Sandbox:
@@ -59,7 +61,7 @@ class Sandbox:
     def __init__(self, bed: Testbed, images: Sequence[Rule] = (), *, assigns_nodes: bool = False) -> None:
         self.bed = bed
         self.name, self._events = bed.watches.subscribe()
-        self.isolation = Isolation(self.name, bed.image, assigns_nodes)
+        self.isolation = Isolation(self.name, bed.image, assigns_nodes, bed.environment)
         self.kubelets = Kubelets(self.isolation, partial(self.send, is_kubelet=True), images, bed.release.git_version)
         self.objects: dict[str, Object] = {}
         self.trace = Trace()
@@ -68,6 +70,7 @@ class Sandbox:
         self._listed: dict[str, int] = {}
         self._observed: dict[str, int] = {}
         self._written: dict[str, int] = {}
+        self.record("admission", scheduler=bed.environment.scheduler, fields=bed.environment.changed_fields)
         for kind in bed.kinds:
             if kind == "Node":
                 self.relist(kind)

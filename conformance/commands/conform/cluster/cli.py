@@ -48,6 +48,12 @@ from kubeproof.conformance.run.verdict import InvalidInput
 @click.option(
     "--cluster-nodes", metavar="IMAGE", help="Run pods with this image on the cluster's own nodes, instead of simulating nodes."
 )
+@click.option(
+    "--scheduler-name",
+    default=DEFAULTS.scheduler_name,
+    metavar="NAME",
+    help="Test the scheduler with this schedulerName. Default: the one that a new pod gets.",
+)
 @click.option("--allow-workloads", is_flag=True, help="Test the cluster although it has workloads.")
 @click.option(
     "--patience",

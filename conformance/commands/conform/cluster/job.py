@@ -50,7 +50,7 @@ def make_jobs(
 
     def check(subject: str, limits: Limits) -> Result:
         access = read_kubeconfig(options.kubeconfig, options.context, needs_choice=True)
-        target = Target(access, release, options.cluster_nodes, options.allow_workloads, options.patience)
+        target = Target(access, release, options.cluster_nodes, options.allow_workloads, options.patience, options.scheduler_name)
         with interrupt_on_signals():
             return check_cluster(subject, target, agenda, out, limits, execution.tell)
 

@@ -23,6 +23,8 @@ class ClusterOptions(Options):
     families: list[str] = []
     cluster_nodes: str | None = None
     """The image that all pods run on the cluster's own nodes."""
+    scheduler_name: str = "default-scheduler"
+    """The schedulerName that the pods of the test ask for. Admission may replace it."""
     allow_workloads: bool = False
     patience: Seconds = 25
     jobs: Positive | None = None
@@ -42,6 +44,7 @@ class ClusterOptions(Options):
             "--kubeconfig": self.kubeconfig,
             "--context": self.context,
             "--cluster-nodes": self.cluster_nodes,
+            "--scheduler-name": self.scheduler_name,
         }.items():
             if value == "":  # An unset variable in a script must not select the default.
                 raise InvalidInput(flag, None, "expected a name, got an empty one")

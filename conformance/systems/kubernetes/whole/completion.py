@@ -86,6 +86,8 @@ class Fields:
 
     def __init__(self) -> None:
         self.is_partial = False
+        self.set_by_admission: set[str] = set()
+        """The fields of new pods that say nothing about their creator, such as `spec.containers.image`."""
         self._paths: dict[str, set[Path]] = {}
 
     def note(self, kind: str, served: Object) -> None:
@@ -99,6 +101,10 @@ class Fields:
     def lacks(self, kind: str, *path: str) -> bool:
         """Whether the cluster does not implement a field, as far as its objects tell."""
         return self.is_partial and tuple(step for step in path if not step.startswith("[")) not in self._paths.get(kind, ())
+
+    def is_set_by_admission(self, kind: str, *path: str) -> bool:
+        """Whether admission decides the value of a field in a new object."""
+        return kind == "pods" and any(f"{join_path(path)}.".startswith(f"{field}.") for field in self.set_by_admission)
 
     def fill(self, kind: str, value: Object) -> Object:
         """Return an object in which the unimplemented fields have values that no rule objects to."""
@@ -118,6 +124,11 @@ class Fields:
             labels = value["metadata"].get("labels", {}) | {MANAGED_BY: "endpointslice-controller.k8s.io"}
             return value | {"metadata": value["metadata"] | {"labels": labels}}
         return value
+
+
+def join_path(path: Sequence[str]) -> str:
+    """Return the name of a field, without positions in lists."""
+    return ".".join(step for step in path if not step.startswith("["))
 
 
 def _is_of_service(value: Object) -> bool:

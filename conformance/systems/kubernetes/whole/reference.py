@@ -134,6 +134,8 @@ def _compare_effects(write: Write, intended: Write, fields: Fields) -> Check:
     for difference in differences:
         path = difference.path
         is_pace = fields.is_partial and path == ("spec", "replicas")
+        if fields.is_set_by_admission(write.kind, *path):
+            continue
         # Admission adds to a new object.
         if difference.reference is not None and HASHES.isdisjoint(path) and not is_pace and not fields.lacks(write.kind, *path):
             return _make_mismatch(difference, write.kind)

@@ -22,10 +22,12 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, 
 from kubeproof.conformance.systems.kubernetes.objects.states import Key, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type, find_type_problem
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET
+from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER
 from kubeproof.conformance.systems.kubernetes.whole.completion import Fields, complete, identify
 
 TEST = "the test"
 IGNORED_KINDS = ("leases", "events")
+POD_SPECS = (("spec",), ("spec", "template", "spec"), ("spec", "jobTemplate", "spec", "template", "spec"))
 BRIEF_S = 0.5
 """No timeout ends a watch so soon."""
 
@@ -116,6 +118,11 @@ class _Absent(Struct):
     component: str
 
 
+class _Admission(Struct):
+    scheduler: str = DEFAULT_SCHEDULER
+    fields: list[str] = []
+
+
 class Reported(_Timed):
     """A difference that the test has found by itself."""
 
@@ -150,6 +157,7 @@ class Trace:
         """When each other failure of a watch has started and ended."""
         self._opened_at: dict[str, float] = {}
         """When the watches have started that have delivered nothing yet."""
+        self._scheduler = DEFAULT_SCHEDULER
         self._streams: dict[str, str] = {}
         self._pages: dict[str, list[Object]] = {}
         self._objects: dict[str, dict[Key, Object]] = {}
@@ -168,6 +176,10 @@ class Trace:
                     self.faults.append(msgspec.convert(args, _Timed).t.timestamp())
                 case "absent":
                     self.absent.add(msgspec.convert(args, _Absent).component)
+                case "admission":
+                    admission = msgspec.convert(args, _Admission)
+                    self._scheduler = admission.scheduler
+                    self.fields.set_by_admission.update(admission.fields)
                 case "difference":
                     self.reported.append((msgspec.convert(args, Reported), place))
         except msgspec.ValidationError as error:
@@ -244,6 +256,9 @@ class Trace:
             raise reject_line(line, "metadata.name: expected a name")
         self.fields.note(kind, served)
         value = complete(kind, served)
+        for path in POD_SPECS:  # The rules, the specifications and the reference then take it for the scheduler to check.
+            if at(value, *path, "schedulerName") == self._scheduler:
+                at(value, *path)["schedulerName"] = DEFAULT_SCHEDULER
         identify(value, self._objects.get(kind, {}).get(make_object_key(value)), time)
         return value
 

@@ -1,0 +1,24 @@
+"""Defines what the test has learned about a cluster before it checks any component (learning.py)."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER
+
+
+class Environment(NamedTuple):
+    """How a cluster treats new pods and nodes. The defaults describe a bare cluster."""
+
+    scheduler: str = DEFAULT_SCHEDULER
+    """The schedulerName of the scheduler that is tested."""
+    security: str | None = None
+    """The level of Pod Security that the namespaces of the test ask for."""
+    node_labels: Mapping[str, str] = {}
+    """What admission adds to the nodeSelector of each pod."""
+    taints: tuple[str, ...] = ()
+    """The keys of the taints that new nodes get."""
+    changed_fields: tuple[str, ...] = ()
+    """The fields of a new pod that admission sets, beyond those that it sets in every cluster."""
+    has_dry_run: bool = False
