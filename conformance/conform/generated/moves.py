@@ -87,24 +87,29 @@ class MoveChooser:
         if len(self.moves) == self._steps or cluster.rules.findings:
             return None
         for _ in range(DRAWS_MAX):
-            part = self._choose_part()
-            if not self._may_apply(part, cluster):
-                continue
-            seed = self._random.getrandbits(48)
-            move = Move(part, seed, draw(build_strategy(self._family, part), make_entropy(seed)))
-            move = move._replace(rests=self._random.random() >= HASTE)
-            if "wait" not in move.value:
-                _, kind, placeholder = _split_head(move.value, self._family)
-                if placeholder.startswith("$"):
-                    targets = _list_targets(kind, placeholder, cluster)
-                    if not targets:
-                        continue
-                    move = move._replace(target=self._random.choice(targets))
-            step = make_step(move, self._family)
-            if self._is_supported(step) and _has_effect(step, cluster):
-                self.moves.append(move)
+            if step := self.try_move(self._choose_part(), cluster):
                 return step
         return None
+
+    def try_move(self, part: str, cluster: Cluster) -> Step | None:
+        """Draw the move with a name once, and return its step if it applies."""
+        if not self._may_apply(part, cluster):
+            return None
+        seed = self._random.getrandbits(48)
+        move = Move(part, seed, draw(build_strategy(self._family, part), make_entropy(seed)))
+        move = move._replace(rests=self._random.random() >= HASTE)
+        if "wait" not in move.value:
+            _, kind, placeholder = _split_head(move.value, self._family)
+            if placeholder.startswith("$"):
+                targets = _list_targets(kind, placeholder, cluster)
+                if not targets:
+                    return None
+                move = move._replace(target=self._random.choice(targets))
+        step = make_step(move, self._family)
+        if not (self._is_supported(step) and _has_effect(step, cluster)):
+            return None
+        self.moves.append(move)
+        return step
 
     def _choose_part(self) -> str:
         family = self._family

@@ -5,7 +5,7 @@ An object that a rule rejects is not also compared, so that one cause has one fi
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
 from functools import partial
 
@@ -17,7 +17,6 @@ from kubeproof.conformance.operators.harness.rules import ESTABLISHED_BY
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects.fields import controller, is_deleted, uid
-from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.checker import describe
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
@@ -32,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
 from kubeproof.conformance.systems.kubernetes.whole import failovers, reference
 from kubeproof.conformance.systems.kubernetes.whole.actors import OF_WORKLOAD
 from kubeproof.conformance.systems.kubernetes.whole.exemptions import PARTS, find_absence, find_neglect
+from kubeproof.conformance.systems.kubernetes.whole.pending import compare_pending
 from kubeproof.conformance.systems.kubernetes.whole.store import spare_kinds
 from kubeproof.conformance.systems.kubernetes.whole.trace import NOWHERE, Rest
 from kubeproof.impl.control_plane.names import ALL_ACCOUNTS
@@ -65,7 +65,7 @@ def check_rest(rest: Rest, cluster: ReplayedCluster, results: Results) -> list[F
         found += describe_all(rule.id, _check_converged(rule, rest, cluster, results))
     wrong = [value for each in found for value in each.finding.evidence[0].values]
     excluded = {*map(uid, wrong), *map(controller, wrong)}
-    for check in _compare_state(cluster.view_at_rest(rest), cluster.trace.listed_at, excluded, results):
+    for check in _compare_state(rest, cluster, excluded, results):
         found += describe_all(EXPLAINED, check)
     lost = [*_list_lost_writes(rest, cluster, results)]
     return [*reversed(lost), *found]
@@ -106,12 +106,19 @@ def _find_exemption(mismatch: Mismatch, actors: Collection[str], rest: Rest, clu
     return absence or find_neglect(cluster.trace, kind, mismatch.about, mismatch.code, rest.time)
 
 
-def _compare_state(history: History, watched: Collection[str], excluded: Collection[str], results: Results) -> Iterator[Check]:
-    """Compare the objects of the `watched` kinds with the reference, except those whose uids are `excluded`."""
-    comparisons = [(OF_WORKLOAD[kind], kind, partial(reference.compare_workload, kind)) for kind in reference.CONTROLLERS]
+def _compare_state(rest: Rest, cluster: ReplayedCluster, excluded: Collection[str], results: Results) -> Iterator[Check]:
+    """Compare the objects of the watched kinds with the reference, except those whose uids are `excluded`."""
+    history = cluster.view_at_rest(rest)
+    watched = cluster.trace.listed_at
+    comparisons: list[tuple[str, str, Callable[..., Check]]] = [
+        (OF_WORKLOAD[kind], kind, partial(reference.compare_workload, kind)) for kind in reference.CONTROLLERS
+    ]
     for kind in reference.PUBLISHERS:
         if kind in watched:
             comparisons.append((PARTS[kind], "services", partial(reference.compare_ports, kind)))
+    if not rest.is_short:
+        comparisons.append((SCHEDULER, "pods", compare_pending))
+        comparisons.append(("resourcequota-controller", "resourcequotas", reference.compare_quota))
     for pod in history.objects.all("pods") if "pods" in watched else ():
         yield results.run(EXPLAINED, partial(reference.compare_unbound, pod))
     for actor, kind, compare in comparisons:

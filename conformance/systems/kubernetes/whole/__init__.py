@@ -6,6 +6,7 @@ A write that the test has not sent is the cluster's. When the cluster is at rest
 - periods.py cuts the trace at its rests, and orders the writes between them.
 - actors.py says who may have made each write, and store.py which kinds a rule may read.
 - reference.py compares writes and converged states with the syncs of the reference (syncs.py).
+- pending.py asks the reference's scheduler about the pods that are pending at rest.
 - failovers.py has what still holds after a fault, and exemptions.py what a cluster is not held to.
 
 conformance/conform/whole/ drives these, together with the rules, the specifications and the known bugs of releases.

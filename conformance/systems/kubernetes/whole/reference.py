@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     name,
     namespace,
     node_of,
+    parse_amount,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
@@ -47,6 +48,7 @@ from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
 from kubeproof.impl.controllers.job import job_controller
 from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.replica_set import replica_set, replication_controller
+from kubeproof.impl.controllers.resource_quota import resource_quota
 from kubeproof.impl.controllers.rollout import DESIRED
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.ties import Pick, first
@@ -61,6 +63,7 @@ CONTROLLERS: dict[str, Callable[[Pick], Controller]] = {
     "jobs": job_controller,
 }
 PUBLISHERS = {"endpointslices": endpoint_slices(DEFAULT), "endpoints": ENDPOINTS_OF_SERVICES}
+QUOTAS = resource_quota(DEFAULT)
 CHOOSING_VICTIMS = ("replicasets", "replicationcontrollers")
 REVISION = "deployment.kubernetes.io/revision"
 """Unlike other annotations it has an effect, on `kubectl rollout undo`."""
@@ -201,6 +204,27 @@ def _is_omission(difference: Difference, kind: str, fields: Fields) -> bool:
     if fields.is_partial and (difference.path[0] != "status" or "conditions" in difference.path):
         return False
     return not fields.lacks(kind, *difference.path)
+
+
+def compare_quota(quota: Object, history: History, release: Release, fields: Fields) -> Check:
+    """Expect that the reference has nothing to change in the status of a quota at rest, whichever pods have just expired."""
+    # Kubernetes does not count again if a pod gets a deadline, and thereby leaves the scope NotTerminating.
+    pods = history.objects.all("pods", namespace(quota))
+    if any(pod["spec"].get("activeDeadlineSeconds") and pod["metadata"].get("generation") != 1 for pod in pods):
+        return None
+    # Nor does it at the end of a grace period, from which on a deleted pod no longer counts.
+    view = StateView(release, history.objects)
+    counts = [list_intended(QUOTAS, view, quota, now) for now in (0, history.now + history.skew_s)]
+    early, late = [{each.code: each for each in _list_wrong_amounts(intended, fields)} for intended in counts]
+    return next((mismatch for code, mismatch in late.items() if code in early), True)
+
+
+def _list_wrong_amounts(intended: Iterable[Write], fields: Fields) -> Iterator[Mismatch]:
+    for write, field in product(intended, ("hard", "used")):
+        got, wanted = [at(quota, "status", field) or {} for quota in (write.old, write.new)]
+        for resource, amount in wanted.items():
+            if parse_amount(amount) != parse_amount(got.get(resource)) and not fields.lacks(write.kind, "status", field):
+                yield _make_mismatch(Difference(("status", field, resource), got.get(resource), amount), write.kind, write.old)
 
 
 def compare_unbound(pod: Object) -> Check:

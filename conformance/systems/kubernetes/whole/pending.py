@@ -1,0 +1,94 @@
+"""Compares a cluster's scheduler with that of the reference, by the pods that it leaves pending at rest.
+
+A scheduler may choose any node that fits, and any victims that make room. So the reference is asked only whether it would do
+anything for a pending pod. Whether a binding or a preemption was allowed is left to the rules.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    REQUIRED,
+    Object,
+    at,
+    is_active,
+    is_deleted,
+    list_claim_names,
+    name,
+    namespace,
+    node_of,
+)
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.rules.placement import is_for_scheduler
+from kubeproof.conformance.systems.kubernetes.rules.rule import Check, Mismatch
+from kubeproof.conformance.systems.kubernetes.rules.volumes import ATTACHMENTS, CLAIMS, VOLUMES, get_bound_volume
+from kubeproof.conformance.systems.kubernetes.whole.completion import Fields
+from kubeproof.impl.release import Release
+from kubeproof.impl.scheduler.framework import Decision, PodInfo, Snapshot, schedule
+from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
+
+OF_PLACEMENT = ("nodes", "pods", "namespaces")
+OF_STORAGE = (CLAIMS, VOLUMES, "storageclasses", "csinodes", ATTACHMENTS)
+NO_PROVISIONER = "kubernetes.io/no-provisioner"
+
+
+def compare_pending(pod: Object, history: History, release: Release, _fields: Fields) -> Check:
+    """Expect that the reference would neither bind a pod that is pending at rest, nor preempt for it."""
+    objects = history.objects
+    if node_of(pod) or not is_active(pod) or not is_for_scheduler(pod, history):
+        return None
+    if pod["spec"].get("resourceClaims") or _awaits_storage(pod, objects) or _may_be_overlooked(pod, history):
+        return None
+    kinds = (*OF_PLACEMENT, *OF_STORAGE) if list_claim_names(pod) else OF_PLACEMENT
+    lists = {kind: objects.all(kind) for kind in kinds}
+    decision = decide(pod, lists, release)
+    if decision.node:
+        return Mismatch(f"a node such as {decision.node}, as in the reference", "none", pod, "pods binding")
+    chosen = decision.post_filter and decision.post_filter.chosen
+    victims = [victim.name for victim in chosen.victims if not victim.is_terminating] if chosen else []
+    staying = [other for other in lists["pods"] if not is_deleted(other)]
+    # The scheduler may have chosen other victims, which have not ended yet.
+    if not victims or decide(pod, lists | {"pods": staying}, release).node:
+        return True
+    expected = f"the preemption of pods such as {', '.join(victims)}, as in the reference"
+    return Mismatch(expected, "none", pod, "pods preemption")
+
+
+def decide(pod: Object, lists: Mapping[str, Sequence[Object]], release: Release) -> Decision:
+    """Return what the reference does for a pod, given the objects of each kind. It takes the first node that fits."""
+    profile = DEFAULT_PROFILE._replace(release=release, pre_score=(), score=())
+    return schedule(profile, PodInfo(pod), Snapshot.of_lists(lists))
+
+
+def _awaits_storage(pod: Object, objects: Objects) -> bool:
+    """Whether a claim of a pod may wait for a provisioner, or for the binder after the scheduler has chosen its volume."""
+    for claim_name in list_claim_names(pod):
+        claim = objects.get(CLAIMS, claim_name, namespace(pod))
+        if not claim or get_bound_volume(claim):
+            continue
+        its_class = objects.get("storageclasses", claim["spec"].get("storageClassName") or "", "")
+        references = [at(volume, "spec", "claimRef") or {} for volume in objects.all(VOLUMES)]
+        is_reserved = any((each.get("namespace"), each.get("name")) == (namespace(pod), claim_name) for each in references)
+        if is_reserved or at(its_class, "provisioner") != NO_PROVISIONER:
+            return True
+    return False
+
+
+def _may_be_overlooked(pod: Object, history: History) -> bool:
+    """Whether Kubernetes may not have tried a pod again after a change.
+
+    It overlooks some changes that concern affinities and spreads (docs/findings/kube-scheduler-changes-overlooked.md). The rule
+    `pods_that_fit_are_bound` tells these from other omissions.
+    """
+    pods = history.store.latest["pods"]
+    own = pods[namespace(pod), name(pod)]
+    is_relabelled = own.write.old and own.write.old["metadata"].get("labels") != pod["metadata"].get("labels")
+    later = [version for version in (*pods.values(), *history.store.latest["nodes"].values()) if version.number > own.number]
+    return bool(later or is_relabelled) and any(_depends_on_peers(version.write.value) for version in pods.values())
+
+
+def _depends_on_peers(pod: Object) -> bool:
+    terms = [at(pod, "spec", "affinity", kind, REQUIRED) for kind in ("podAffinity", "podAntiAffinity")]
+    return any(terms) or bool(pod["spec"].get("topologySpreadConstraints"))
