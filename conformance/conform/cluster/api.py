@@ -21,7 +21,15 @@ from kubeproof.impl.client.requests import Resource, get
 NO_RESPONSE = 599
 OWNERS = ("CronJob", "Job", "Deployment", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Service")
 DEPENDENTS = ("ControllerRevision", "Pod", "Endpoints", "EndpointSlice", "PersistentVolumeClaim", "PersistentVolume")
-SETTINGS = ("PodDisruptionBudget", "ResourceQuota", "ConfigMap", "ServiceAccount", "StorageClass", "PriorityClass")
+SETTINGS = (
+    "PodDisruptionBudget",
+    "ResourceQuota",
+    "ConfigMap",
+    "ServiceAccount",
+    "StorageClass",
+    "PriorityClass",
+    "RuntimeClass",
+)
 _BUILT_IN = {kind.name: kind for kind in kinds.KINDS if kind.version == "v1"}
 KINDS = {kind: _BUILT_IN[kind] for kind in ("Namespace", *OWNERS, *DEPENDENTS, *SETTINGS, "Node")}
 """The kinds that plans may use, in the order in which they are deleted."""

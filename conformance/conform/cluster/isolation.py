@@ -18,14 +18,21 @@ from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCH
 
 SANDBOX = "kubeproof.io/sandbox"
 NODE_NAME = re.compile(r"node-\d+")
-REFERENCES = ("nodeName", "volumeName", "priorityClassName", "namespace", "namespaces", "kubernetes.io/hostname")
+REFERENCES = (
+    "nodeName",
+    "volumeName",
+    "priorityClassName",
+    "runtimeClassName",
+    "namespace",
+    "namespaces",
+    "kubernetes.io/hostname",
+)
 UNCONFINED = (
     "externalIPs",
     "globalDefault",
     "namespaceSelector",
     "nodeAffinityPolicy",
     "resourceClaims",
-    "runtimeClassName",
     "storageclass.beta.kubernetes.io/is-default-class",
     "storageclass.kubernetes.io/is-default-class",
 )
@@ -53,8 +60,8 @@ def find_obstacle(step: Step) -> str:
     for part in (namespace, name, step.value.get("subresource", "")):
         if "/" in part or part == "..":
             return f"the name {part!r}"
-    if step.verb in ("lose-node", "revive-node"):
-        return f"the step {step.verb}"
+    if step.verb == "lose-node" and kind != "Node":
+        return "the step lose-node without the name of a node"
     if kind and kind not in KINDS:
         return f"the kind {kind}"
     if kind == "Node" and (step.verb in ("create", "delete") or not NODE_NAME.fullmatch(name)):

@@ -57,9 +57,11 @@ class Kubelets:
         return bool(self._unreachable) or min(self._due.values(), default=inf) < time.time() + SOON_S
 
     def add_machine(self, node: str, labels: Mapping[str, str]) -> Request:
-        """Start a kubelet, and return the request that registers its node."""
-        machine = _UnreachableMachine(node, len(self.machines) + 1)
-        machine.labels = {**labels, SANDBOX: self._isolation.sandbox}
+        """Start a kubelet, or that of a lost machine again, and return the request that registers its node."""
+        machine = self.machines.get(node) or _UnreachableMachine(node, len(self.machines) + 1)
+        machine.is_cut_off = False
+        self._due |= {key: 0 for key, pod in self._pods.items() if node_of(pod) == node}
+        machine.labels = {**machine.labels, **labels, SANDBOX: self._isolation.sandbox}
         machine.pod_cidr = f"198.18.{machine.number}.0/24"
         machine.may_end_containers = False
         machine.behaviours = StandIn(self._images).behaviour
@@ -71,6 +73,11 @@ class Kubelets:
         # The cluster's own DaemonSets, such as kube-proxy, tolerate all taints. Most of them select this label.
         del registered["metadata"]["labels"]["kubernetes.io/os"]
         return create(NODES.path(""), registered)
+
+    def lose_machine(self, node: str) -> None:
+        """Stop a kubelet. Its pods keep their last state."""
+        self.machines[node].is_cut_off = True
+        self._unreachable.discard(node)
 
     def observe_pod(self, old: Object | None, new: Object | None) -> None:
         """Note the change of a pod."""
@@ -96,13 +103,15 @@ class Kubelets:
                 self._due[key] = now + self._sync_pod(self._pods[key], now)
         if now >= self._heartbeat_at:
             self._heartbeat_at = now + HEARTBEAT_S
-            for machine in self.machines.values():
+            for machine in [machine for machine in self.machines.values() if not machine.is_cut_off]:
                 self._renew_lease(machine, now)
                 if machine.name in self._unreachable:
                     self._send(merge(f"{NODES.path('', machine.name)}/status", {"status": make_node(machine, now)["status"]}))
 
     def _sync_pod(self, stored: Object, now: float) -> float:
         """Report the state of a pod, and return the time until it changes by itself."""
+        if self.machines[node_of(stored)].is_cut_off:
+            return inf
         pod = complete("pods", stored)
         identify(pod, None, 0)
         pod["status"] = {"phase": "Pending"} | (pod.get("status") or {})

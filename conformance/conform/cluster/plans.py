@@ -16,7 +16,7 @@ from kubeproof.conformance.conform.components import PLANS
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.operators.harness.cluster import Cluster, Snapshot
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.operators.harness.replacement import BINDER
+from kubeproof.conformance.operators.harness.replacement import BINDER, NODE_LIFECYCLE, TAINT_EVICTION
 from kubeproof.conformance.operators.harness.steps import describe_step, list_requests
 from kubeproof.conformance.operators.plan import Plan, read_plan
 from kubeproof.conformance.run.names import require_known
@@ -45,7 +45,15 @@ CONTROLLERS = {
 VOLUME = {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": "/data"}}
 VOLUMES = 3
 """A plan with templates of claims gets so many volumes, in place of a provisioner."""
-SIMULATED_FIELDS = ("nodeName", "status", "accessModes", "initContainers", "priorityClassName", f"{stand_in.PREFIX}behavior")
+SIMULATED_FIELDS = (
+    "nodeName",
+    "status",
+    "accessModes",
+    "initContainers",
+    "priorityClassName",
+    "runtimeClassName",
+    f"{stand_in.PREFIX}behavior",
+)
 
 
 class Case(NamedTuple):
@@ -100,6 +108,9 @@ class Case(NamedTuple):
     def list_obstacles(self) -> Iterator[str]:
         """Yield what it uses that a client cannot test."""
         yield from filter(None, map(find_obstacle, self.steps))
+        # For these controllers the Node would stay, and count as unreachable for the whole cluster.
+        if {NODE_LIFECYCLE, TAINT_EVICTION}.intersection(self.plan.replaces):
+            yield from ("the step lose-node in a test of unreachable nodes" for step in self.steps if step.verb == "lose-node")
         yield from (f"the component {name}" for name in self.plan.replaces if name not in load_probes())
         for invariant in self.plan.invariants:
             yield from (f"the kind {kind.name}" for kind in invariant.kinds if kind.name not in KINDS)

@@ -11,6 +11,7 @@ from kubeproof.conformance.conform.cluster.api import NO_RESPONSE, describe_resp
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox
 from kubeproof.conformance.operators.harness.inputs import Selection, Step
 from kubeproof.conformance.operators.harness.steps import is_taken
+from kubeproof.conformance.operators.plan.steps import NODE_STARTS
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import HEADERS, QUERY
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, labels, name, namespace
@@ -60,7 +61,7 @@ def take_step(sandbox: Sandbox, step: Step, retry_s: float) -> Taken | None:
         return Taken(f"sleep {step.value['seconds']:g}")
     is_whole = step.verb in ("create", "apply") and "subresource" not in step.value
     value = sandbox.isolation.confine(step.value, is_whole=is_whole)
-    is_new = (is_whole or step.verb == "add-node") and not step.select
+    is_new = (is_whole or step.verb in NODE_STARTS) and not step.select
     if not is_new:
         if not sandbox.wait(RETRY_S, lambda: _list_targets(sandbox, step, value)):
             return None
@@ -69,7 +70,7 @@ def take_step(sandbox: Sandbox, step: Step, retry_s: float) -> Taken | None:
     rejection = _send_with_retries(sandbox, step, _make_request(sandbox, step, value), retry_s)
     if rejection and rejection.code == 404 and not is_new and sandbox.bed.api.send(get(get_path(value))).code == 404:
         return None
-    if step.verb == "add-node" and not rejection:
+    if step.verb in NODE_STARTS and not rejection:
         # Admission taints a new node as not ready, and the controller that would remove that taint may be absent.
         sandbox.send(merge(get_path(value), {"spec": {"taints": [sandbox.isolation.taint]}}))
     return Taken(command, rejection)
@@ -95,7 +96,10 @@ def _make_request(sandbox: Sandbox, step: Step, value: Object) -> Request:
             return delete_by_name(path, gracePeriodSeconds=0)
         case "evict":
             return create(f"{path}/eviction", _make_eviction(namespace(value), name(value)))
-        case "add-node":
+        case "lose-node":
+            sandbox.kubelets.lose_machine(name(value))
+            return delete_by_name(path)
+        case "add-node" | "revive-node":
             return sandbox.kubelets.add_machine(name(value), labels(value))
     if subresource := _find_subresource(step):
         path += f"/{subresource}"
@@ -148,7 +152,9 @@ def _format_command(step: Step, its_name: str) -> str:
         case "evict":
             path = f"/api/v1/namespaces/{its_namespace}/pods/{its_name}/eviction"
             return f"kubectl create --raw {path} -f - <<< {_quote(_make_eviction(its_namespace, its_name))}"
-        case "add-node":
+        case "lose-node":
+            return f"kubectl delete {target}  # after its kubelet has stopped"
+        case "add-node" | "revive-node":
             return f"# start the kubelet of {_quote(metadata)}"
     body["metadata"] = {key: child for key, child in metadata.items() if key not in ("name", "namespace")}
     patch = {key: child for key, child in body.items() if key not in ("apiVersion", "kind") and child != {}}
