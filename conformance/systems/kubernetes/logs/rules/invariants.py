@@ -13,6 +13,7 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.listings import reads_order
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import REDUCED, Listing
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Named, ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import qualify_resource
@@ -102,7 +103,14 @@ class UsersInvariant(Rule):
             self.findings.obstacles.setdefault(name, why)
 
     def _holds(self, only: Sequence[Any] | None = None) -> bool:
-        return self._invariant.holds(lambda kind: only or [*self._objects[_name_resource(kind)].values()])
+        return self._invariant.holds(lambda kind: only or self._list(kind))
+
+    def _list(self, kind: Kind) -> list[Any]:
+        """Return the objects of a kind, in the order of an API server wherever the invariant could tell the difference."""
+        objects = self._objects[_name_resource(kind)]
+        if not reads_order(self._invariant, kind.plural):
+            return [*objects.values()]
+        return [objects[life] for life in sorted(objects, key=lambda life: life.name)]  # NAMESPACE/NAME ends a key in etcd.
 
 
 def _name_resource(kind: Kind) -> str:

@@ -42,3 +42,17 @@ def test_other_formats_take_no_invariants():
     )
     assert done.output.startswith("INVALID")
     assert "expected logs of Kubernetes" in done.output
+
+
+@pytest.mark.parametrize("kind", ["Service", "Pod"])
+def test_objects_are_listed_in_the_order_of_an_api_server(tmp_path, kind):
+    """A hyphen precedes the slash in a key, so the namespace a-b comes before a."""
+    items = [
+        {"kind": kind, "metadata": {"namespace": namespace, "name": "x", "uid": namespace, "resourceVersion": str(number)}}
+        for number, namespace in enumerate(["a", "b", "a-b"], 1)
+    ]
+    path = tmp_path / "watch.json"
+    path.write_text("".join(json.dumps({"type": "ADDED", "object": {"apiVersion": "v1", **item}}) + "\n" for item in items))
+    expression = f'objects("{kind.lower()}s").map(o, o.metadata.namespace) == ["a-b", "a", "b"]'
+    done = CliRunner().invoke(cli, ["check", str(path), "--eventually", f"mine={expression}", "--json"])
+    assert json.loads(done.stdout)["verdict"] == "holds"
