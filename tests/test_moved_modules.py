@@ -46,7 +46,7 @@ def test_a_folder_that_has_moved_into_itself():
     old = "kubeproof.conformance.systems.kubernetes"
     assert import_module(f"{old}.formats") is import_module(f"{old}.logs.formats")
     assert import_module(f"{old}.model.failover").__name__ == f"{old}.model.failover"
-    assert import_module(f"{old}.rules.capacity") is import_module(f"{old}.logs.rules.capacity")
+    assert import_module(f"{old}.rules.capacity") is import_module(f"{old}.logs.rules.pools")
     assert import_module(old).__name__ == old
 
 

@@ -119,6 +119,8 @@ MOVED = {
     "conformance.systems.kubernetes.answers.controllers.cluster": "conformance.systems.kubernetes.host.cluster",
     "conformance.systems.apiserver.yaml_bodies": "conformance.systems.kubernetes.inputs.yaml_bodies",
     "conformance.systems.controllers.cluster": "conformance.systems.kubernetes.host.cluster",
+    **{f"{_LOGS}.rules.{name}": f"{_LOGS}.rules.pools" for name in ("addresses", "capacity", "quotas")},
+    f"{_LOGS}.rules.bindings": f"{_LOGS}.rules.assignments",
     "conformance.systems.kubernetes.amounts": "conformance.systems.kubernetes.objects.amounts",
     "conformance.systems.kubernetes.logs.amounts": "conformance.systems.kubernetes.objects.amounts",
     "conformance.systems.kubernetes.refinement.scripted.abstraction": "conformance.systems.kubernetes.refinement.abstraction",

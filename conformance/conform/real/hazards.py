@@ -2,7 +2,8 @@
 
 `CHECKS` has a function for each property of `explore failover` that a replay can decide, such as surplus pods or an
 overcommitted node. It inspects the real objects and writes of an attempt, and returns a sentence about the violation, or None.
-The checks share no code with the model's properties, so that they confirm it independently.
+The checks share no code with the model's properties, so that they confirm it independently. Only what fits a node is
+decided in one place for the whole harness.
 """
 
 from __future__ import annotations
@@ -15,7 +16,9 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers
 from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.conformance.systems.kubernetes.objects.amounts import format_amount
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, format_kind_and_name, join_with_and
+from kubeproof.conformance.systems.kubernetes.rules.pools import find_node_shortages
 from kubeproof.impl.client.requests import Object
 
 
@@ -90,12 +93,11 @@ def find_overcommitted_node(observed: Observation) -> str | None:
     """Find a node whose pods request more CPU than it has."""
     for node in observed.select("Node"):
         pods = [pod for pod in observed.select("Pod") if fields.node_of(pod) == fields.name(node) and not fields.has_ended(pod)]
-        containers = [container for pod in pods for container in pod["spec"]["containers"]]
-        requested = sum(fields.parse_amount(fields.at(container, "resources", "requests", "cpu")) for container in containers)
-        capacity = node["status"]["allocatable"]["cpu"]
-        if requested > fields.parse_amount(capacity):
-            pod_names = join_with_and(map(format_kind_and_name, pods))
-            return f"{pod_names} request {float(requested):g} CPUs of {format_kind_and_name(node)}, which has {capacity}"
+        for resource, total, _ in find_node_shortages(node, pods):
+            if resource == "cpu":
+                pod_names = join_with_and(map(format_kind_and_name, pods))
+                capacity = node["status"]["allocatable"]["cpu"]
+                return f"{pod_names} request {format_amount(total)} CPUs of {format_kind_and_name(node)}, which has {capacity}"
     return None
 
 

@@ -23,13 +23,14 @@ from urllib3.exceptions import InvalidHeader
 from kubeproof.conformance.record.kubernetes.client import UNAUTHORIZED, Client, stream_lines
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import parse_resource_version
-from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import KEPT, OF_LEASES, reduce_object
-from kubeproof.impl.client.requests import LEASES
+from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import KEPT, OF_LEASES, OF_PODS, reduce_object
+from kubeproof.impl.client.requests import LEASES, PODS
 
 FORBIDDEN = 403
 NOT_FOUND = 404
 GONE = 410
 ACCEPT = {"Accept": "application/json"}
+SELECTIONS = {LEASES.everywhere: OF_LEASES, PODS.everywhere: OF_PODS}
 PAGE_SIZE = 500
 """The number of objects in a page of a list, as in kubectl."""
 LINE_BYTES = 1 << 20
@@ -242,7 +243,7 @@ class Stream:
 
     def _select_fields(self, object_: Object) -> Object:
         if not self._all_fields:
-            return reduce_object(object_, OF_LEASES if self._path == LEASES.everywhere else KEPT)
+            return reduce_object(object_, SELECTIONS.get(self._path, KEPT))
         if isinstance(metadata := object_.get("metadata"), dict):
             metadata.pop("managedFields", None)
         return object_

@@ -66,6 +66,12 @@ def uid(value: Object) -> str:
     return str(value["metadata"].get("uid", ""))
 
 
+def qualify_resource(resource: str, group: str) -> str:
+    """Return a resource's name, with its group unless it is built in: custom resources and metrics may reuse built-in names."""
+    is_own = "." not in group or (group.endswith(".k8s.io") and not group.endswith("metrics.k8s.io"))
+    return resource if is_own else f"{resource}.{group}"
+
+
 def labels(value: Object | None) -> dict[str, str]:
     """Return the labels of an object."""
     metadata = value.get("metadata") if value else None

@@ -8,13 +8,11 @@ take the first units and the new pod the last ones. These overlap if, and only i
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from functools import reduce
 
-from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, add_amounts, parse_amounts
-from kubeproof.conformance.systems.kubernetes.objects.fields import at, items, node_of
+from kubeproof.conformance.systems.kubernetes.objects.fields import node_of
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, SCHEDULER, Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.rules.placement import sum_pod_requests
+from kubeproof.conformance.systems.kubernetes.rules.pools import find_node_shortages, sum_pod_requests
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.models import conditional_binding as spec
 
@@ -57,13 +55,11 @@ class Capacity(Abstraction):
     def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
         for binding in [write for write in writes if write.change == BINDS]:
             pod = binding.value
-            allocatable = parse_amounts(at(step.objects.get("nodes", node_of(pod)), "status", "allocatable"))
-            used: Amounts = reduce(add_amounts, [sum_pod_requests(write.value) for write in self.writes if write.creates], {})
-            # A driver of devices provides these resources, and the node does not list them.
-            devices = [each["resourceName"] for each in items(pod, "status", "extendedResourceClaimStatus", "requestMappings")]
-            own = {resource: amount for resource, amount in sum_pod_requests(pod).items() if amount and resource not in devices}
-            self._requested = [*own]
-            self._exceeded = [each for each in own if allocatable.get(each, 0) - own[each] < used.get(each, 0)]
+            pods = [pod, *[write.value for write in self.writes if write.creates]]
+            own = sum_pod_requests(pod)
+            self._requested = [resource for resource, amount in own.items() if amount]
+            shortages = find_node_shortages(step.objects.get("nodes", node_of(pod)), pods, own)
+            self._exceeded = [shortage.resource for shortage in shortages]
             self._bound.append(NEW)
             yield "read", {"s": SCHEDULER, "n": NODE}
             yield "request", {"s": SCHEDULER, "p": NEW, "h": NEW}

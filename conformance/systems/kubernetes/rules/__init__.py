@@ -8,5 +8,6 @@ because a mistake in shared code would go unnoticed.
 - rule.py declares rules. Start there.
 - checker.py finds and calls the rules that apply to a write, and monitor.py does so for a running cluster.
 - guarantees.py links the ids under which different commands check the same guarantee.
+- pools.py says what objects use of nodes, quotas and addresses, and when that is too much.
 - Each other module has the rules for one part of the control plane.
 """

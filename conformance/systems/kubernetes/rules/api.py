@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator
 from functools import partial
 
-from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, format_amount, parse_amounts, sum_pod_resources
+from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, format_amount, parse_amounts
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
@@ -33,6 +33,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, REMOVES, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.rules.extensions import WIDGETS
+from kubeproof.conformance.systems.kubernetes.rules.pools import ADDRESSES, compute_demand, find_counted_kind, make_quota_pool
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     FORBIDDEN,
     RESPONSE,
@@ -240,12 +241,9 @@ def evictions_are_counted(write: Write, history: History) -> Check:
 
 def _sum_usage(resource: str, kind: str, values: list[Object]) -> int:
     """Return how much these objects of one kind count against a quota's resource, such as `requests.cpu`."""
-    if resource.removeprefix("count/") == kind:
+    if find_counted_kind(resource) == kind:
         return len(values) * ONE
-    part, _, resource_name = (f"requests.{resource}" if resource in ("cpu", "memory") else resource).partition(".")
-    if kind != "pods" or part not in ("requests", "limits"):
-        return 0
-    return sum(sum_pod_resources(pod["spec"], part).get(resource_name, 0) for pod in values)
+    return sum(compute_demand(kind, value).get(resource, 0) for value in values)
 
 
 def _select_unscoped(quotas: list[Object]) -> list[Object]:
@@ -254,20 +252,16 @@ def _select_unscoped(quotas: list[Object]) -> list[Object]:
 
 @on("pods", "configmaps", when=CREATES, reads="resourcequotas", source=QUOTAS)
 def quotas_are_kept(write: Write, history: History) -> Check:
-    """No object is created beyond a ResourceQuota without scopes. Otherwise one namespace takes the capacity of others."""
-    objects = history.objects
-    kind = write.kind
-    quotas = _select_unscoped(objects.all("resourcequotas", namespace(write.value)))
+    """No object is created beyond a ResourceQuota. Otherwise one namespace takes the capacity of others."""
+    quotas = history.objects.all("resourcequotas", namespace(write.value))
     for quota in quotas:
-        values = [*filter(is_active, objects.all(kind, namespace(quota)))]
-        # Admission reads the limits in the status, from a cache.
-        limits = [
-            parse_amounts(at(version, "status", "hard")) for version in history.list_cached_versions("resourcequotas", uid(quota))
-        ]
-        for resource, limit in limits[-1].items():
-            used = _sum_usage(resource, kind, values)
-            if _sum_usage(resource, kind, [write.value]) and all(used > cached.get(resource, used) for cached in limits):
-                return Mismatch(f"at most {format_amount(limit)} {resource}", format_amount(used), quota, code=resource)
+        pool = make_quota_pool(quota)
+        totals = pool.sum_usage(write.kind, history.objects.all(write.kind, namespace(quota)))
+        # Admission reads the quota from a cache.
+        cached = [*map(make_quota_pool, history.list_cached_versions("resourcequotas", uid(quota)))]
+        for resource, total, limit in pool.find_shortages(pool.measure(write.kind, write.value), totals):
+            if all(other.find_shortages({resource: total}, totals) for other in cached):
+                return Mismatch(f"at most {format_amount(limit)} {resource}", format_amount(total), quota, code=resource)
     return True if quotas else None
 
 
@@ -288,23 +282,17 @@ def quotas_show_the_usage(history: History) -> Iterator[Check]:
             yield expect(least <= used <= most, expected, format_amount(used), quota, code=resource)
 
 
-def _collect_addresses(service: Object | None) -> set[str]:
-    """Return the cluster IPs and node ports that are allocated to a Service."""
-    spec = at(service, "spec") or {}
-    ports = [spec.get("healthCheckNodePort"), *(port.get("nodePort") for port in items(spec, "ports"))]
-    return {
-        str(address) for address in (spec.get("clusterIP"), *items(spec, "clusterIPs"), *ports) if address and address != "None"
-    }
-
-
 @on("services", when=(CREATES, UPDATES), source="concepts/services-networking/cluster-ip-allocation/")
 def addresses_are_unique(write: Write, history: History) -> Check:
     """No two Services have the same cluster IP or the same node port. Otherwise the traffic of one reaches the other."""
-    if not (added := _collect_addresses(write.new) - _collect_addresses(write.old)):
+    had = ADDRESSES.measure(write.kind, write.old or {})
+    added = {address: 1 for address in sorted(ADDRESSES.measure(write.kind, write.value)) if address not in had}
+    if not added:
         return None
-    for other in history.objects.all("services"):
-        if uid(other) != uid(write.value) and (shared := added & _collect_addresses(other)):
-            return Mismatch("a free address or port", f"{min(shared)}, which {namespace(other)}/{name(other)} has")
+    others = [other for other in history.objects.all("services") if uid(other) != uid(write.value)]
+    for address, _, _ in ADDRESSES.find_shortages(added, ADDRESSES.sum_usage(write.kind, [write.value, *others])):
+        holder = next(other for other in others if address in ADDRESSES.measure(write.kind, other))
+        return Mismatch("a free address or port", f"{address}, which {namespace(holder)}/{name(holder)} has")
     return True
 
 

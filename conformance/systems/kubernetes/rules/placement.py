@@ -12,25 +12,17 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from functools import partial, reduce, wraps
+from functools import partial, wraps
 from itertools import product
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.objects.amounts import (
-    ONE,
-    Amounts,
-    add_amounts,
-    format_amount,
-    parse_amounts,
-    sum_pod_resources,
-)
+from kubeproof.conformance.systems.kubernetes.objects.amounts import format_amount
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     HOSTNAME,
     REQUIRED,
     ZONE,
     Object,
     at,
-    condition,
     controller,
     find_tolerations,
     has_ended,
@@ -53,6 +45,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, DELETES, SCHEDULER, Write
+from kubeproof.conformance.systems.kubernetes.rules.pools import find_node_shortages, sum_pod_requests
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     SCRIPT,
     Check,
@@ -257,23 +250,11 @@ def taints_are_tolerated(pod: Object, node: Object, _cache: SchedulerCache) -> C
 # ---- the other pods of the node
 
 
-def sum_pod_requests(pod: Object) -> Amounts:
-    """Return the least resources that a pod occupies on its node. The requests of an infeasible resize do not count."""
-    is_infeasible = "Infeasible" in (at(pod, "status", "resize"), condition(pod, "PodResizePending").get("reason"))
-    return ({} if is_infeasible else sum_pod_resources(pod["spec"], "requests")) | {"pods": ONE}
-
-
 @_filter("concepts/configuration/manage-resources-containers/#how-pods-with-resource-requests-are-scheduled", is_mutual=True)
 def capacity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     """The requests of a node's pods do not exceed what it has of any resource. Otherwise its kubelet rejects the pod."""
-    own = sum_pod_requests(pod)
-    allocatable = parse_amounts(at(node, "status", "allocatable"))
-    total = reduce(add_amounts, map(sum_pod_requests, cache.find_neighbours(pod, node)), own)
-    devices = [mapping["resourceName"] for mapping in items(pod, "status", "extendedResourceClaimStatus", "requestMappings")]
-    for resource, requested in own.items():
-        limit = allocatable.get(resource, 0)
-        if requested and total[resource] > limit and resource not in devices:
-            return Mismatch(f"requests of at most {format_amount(limit)} {resource}", format_amount(total[resource]), node)
+    for resource, total, limit in find_node_shortages(node, [pod, *cache.find_neighbours(pod, node)], sum_pod_requests(pod)):
+        return Mismatch(f"requests of at most {format_amount(limit)} {resource}", format_amount(total), node)
     return True
 
 

@@ -14,7 +14,7 @@ from typing import NamedTuple
 import msgspec
 from msgspec import Raw, Struct
 
-from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, sum_pod_resources
+from kubeproof.conformance.systems.kubernetes.objects.fields import qualify_resource as qualify_resource
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 
 EVENTS = "events"
@@ -32,12 +32,6 @@ def parse_resource_version(text: str) -> int:
 
 
 @lru_cache(maxsize=1024)
-def qualify_resource(resource: str, group: str) -> str:
-    """Return a resource's name, with its group unless it is built in: custom resources and metrics may reuse built-in names."""
-    is_own = "." not in group or (group.endswith(".k8s.io") and not group.endswith("metrics.k8s.io"))
-    return resource if is_own else f"{resource}.{group}"
-
-
 def guess_resource(kind: str, api_version: str) -> str:
     """Return the resource of a kind by the usual rules for plurals, such as `ingresses` for Ingress."""
     name = kind.lower()
@@ -205,6 +199,8 @@ class Container(Fields, frozen=True):
 
 
 class PodSpec(Fields, frozen=True):
+    """A pod's node, and the fields whose change may change what it uses of a quota."""
+
     init_containers: tuple[Container, ...] | None = None
     containers: tuple[Container, ...] | None = None
     active_deadline_seconds: int | None = None
@@ -212,15 +208,6 @@ class PodSpec(Fields, frozen=True):
     priority_class_name: str = ""
     overhead: Quantities | None = None
     resources: Raw = Raw(b"null")
-
-    def sum_resources(self, kind: str) -> Amounts:
-        """Return the `requests` or `limits` of the pod. The result is shared by all pods of a template."""
-        return _sum_encoded_resources(msgspec.json.encode(msgspec.structs.replace(self, node_name="")), kind)
-
-
-@lru_cache(maxsize=4096)
-def _sum_encoded_resources(spec: bytes, kind: str) -> Amounts:
-    return sum_pod_resources(msgspec.json.decode(spec), kind)
 
 
 class PodStatus(Fields, frozen=True):
@@ -277,28 +264,12 @@ class Node(Object, frozen=True):
     status: NodeStatus = NodeStatus()
 
 
-class ScopeRequirement(Fields, frozen=True):
-    scope_name: str
-    operator: str = "Exists"
-    values: tuple[str, ...] | None = None
-
-
-class ScopeSelector(Fields, frozen=True):
-    match_expressions: tuple[ScopeRequirement, ...] | None = None
-
-
-class QuotaSpec(Fields, frozen=True):
-    scopes: tuple[str, ...] | None = None
-    scope_selector: ScopeSelector | None = None
-
-
 class QuotaStatus(Fields, frozen=True):
     hard: Quantities | None = None
     used: Quantities | None = None
 
 
 class Quota(Object, frozen=True):
-    spec: QuotaSpec = QuotaSpec()
     status: QuotaStatus = QuotaStatus()
 
 

@@ -118,7 +118,7 @@ PROPERTIES = (
     ),
     Property(
         "unique_cluster_ip",
-        "No two Services have the same cluster IP at the same time.",
+        "No two Services have the same cluster IP or node port at the same time.",
         "two Services with cluster IPs",
         ("admission", "reserve", "is_free"),
     ),

@@ -44,6 +44,8 @@ KEPT: Selection = {
 }
 OF_LEASES: Selection = KEPT | {"spec": KEPT["spec"] | _keep_whole("strategy preferredHolder")}
 """What is recorded of a Lease. Other kinds may have anything under these names."""
+OF_PODS: Selection = KEPT | {"status": KEPT["status"] | _keep_whole("extendedResourceClaimStatus")}
+"""What is recorded of a pod. Without this field, a device that a claim provides would seem to be missing on its node."""
 
 
 def reduce_object(object_: dict[str, Any], kept: Selection = KEPT) -> dict[str, Any]:

@@ -6,15 +6,14 @@ for logs with gaps: they report only what the given lines prove. facts/propertie
 - The store: revisions.py, succession.py, existence.py, removals.py, effects.py, patches.py and rejections.py.
   definitions.py helps with custom resources, and heartbeats.py is a fast path.
 - Lists and watches: lists.py, starts.py, events.py and completeness.py.
-- Scheduling and admission: bindings.py, capacity.py, quotas.py and addresses.py, with the accounting of ledger.py.
+- Scheduling and admission: pools.py and assignments.py choose the versions about which the shared rules decide, and plain.py
+  decodes these. ledger.py, rivals.py and recounts.py help pools.py. targets.py checks that a binding's node exists.
 - Leases: elections.py, leaders.py, renewals.py and evictions.py.
 - Requests that had to succeed in a test: trials.py.
 - controllers.py runs the shared rules where the logs are complete enough, and invariants.py runs users' invariants.
 """
 
-from kubeproof.conformance.systems.kubernetes.logs.rules.addresses import Addresses
-from kubeproof.conformance.systems.kubernetes.logs.rules.bindings import Bindings
-from kubeproof.conformance.systems.kubernetes.logs.rules.capacity import Capacity
+from kubeproof.conformance.systems.kubernetes.logs.rules.assignments import Assignments
 from kubeproof.conformance.systems.kubernetes.logs.rules.completeness import Completeness, Progress
 from kubeproof.conformance.systems.kubernetes.logs.rules.effects import Effects
 from kubeproof.conformance.systems.kubernetes.logs.rules.elections import Elections
@@ -24,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.existence import Existe
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import Leaders
 from kubeproof.conformance.systems.kubernetes.logs.rules.lists import Lists
 from kubeproof.conformance.systems.kubernetes.logs.rules.patches import Patches
-from kubeproof.conformance.systems.kubernetes.logs.rules.quotas import Quotas
+from kubeproof.conformance.systems.kubernetes.logs.rules.pools import Addresses, Capacity, Quotas
 from kubeproof.conformance.systems.kubernetes.logs.rules.rejections import DryRuns, FutureVersions, Rejections
 from kubeproof.conformance.systems.kubernetes.logs.rules.removals import Removals
 from kubeproof.conformance.systems.kubernetes.logs.rules.renewals import Renewals
@@ -32,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.revisions import Revisi
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.logs.rules.starts import Starts
 from kubeproof.conformance.systems.kubernetes.logs.rules.succession import Succession
+from kubeproof.conformance.systems.kubernetes.logs.rules.targets import Targets
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import EarlyDeletions, ProgressRequests, Successes
 
 RULES: tuple[type[Rule], ...] = (
@@ -52,7 +52,8 @@ RULES: tuple[type[Rule], ...] = (
     Successes,
     EarlyDeletions,
     ProgressRequests,
-    Bindings,
+    Assignments,
+    Targets,
     Capacity,
     Quotas,
     Addresses,

@@ -1,8 +1,7 @@
-"""Accounting of a limited resource among live objects, for the rules about node capacity, quotas and cluster IPs.
+"""The running sums of what the live objects in logs use of a pool, for pools.py.
 
-A `Ledger` sums what each object uses. But logs may lack an object's deletion, so that total can be too high. It only raises a
-suspicion (`find_exceeded`). A violation needs the `make_proven_sum` sum, which counts just the objects that are known to have
-still existed.
+A `Ledger` sums what each object uses. But logs may lack an object's deletion, so that total can be too high, and a shortage in it
+is only a suspicion. Its proof counts just the objects that are known to have still existed.
 """
 
 from __future__ import annotations
@@ -12,6 +11,7 @@ from dataclasses import dataclass
 
 from kubeproof.conformance.systems.kubernetes.logs.history.history import History, Life, Version
 from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts
+from kubeproof.conformance.systems.kubernetes.rules.pools import Shortage
 
 MAX_CITED_OBJECTS = 5
 """At most this many of the objects are named in a violation."""
@@ -49,19 +49,16 @@ class Ledger:
             for resource, amount in claim.amounts.items():
                 totals[resource] -= amount
 
-    def find_exceeded(self, amounts: Amounts, limits: Amounts) -> list[str]:
-        """Return those resources of `amounts` whose total is above its limit."""
-        return [name for name, amount in amounts.items() if amount and name in limits and self.totals[name] > limits[name]]
-
     def cite_users(self, resource: str, text: Callable[[Claim], str]) -> list[tuple[int, str]]:
         """Return the lines of the objects that have most recently started to use a resource."""
         claims = [claim for claim in self.claims.values() if claim.amounts.get(resource)]
         return [(claim.version.place, text(claim)) for claim in claims[-MAX_CITED_OBJECTS:]]
 
-    def make_proven_sum(self, history: History, resource: str, at: int) -> Callable[[], int]:
-        """Return a function that sums what the current objects have certainly used at a revision.
+    def make_proof(self, history: History, shortage: Shortage, at: int) -> Callable[[], bool]:
+        """Return a function that tells whether the current objects have certainly caused a shortage at a revision.
 
-        Later lines may raise that sum.
+        Later lines may make it true.
         """
-        claims = list(self.claims.values())
-        return lambda: sum(claim.amounts.get(resource, 0) for claim in claims if history.has_outlasted(claim.version, at))
+        resource, _, limit = shortage
+        claims = [claim for claim in self.claims.values() if resource in claim.amounts]
+        return lambda: sum(claim.amounts[resource] for claim in claims if history.has_outlasted(claim.version, at)) > limit

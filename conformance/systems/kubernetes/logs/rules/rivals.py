@@ -10,11 +10,14 @@ from typing import NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation, CiteHazard
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
-from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import LONGEST_LAG_S
+from kubeproof.conformance.systems.kubernetes.logs.rules.ledger import Ledger
 from kubeproof.conformance.systems.kubernetes.rules.placement import get_scheduler_name
+from kubeproof.conformance.systems.kubernetes.rules.pools import Shortage
 
 
 class Placement(NamedTuple):
@@ -24,7 +27,63 @@ class Placement(NamedTuple):
     takeover: Citation | None
 
 
-def cite_rival(own: Placement, other: Placement, processes: Processes) -> list[Citation]:
+class Rivals:
+    """Follows the Leases of schedulers, and the pods that are pending when one changes hands."""
+
+    def __init__(self, processes: Processes) -> None:
+        self._processes = processes
+        self._holders: dict[str, str] = {}
+        """By the Lease of a scheduler, its last holder."""
+        self._pending: set[Life] = set()
+        self._takeovers: dict[Life, Citation] = {}
+        """By pod, the last change of such a holder while it was pending."""
+
+    def take_pod(self, life: Life, *, is_pending: bool) -> None:
+        """Take the next version of a pod."""
+        if is_pending:
+            self._pending.add(life)
+        else:
+            self._pending.discard(life)
+
+    def take_lease(self, version: Version, holder: str) -> None:
+        """Take the next version of any Lease."""
+        lease = version.life.name
+        if "scheduler" not in lease or lease.startswith(IN_NODE_LEASES):
+            return
+        former = self._holders.get(lease, holder)
+        self._holders[lease] = holder
+        if former != holder:
+            self._takeovers |= dict.fromkeys(self._pending, (version.place, f"{holder} takes Lease {lease} from {former}"))
+
+    def forget(self, life: Life) -> None:
+        """Forget an object that has ended or may be deleted."""
+        self._pending.discard(life)
+        self._takeovers.pop(life, None)
+
+    def make_citer(self, binding: Version, ledger: Ledger, shortage: Shortage) -> CiteHazard:
+        """Return a function that cites a second scheduler, if a pod would fit without what that one has placed."""
+        own = Placement(binding, self._takeovers.get(binding.life))
+        others = [
+            (Placement(claim.since, self._takeovers.get(life)), amount)
+            for life, claim in ledger.claims.items()
+            if life is not binding.life and (amount := claim.amounts.get(shortage.resource))
+        ]
+
+        def cite() -> list[Citation]:
+            lines = []
+            total = shortage.total
+            for other, amount in reversed(others):
+                if cited := _cite_rival(own, other, self._processes):
+                    lines += cited
+                    total -= amount
+                if total <= shortage.limit:
+                    return lines
+            return []
+
+        return cite
+
+
+def _cite_rival(own: Placement, other: Placement, processes: Processes) -> list[Citation]:
     """Return the lines which show that a second scheduler may have placed the `other` pod unobserved, or none."""
     takeover = own.takeover or other.takeover
     of_lease = [takeover] if takeover else []

@@ -7,7 +7,6 @@ overcommitted. The explorer checks each property in every interleaving.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Mapping
 from functools import partial
 from typing import Any
@@ -18,7 +17,8 @@ from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, create_node, create_object, create_pod
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
 from kubeproof.conformance.systems.kubernetes.model.users import User, send
-from kubeproof.impl.apiserver.quantities import parse
+from kubeproof.conformance.systems.kubernetes.objects.fields import node_of
+from kubeproof.conformance.systems.kubernetes.rules.pools import find_node_shortages
 from kubeproof.impl.client.requests import NODES, PODS, Resource
 from kubeproof.impl.scheduler.bugs import Bugs as SchedulerBugs
 from kubeproof.impl.scheduler.configuration import DEFAULT as ONE_PROFILE
@@ -82,12 +82,13 @@ def define_cache_check(*requests: api.Sent, setup: Requests = (), breaks: int = 
 
 def is_within_capacity(view: View, _states: object) -> bool:
     """Whether the CPU requests of each node's pods fit on that node."""
-    used: Counter[str] = Counter()
-    for pod in view.all("pods"):
-        if node := pod["spec"].get("nodeName"):
-            used[node] += parse(pod["spec"]["containers"][0]["resources"]["requests"]["cpu"]).nanos
-    allocatable = {node["metadata"]["name"]: parse(node["status"]["allocatable"]["cpu"]).nanos for node in view.all("nodes")}
-    return all(amount <= allocatable.get(node, 0) for node, amount in used.items())
+    nodes = {node["metadata"]["name"]: node for node in view.all("nodes")}
+    pods = view.all("pods")
+    return not any(
+        shortage.resource == "cpu"
+        for node in {*map(node_of, pods)} - {""}
+        for shortage in find_node_shortages(nodes.get(node), [pod for pod in pods if node_of(pod) == node])
+    )
 
 
 NO_OVERCOMMIT = ClusterProperty("nodes_have_room", "No node has more pods than it has capacity for.", is_within_capacity)

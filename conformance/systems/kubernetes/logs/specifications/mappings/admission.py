@@ -14,9 +14,8 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Service
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import LONGEST_LAG_S
-from kubeproof.conformance.systems.kubernetes.logs.rules import quotas
-from kubeproof.conformance.systems.kubernetes.logs.rules.addresses import is_address
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import RECOUNTED, TOLERATED
+from kubeproof.conformance.systems.kubernetes.logs.rules.pools import Account, Quotas, compute_growth
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.judge import Judge, Suspicion, name_sender
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, list_if
@@ -36,6 +35,7 @@ from kubeproof.conformance.systems.kubernetes.objects.states import IN, make_obj
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, REMOVES, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.rules.pools import Pool, Shortage, is_address
 from kubeproof.models import admission as spec
 
 NEEDS = "a new Service, an object that counts against a quota, or the end of a namespace, with their bodies"
@@ -110,7 +110,7 @@ class _Addresses(Rule):
             self._judge.suspect(error, Suspicion(version.place, version.life, what, evidence, is_proven, MAY_BE_REMOVED))
 
 
-class _Quotas(quotas.Quotas):
+class _Quotas(Quotas):
     """Keeps the accounts of the rule about quotas, and has the specification decide in its place."""
 
     def __init__(self, score: Score, shared: Shared) -> None:
@@ -120,32 +120,32 @@ class _Quotas(quotas.Quotas):
     def end(self) -> None:
         self._judge.conclude()
 
-    def check_status(self, version: Version, used: Amounts, known: Version, before: Amounts, limits: Amounts) -> None:
-        for resource, limit in limits.items():
-            if resource not in before or used.get(resource, 0) <= before[resource]:
+    def check_status(self, version: Version, used: Amounts, known: Version, before: Amounts, pool: Pool) -> None:
+        for resource, growth in compute_growth(before, used).items():
+            if resource not in pool.limits:
                 continue
-            if error := self._judge.check(_explain_creation(is_address=False, is_held=used[resource] > limit)):
-                amounts = f"{format_amount(used[resource])} of {format_amount(limit)} {resource}"
+            is_held = bool(pool.find_shortages({resource: growth}, used))
+            if error := self._judge.check(_explain_creation(is_address=False, is_held=is_held)):
+                amounts = f"{format_amount(used[resource])} of {format_amount(pool.limits[resource])} {resource}"
                 what = f"{name_sender(version.write)} raises the usage of {version.what} to {amounts}"
                 evidence = [(known.place, f"{format_amount(before[resource])} are used")]
                 self._judge.suspect(error, Suspicion(version.place, version.life, what, evidence))
 
-    def check_usage(self, account: quotas.Account, version: Version, added: Amounts) -> None:
-        exceeded = account.ledger.find_exceeded(added, account.limits)
+    def check_usage(self, account: Account, version: Version, added: Amounts) -> None:
+        exceeded = account.pool.find_shortages(added, account.ledger.totals)
         if added and (error := self._judge.check(_explain_creation(is_address=False, is_held=bool(exceeded)))):
             self._suspect(error, account, version, exceeded[0])
 
-    def _suspect(self, error: NotAllowed, account: quotas.Account, version: Version, resource: str) -> None:
-        limit = account.limits[resource]
-        total = account.ledger.totals[resource]
+    def _suspect(self, error: NotAllowed, account: Account, version: Version, shortage: Shortage) -> None:
+        resource, total, limit = shortage
         amounts = f"{format_amount(total)} of {format_amount(limit)} {resource}"
         what = f"{name_sender(version.write)} writes {version.what}, with which {account.since.what} counts {amounts}"
         evidence = account.ledger.cite_users(resource, lambda claim: f"{claim.version.what} counts")
-        proven = account.ledger.make_proven_sum(self.history, resource, version.at)
-        excuse = TOLERATED[RECOUNTED] if total - limit <= quotas.sum_missed(account, resource) else None
+        have_existed = account.ledger.make_proof(self.history, shortage, version.at)
+        excuse = TOLERATED[RECOUNTED] if total - limit <= account.sum_missed(resource) else None
 
         def is_proven() -> bool:
-            return proven() > limit and self.history.has_outlasted(account.latest, version.at)
+            return have_existed() and self.history.has_outlasted(account.latest, version.at)
 
         suspicion = Suspicion(version.place, version.life, what, evidence, is_proven, MAY_BE_REMOVED, lambda: excuse)
         self._judge.suspect(error, suspicion)

@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.findings import always
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Pod, describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version, is_first_step_of_deletion
 from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
-from kubeproof.conformance.systems.kubernetes.logs.rules.bindings import get_logged_node
+from kubeproof.conformance.systems.kubernetes.logs.rules.assignments import get_logged_node
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.judge import Judge, Suspicion, name_sender

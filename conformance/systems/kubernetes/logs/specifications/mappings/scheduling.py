@@ -35,8 +35,8 @@ from kubeproof.conformance.systems.kubernetes.rules.placement import (
     find_anti_affinity_keys,
     list_blocking_taints,
     suits_pod,
-    sum_pod_requests,
 )
+from kubeproof.conformance.systems.kubernetes.rules.pools import make_node_pool, sum_pod_requests
 from kubeproof.models import scheduling as spec
 
 NEEDS = "bindings by kube-scheduler, with the bodies of their nodes and of all pods there"
@@ -113,8 +113,8 @@ def _place(own: Sequence[Object], others: Sequence[Sequence[Object]], node: Obje
     requests = _take_least(own)
     total = reduce(add_amounts, map(_take_least, others), requests)
     # A resource that a node does not list may be that of an extender, or of a device.
-    limits = parse_amounts(at(node, "status", "allocatable"))
-    fits = all(total[resource] <= limit for resource, limit in limits.items() if requests.get(resource))
+    pool = make_node_pool(parse_amounts(at(node, "status", "allocatable")))._replace(unlisted=None)
+    fits = not pool.find_shortages(requests, total)
     is_repelled = HOSTNAME in labels(node) and any(
         all(_repels(pod, other, history) for pod in own for other in versions) for versions in others
     )

@@ -1,8 +1,8 @@
-"""Checks pod bindings in logs: a pod is bound once (`bind_once`), and to a node that exists (`bind_to_existing_node`).
+"""Checks `bind_once` in logs: a pod keeps its node, which is the one that its accepted binding names.
 
-A binding shows in two ways: as a pod's version with a nodeName, and as an accepted request to pods/binding, whose response has
-no resourceVersion. This rule compares versions with each other, and each accepted request with the versions before and after
-it. So it also finds a binding that was acknowledged and then lost.
+A binding shows in two ways. One is a pod's version with another nodeName, about which the shared rule `bound_once` decides. The
+other is an accepted request to pods/binding, whose response has no resourceVersion, so that it is no write of any history. It is
+compared with the versions before and after it, which also finds a binding that was acknowledged and then lost.
 """
 
 from __future__ import annotations
@@ -10,19 +10,22 @@ from __future__ import annotations
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
-from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window, format_timestamp
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
-from kubeproof.conformance.systems.kubernetes.logs.facts.findings import always, make_finding
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import always
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Pod
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, Version
-from kubeproof.conformance.systems.kubernetes.logs.history.tallies import LONGEST_LAG_S
+from kubeproof.conformance.systems.kubernetes.logs.rules.plain import decode_plain
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules.api import bound_once
+from kubeproof.conformance.systems.kubernetes.rules.rule import Mismatch
 
 ONCE = "bind_once"
-EXISTING = "bind_to_existing_node"
 
 
-class Bindings(Rule):
+class Assignments(Rule):
     """Compares the nodeName in each version of a pod with its earlier versions and its accepted bindings."""
 
     resources = ("pods",)
@@ -31,6 +34,8 @@ class Bindings(Rule):
         super().__init__(shared)
         self._unplaced: dict[tuple[str, str], Outcome] = {}
         """By name and uid, the bindings of pods of which the logs have no version."""
+        self._no_history = History()
+        """The shared rule reads only its write."""
 
     def changed(self, version: Version, known: Version | None) -> None:
         pod = version.object
@@ -41,25 +46,29 @@ class Bindings(Rule):
         node = pod.spec.node_name
         if old_node:
             self.checked(ONCE)
-            if node != old_node:
-                reason = f"pod {life.name} is on {old_node}, and then on {node or 'no node'}"
-                lines = (known.place, f"{life.name} is on {old_node}"), (version.place, f"{life.name} is on {node or 'no node'}")
-                self.violated(ONCE, version.life, reason, *lines, is_certain=self.history.has_lost_nothing)
-            return
-        if life.binding is not None:
+        elif life.binding is not None:
             self._check_after(version, life.binding, self.clocks.find_window(life.binding.request))
-        if node and self.history.coverage.names:
-            self._check_node(version, known, node)
+        # No missing version can excuse the change of a node, but one may have removed a pod's gates.
+        if node != old_node and (old_node or (version.is_direct and version.before is known)):
+            self._check_write(version, known, old_node, node)
+
+    def _check_write(self, version: Version, known: Version, old_node: str, node: str) -> None:
+        result = bound_once.holds(Write("", "pods", decode_plain(known), decode_plain(version)), self._no_history)
+        if not isinstance(result, Mismatch):
+            return
+        name = version.life.name
+        before = f"is on {old_node}" if old_node else "is being deleted or has a scheduling gate"
+        after = f"on {node or 'no node'}"
+        reason = f"pod {name} {before}, and then {after}"
+        lines = (known.place, f"{name} {before}"), (version.place, f"{name} is {after}")
+        self.violated(ONCE, version.life, reason, *lines, is_certain=self.history.has_lost_nothing)
 
     def responded(self, outcome: Outcome, window: Window) -> None:
-        """Check an accepted binding against its node, the pod's other bindings, and the pod's versions around it."""
+        """Check an accepted binding against the pod's other bindings, and its versions around it."""
         if outcome.result != facts.BOUND:
             return
         request = outcome.request
         name = outcome.name
-        node = self.history.latest["nodes"].get(f"/{outcome.node}")
-        if node is None or node.life.is_retired or node.at > window.first:
-            self._check_deleted_node(outcome, window)
         versions = self.history.list_versions_since("pods", name, window.first)
         pod_versions = [candidate for candidate in versions if candidate.life.uid == outcome.uid or not outcome.uid]
         # The logs have no version of the pod, or several pods have had its name.
@@ -130,38 +139,6 @@ class Bindings(Rule):
             (version.place, f"it {state} at resourceVersion {version.at}"),
             is_certain=lambda: is_certain() and self.history.has_lost_nothing(),
         )
-
-    def _check_node(self, version: Version, unbound: Version, node: str) -> None:
-        """Check that a pod's node has ever existed. A scheduler may not have observed yet that it was just deleted."""
-        if not self.history.knows_all("nodes", unbound.at, version.at):
-            return
-        self.checked(EXISTING)
-        if f"/{node}" not in self.history.latest["nodes"]:
-            reason = f"pod {version.life.name} is bound to {node}, which does not exist"
-            self.violated(EXISTING, version.life, reason, (version.place, f"{version.life.name} is on {node}"))
-
-    def _check_deleted_node(self, binding: Outcome, window: Window) -> None:
-        request = binding.request
-        versions, are_all = self.history.find_versions_during("nodes", f"/{binding.node}", window.first, window.last)
-        line = request.place, f"{binding.name} is bound to it at {format_timestamp(request.began)}"
-        if are_all:
-            self.checked(EXISTING)
-        if are_all and not versions:
-            reason = f"pod {binding.name} is bound to {binding.node}, which does not exist"
-            self.violated(EXISTING, binding, reason, line, is_certain=partial(self.clocks.confirms, window))
-        elif versions and all(version.life is versions[0].life for version in versions):
-            life = versions[0].life
-            deletion = versions[-1].write if life.removal else life.absence and life.absence.request
-            if deletion and deletion.verb == "delete" and request.began - deletion.ended > CLOCKS_DIFFER_S:
-                finding = make_finding(
-                    EXISTING,
-                    binding,
-                    f"pod {binding.name} is bound to {binding.node}, which was deleted",
-                    (deletion.place, f"{binding.node} is deleted at {format_timestamp(deletion.ended)}"),
-                    line,
-                )
-                may_be_cached = request.began - deletion.ended <= LONGEST_LAG_S
-                self.findings.add(finding._replace(is_hazard=may_be_cached), partial(self.clocks.precedes, deletion, request))
 
 
 def get_logged_node(version: Version) -> str | None:
