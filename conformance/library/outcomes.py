@@ -250,6 +250,9 @@ class TestedCluster(Outcome, frozen=True, kw_only=True):
     outages: list[dict[str, Any]] = []
     run: str | None = None
     leftovers: list[str] = []
+    scheduler: str = "default-scheduler"
+    admitted_fields: list[str] = []
+    stray_pods: list[str] = []
 
 
 class TestedStore(Outcome, frozen=True, kw_only=True):

@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 from queue import Empty, LifoQueue
 
+from kubeproof.conformance.conform.cluster.retries import NO_RESPONSE, RETRY_AFTER, RETRY_S, send_with_retries
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.run.features import NOT_IMPLEMENTED
@@ -18,7 +19,6 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.registry import kinds
 from kubeproof.impl.client.requests import Resource, get
 
-NO_RESPONSE = 599
 OWNERS = ("CronJob", "Job", "Deployment", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Service")
 DEPENDENTS = ("ControllerRevision", "Pod", "Endpoints", "EndpointSlice", "PersistentVolumeClaim", "PersistentVolume")
 SETTINGS = (
@@ -63,24 +63,29 @@ class Api:
         while not self._idle.empty():
             self._idle.get().close()
 
-    def send(self, request: Request) -> Response:
+    def send(self, request: Request, retry_s: float = RETRY_S) -> Response:
+        """Send a request, and repeat it for some time after a transient failure."""
+        return send_with_retries(self.send_once, request, retry_s)
+
+    def send_once(self, request: Request) -> Response:
         """Send a request once. The body of the response is always a mapping, and its code may be `NO_RESPONSE`."""
         try:
             client = self._idle.get_nowait()
         except Empty:
-            client = Client(self.access)
+            client = Client(self.access, follows_redirects=True)
         headers = {"Accept": "application/json", **request.headers}
         try:
             with client.request(request.method, request.url, headers, request.body or None) as response:
-                return Response(response.status, _parse_body(response.read()))
+                pause = {RETRY_AFTER: response.headers[RETRY_AFTER]} if RETRY_AFTER in response.headers else {}
+                return Response(response.status, _parse_body(response.read()), headers=pause)
         except InvalidInput as error:
             return Response(NO_RESPONSE, {"message": error.args[-1]})
         finally:
             self._idle.put(client)
 
-    def list_objects(self, kind: str) -> tuple[Response, list[Object]]:
+    def list_objects(self, kind: str, retry_s: float = RETRY_S) -> tuple[Response, list[Object]]:
         """List a kind in all namespaces."""
-        response = self.send(get(get_resource(kind).everywhere))
+        response = self.send(get(get_resource(kind).everywhere), retry_s)
         return response, [add_type(kind, item) for item in items(response.body, "items") if at(item, "metadata", "name")]
 
     def discover(self) -> dict[str, list[Object]]:

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from functools import partial
 from itertools import product
 from typing import NamedTuple, TypeVar
 
 from kubeproof.conformance.conform.cluster.api import KINDS
+from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.conform.cluster.failovers import Failover
 from kubeproof.conformance.conform.cluster.generating import choose_plans, draw_case, list_families
+from kubeproof.conformance.conform.cluster.learning import learn_environment
 from kubeproof.conformance.conform.cluster.plans import CONTROLLERS, Case, load_cases, needs_own_nodes
 from kubeproof.conformance.conform.cluster.player import Pace, Played, play
 from kubeproof.conformance.conform.cluster.repeating import Sighting, repeat_plan
@@ -61,6 +63,10 @@ class Campaign:
         self.skipped: dict[str, str] = {}
         """The plans that have not run, each with what it needs."""
         self.absent: set[str] = set()
+        self.hindered: dict[str, str] = {}
+        """The components that the environment keeps from being tested, each with the reason."""
+        self.strays: list[str] = []
+        """The pods that were bound to real nodes."""
         self._bed = bed
         self._agenda = agenda
         self._limits = limits
@@ -77,19 +83,27 @@ class Campaign:
         awaited = load_probes().keys() - DELAYS_S.keys()
         if self._bed.image:
             awaited.difference_update(OF_NODES)
-        self._run_all("surveys of the controllers", [partial(survey_cluster, self._bed, awaited)], 1, self._keep_survey)
-        self.absent |= awaited - self._survey.present
+        self._run_all("surveys of the controllers", [partial(self._learn, awaited)], 1, self._keep_survey)
+        self.absent |= awaited - self._survey.present - self.hindered.keys()
 
         slowest_first = sorted(agenda.cases, key=lambda case: DELAYS_S.keys().isdisjoint(case.features))
         tasks = [partial(self._test_or_defer, case) for case in slowest_first]
         tasks += [partial(self._test_generated, empty) for empty in self._choose_generated()]
         self._run_all("plans", tasks, agenda.jobs, self._keep)
         self._run_all("plans for the scheduler", [partial(self._test, case) for case in self._deferred], 1, self._keep)
+        # The pods on real nodes have met no full or tainted node, so the scheduler's other bugs could not show.
+        fenced = [partial(self._test, run.case, is_fenced=True) for run in self.played if run.strays]
+        self._run_all("plans with pods on real nodes", fenced, 1, self._keep)
         if agenda.shrinks:
             jobs = 1 if self._deferred else agenda.jobs
             groups = [keys[0] for keys in self.group_differences()]
             self._run_all("shrunk plans", [partial(self._shrink, key) for key in groups], jobs, self.examples.update)
         self._run_all("failovers", [*self._list_failovers()], 1, self._keep)
+
+    @property
+    def environment(self) -> Environment:
+        """What it has learned about the cluster."""
+        return self._bed.environment
 
     def group_differences(self) -> list[list[str]]:
         """Return the keys of the differences by their cause: those that first occur in the same step of a plan share one."""
@@ -120,8 +134,18 @@ class Campaign:
             with defer_signals():
                 threads.shutdown(cancel_futures=True)
 
+    def _learn(self, awaited: Collection[str]) -> Survey:
+        self._bed = self._bed._replace(environment=learn_environment(self._bed))
+        survey = survey_cluster(self._bed, awaited)
+        if survey.taints:  # No pod of that survey has tolerated them.
+            self._bed = self._bed._replace(environment=self.environment._replace(taints=tuple(sorted(survey.taints))))
+            survey = survey_cluster(self._bed, awaited)
+        return survey
+
     def _keep_survey(self, survey: Survey) -> None:
         self._survey = survey
+        self.hindered |= survey.hindered
+        self.strays += survey.strays
 
     def _keep(self, played: Played | None) -> None:
         if played is None:
@@ -164,24 +188,28 @@ class Campaign:
             return None
         return self._test(case)
 
-    def _test(self, case: Case) -> Played | None:
+    def _test(self, case: Case, *, is_fenced: bool = False) -> Played | None:
         if delayed := (DELAYS_S.keys() & case.features) - self._survey.present - self.absent:
-            present = survey_cluster(self._bed, delayed).present
+            survey = survey_cluster(self._bed, delayed)
             with self._lock:
-                self.absent |= delayed - present
-                self._survey = self._survey._replace(present=self._survey.present | present)
+                self.hindered |= survey.hindered
+                self.absent |= delayed - survey.present - survey.hindered.keys()
+                self._survey = self._survey._replace(present=self._survey.present | survey.present)
         if lack := self._find_lack(case):
             self.skipped[case.name] = lack
             return None
-        first = self._play(case, Pace(QUICK_S, self._confirmed))
-        played, unrepeated = repeat_plan(first, partial(self._play, case, Pace(CAREFUL_S)), self._confirmed, self._bed.release)
+        first = self._play(case, Pace(QUICK_S, self._confirmed, is_fenced))
+        replay = partial(self._play, case, Pace(CAREFUL_S, is_fenced=is_fenced))
+        played, unrepeated = repeat_plan(first, replay, self._confirmed, self._bed.release)
         self.unrepeated.extend(unrepeated)
         return played
 
     def _play(self, case: Case, pace: Pace, failover: Failover | None = None) -> Played:
         # Only the plans about the delayed controllers wait for them.
         present = self._survey.present - (DELAYS_S.keys() - case.features)
-        return play(self._bed, self._survey._replace(present=present), case, pace, failover)
+        played = play(self._bed, self._survey._replace(present=present), case, pace, failover)
+        self.strays.extend(played.strays)
+        return played
 
     def _find_lack(self, case: Case) -> str:
         if self._bed.image and case.needs_own_nodes:
@@ -193,10 +221,11 @@ class Campaign:
         return ", ".join(sorted({*lacking}))
 
     def _shrink(self, key: str) -> dict[str, Played]:
-        smaller = shrink_case(self.examples[key], key, partial(self._play, pace=Pace(QUICK_S, self._confirmed)))
+        example = self.examples[key]
+        smaller = shrink_case(example, key, partial(self._play, pace=Pace(QUICK_S, self._confirmed, example.is_fenced)))
         if smaller is None:
             return {}
-        played = self._play(smaller, Pace(CAREFUL_S, self._confirmed - {key}))
+        played = self._play(smaller, Pace(CAREFUL_S, self._confirmed - {key}, example.is_fenced))
         return {key: played} if key in played.differences else {}
 
     def _list_failovers(self) -> Iterator[Callable[[], Played | None]]:

@@ -6,9 +6,10 @@ import time
 from collections.abc import Collection, Iterable
 from math import inf
 
-from kubeproof.conformance.conform.cluster.api import KINDS, NO_RESPONSE, Api, get_path
-from kubeproof.conformance.conform.cluster.watches import Watches
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, is_deleted, items, name
+from kubeproof.conformance.conform.cluster.api import KINDS, Api, get_path
+from kubeproof.conformance.conform.cluster.lease import NAMESPACE
+from kubeproof.conformance.conform.cluster.retries import NO_RESPONSE
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, is_deleted, items, name, namespace
 from kubeproof.impl.client.requests import LEASES, delete_by_name, get, merge, replace
 from kubeproof.impl.node.heartbeats import LEASE_NAMESPACE
 
@@ -32,19 +33,22 @@ def remove_objects(api: Api, objects: Iterable[Object]) -> None:
             api.send(merge(get_path(value), {"metadata": {"finalizers": None}}))
 
 
-def remove_all(api: Api, watches: Watches, kinds: Collection[str], patience_s: float) -> list[str]:
-    """Remove all that the test has left, for as long as that makes progress. Return the paths of what remains."""
+def remove_all(api: Api, prefix: str, kinds: Collection[str], patience_s: float) -> list[str]:
+    """Remove all that a run has left, for as long as that makes progress. Return the paths of what remains."""
     fewest = inf
     progress_at = time.monotonic()
     while True:
-        objects, unlisted = _list_own(api, watches, kinds)
+        objects, unlisted = _list_own(api, prefix, kinds)
         left = [*map(get_path, objects), *unlisted]
         if len(left) < fewest:
             fewest = len(left)
             progress_at = time.monotonic()
         waited_s = time.monotonic() - progress_at
         if not left or waited_s > NAMESPACE_DELAY_S + patience_s:
-            return left + _remove_byproducts(api, watches.prefix)
+            left += _remove_byproducts(api, prefix)
+            if not left:  # Otherwise its Lease expires, and a later run tries again.
+                api.send(delete_by_name(LEASES.path(NAMESPACE, prefix)))
+            return left
         remove_objects(api, objects)
         if waited_s > NAMESPACE_DELAY_S and all(value["kind"] == "Namespace" for value in objects):
             for value in objects:
@@ -53,14 +57,14 @@ def remove_all(api: Api, watches: Watches, kinds: Collection[str], patience_s: f
         time.sleep(POLL_S)
 
 
-def _list_own(api: Api, watches: Watches, kinds: Collection[str]) -> tuple[list[Object], list[str]]:
-    """Return the objects of the test, and a pattern for the rest if a list fails."""
+def _list_own(api: Api, prefix: str, kinds: Collection[str]) -> tuple[list[Object], list[str]]:
+    """Return the objects of a run, and a pattern for the rest if a list fails."""
     own: list[Object] = []
     for kind in kinds:
         response, objects = api.list_objects(kind)
         if response.code != 200:
-            return own, [f"{watches.prefix}-*"]
-        own += filter(watches.find_sandbox, objects)
+            return own, [f"{prefix}-*"]
+        own += [value for value in objects if (namespace(value) or name(value)).startswith(f"{prefix}-")]
     return own, []
 
 

@@ -18,7 +18,14 @@ class Environment(NamedTuple):
     node_labels: Mapping[str, str] = {}
     """What admission adds to the nodeSelector of each pod."""
     taints: tuple[str, ...] = ()
-    """The keys of the taints that new nodes get."""
+    """The keys of the taints that admission or a controller gives to new nodes."""
+    added_fields: tuple[str, ...] = ()
+    """The fields that admission adds to the spec of a pod, beyond those that it adds in every cluster."""
     changed_fields: tuple[str, ...] = ()
-    """The fields of a new pod that admission sets, beyond those that it sets in every cluster."""
+    """The fields of a new pod whose values admission replaces."""
     has_dry_run: bool = False
+
+    @property
+    def admitted_fields(self) -> list[str]:
+        """The fields in which a pod differs from the same pod in a bare cluster."""
+        return sorted({*self.added_fields, *self.changed_fields})

@@ -17,10 +17,18 @@ from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
 
 
 def list_features(
-    cases: Iterable[Case], played: Sequence[Played], doubts: Iterable[Sighting], absent: Mapping[str, str]
+    cases: Iterable[Case],
+    played: Sequence[Played],
+    doubts: Iterable[Sighting],
+    absent: Mapping[str, str],
+    unfinished: Mapping[str, str] = {},
 ) -> list[Feature]:
-    """Return a row for each component that was to be tested, or that is absent for some reason."""
-    unknown = {name: "a plan has ended early" for run in played if run.account.gaps for name in run.case.features}
+    """Return a row for each component that was to be tested. Those that are `absent` or `unfinished` come with a reason."""
+    unknown = {**unfinished}
+    for run in played:
+        if run.account.gaps or not run.is_complete:
+            outcome = "is not settled" if run.is_complete else "has ended early"
+            unknown |= dict.fromkeys(run.case.features, f"the plan {run.case.name} {outcome}")
     unknown |= {_find_component(doubt.finding, doubt.played.case, absent): doubt.finding.property for doubt in doubts}
     rows = [Feature(name, Support.ABSENT, reason) for name, reason in absent.items()]
     rows += [Feature(name, Support.UNKNOWN, reason) for name, reason in unknown.items()]

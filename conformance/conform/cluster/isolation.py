@@ -1,7 +1,7 @@
 """Rewrites the objects of a plan, so that it disturbs neither other plans nor the rest of the cluster.
 
-Namespaces and cluster-scoped objects get the name of the sandbox as a prefix. Its nodes have a label that its pods select, and a
-taint that only they tolerate. Its claims and volumes have a storage class of their own, so no real disk is provisioned.
+Namespaces and cluster-scoped objects get the name of the sandbox as a prefix. Its nodes have a label that its pods select, and
+taints that only they tolerate. Its claims and volumes have a storage class of their own, so no real disk is provisioned.
 """
 
 from __future__ import annotations
@@ -16,7 +16,15 @@ from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
 from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER
 
+PREFIX = re.compile(r"kubeproof-[0-9a-f]{6}\b")
+"""The name of a run, with which the names of its sandboxes start."""
+RUN = "kubeproof.io/run"
+"""Each object that the test creates has this label, whose value is the name of its run."""
 SANDBOX = "kubeproof.io/sandbox"
+EFFECTS = ("NoSchedule", "NoExecute", "PreferNoSchedule")
+"""Many workloads tolerate every taint of one effect, or of the first two. The third still makes them prefer a real node."""
+POD_SECURITY = "pod-security.kubernetes.io/enforce"
+NO_SCHEDULER = "kubeproof-none"
 NODE_NAME = re.compile(r"node-\d+")
 REFERENCES = (
     "nodeName",
@@ -87,11 +95,18 @@ class Isolation(NamedTuple):
     assigns_nodes: bool = False
     """Whether pods are created with a node, since no scheduler would keep them in the sandbox."""
     environment: Environment = Environment()
+    is_fenced: bool = False
+    """Whether its pods also request a resource that only its nodes have, since the scheduler has ignored their selector."""
 
     @property
-    def taint(self) -> Object:
-        """The taint of its nodes, which is also the toleration of its pods."""
-        return {"key": SANDBOX, "value": self.sandbox, "effect": "NoSchedule"}
+    def labels(self) -> dict[str, str]:
+        """The labels of each object that is created in the sandbox."""
+        return {RUN: self.sandbox.rpartition("-")[0]}
+
+    @property
+    def taints(self) -> list[Object]:
+        """The taints of its nodes."""
+        return [{"key": SANDBOX, "value": self.sandbox, "effect": effect} for effect in EFFECTS]
 
     def rename(self, name: str) -> str:
         """Return the real name of a namespace or a cluster-scoped object."""
@@ -112,8 +127,12 @@ class Isolation(NamedTuple):
             metadata.pop("namespace", None)
             if "name" in metadata:
                 metadata["name"] = self.rename(given["metadata"]["name"])
+        if is_whole:
+            metadata["labels"] = (metadata.get("labels") or {}) | self.labels
+        if is_whole and kind == "Namespace" and self.environment.security:
+            metadata["labels"].setdefault(POD_SECURITY, self.environment.security)
         if kind == "Node" and "taints" in (value.get("spec") or ()):
-            value["spec"]["taints"] = [*(value["spec"]["taints"] or ()), self.taint]
+            value["spec"]["taints"] = [*(value["spec"]["taints"] or ()), *self.taints]
         spec = at(value, *POD_SPECS.get(kind, ("spec", "template", "spec")))
         if isinstance(spec, dict) and is_whole and self.environment.scheduler != DEFAULT_SCHEDULER:
             spec.setdefault("schedulerName", self.environment.scheduler)
@@ -123,11 +142,17 @@ class Isolation(NamedTuple):
 
     def _confine_pod(self, spec: Object, *, is_whole: bool) -> None:
         if is_whole or "tolerations" in spec:
-            spec["tolerations"] = [*(spec.get("tolerations") or ()), self.taint | {"operator": "Equal"}]
+            own = [taint | {"operator": "Equal"} for taint in self.taints]
+            learned = [{"key": key, "operator": "Exists"} for key in self.environment.taints]
+            spec["tolerations"] = [*(spec.get("tolerations") or ()), *own, *learned]
         if is_whole or "nodeSelector" in spec:
             spec["nodeSelector"] = (spec.get("nodeSelector") or {}) | {SANDBOX: self.sandbox}
         if is_whole and self.assigns_nodes:
             spec.setdefault("nodeName", self.rename("node-1"))
+        if self.is_fenced and spec.get("containers"):
+            first = spec["containers"][0]
+            resources = first.get("resources") or {}
+            first["resources"] = resources | {key: (resources.get(key) or {}) | {SANDBOX: "1"} for key in ("requests", "limits")}
 
     def _rewrite(self, key: str, value: Any) -> Any:
         if isinstance(value, list):

@@ -23,12 +23,15 @@ from kubeproof.impl.node.stand_in import Rule, StandIn
 
 HEARTBEAT_S = 8
 RETRY_S = 0.5
+EXCLUSIONS = {"node.kubernetes.io/exclude-from-external-load-balancers": "true", "node.kubernetes.io/exclude-disruption": "true"}
+"""With the first label, the service controller of a cloud adds a node to no load balancer. With the second, the node lifecycle
+controller does not count it for its zone, in which it would stop all evictions once too many nodes are unready."""
 SOON_S = 2.5
 """A container that starts or exits within this time belongs to the present step."""
 
 
 class _UnreachableMachine(Machine):
-    """Its address is reserved for documentation, so that no component connects to a real host."""
+    """The hostIP of its pods is reserved for documentation, so that no component connects to a real host."""
 
     @property
     def address(self) -> str:
@@ -61,18 +64,15 @@ class Kubelets:
         machine = self.machines.get(node) or _UnreachableMachine(node, len(self.machines) + 1)
         machine.is_cut_off = False
         self._due |= {key: 0 for key, pod in self._pods.items() if node_of(pod) == node}
-        machine.labels = {**machine.labels, **labels, SANDBOX: self._isolation.sandbox}
+        machine.labels = {**machine.labels, **labels, **EXCLUSIONS, **self._isolation.labels, SANDBOX: self._isolation.sandbox}
+        if self._isolation.is_fenced:
+            machine.capacity = machine.capacity | {SANDBOX: machine.capacity["pods"]}
         machine.pod_cidr = f"198.18.{machine.number}.0/24"
         machine.may_end_containers = False
         machine.behaviours = StandIn(self._images).behaviour
         machine.kubelet_version = self._version
         self.machines[node] = machine
-        # The node has no podCIDR, for which a cloud would create a route.
-        fields = {"apiVersion": "v1", "kind": "Node", "spec": {"taints": [self._isolation.taint]}}
-        registered = make_node(machine, time.time()) | fields
-        # The cluster's own DaemonSets, such as kube-proxy, tolerate all taints. Most of them select this label.
-        del registered["metadata"]["labels"]["kubernetes.io/os"]
-        return create(NODES.path(""), registered)
+        return create(NODES.path(""), self._make_node(machine, time.time()))
 
     def lose_machine(self, node: str) -> None:
         """Stop a kubelet. Its pods keep their last state."""
@@ -106,7 +106,23 @@ class Kubelets:
             for machine in [machine for machine in self.machines.values() if not machine.is_cut_off]:
                 self._renew_lease(machine, now)
                 if machine.name in self._unreachable:
-                    self._send(merge(f"{NODES.path('', machine.name)}/status", {"status": make_node(machine, now)["status"]}))
+                    status = self._make_node(machine, now)["status"]
+                    self._send(merge(f"{NODES.path('', machine.name)}/status", {"status": status}))
+
+    def _make_node(self, machine: Machine, now: float) -> Object:
+        """Return a node that nothing outside the sandbox acts on."""
+        # A cloud deletes an unready node that it does not know (cloud-provider, MonitorNodes). kwok advises an id that is of no
+        # cloud (its known issue "Nodes Unexpectedly Deleted").
+        spec = {"taints": self._isolation.taints, "providerID": f"kubeproof://{machine.name}"}
+        node = make_node(machine, now) | {"apiVersion": "v1", "kind": "Node", "spec": spec}
+        # The controller manager may allocate a podCIDR. kindnetd routes that to the node's InternalIP, and panics if it cannot
+        # (makeNodesReconciler). flannel and Calico read a peer's address from annotations that its own agent writes
+        # (SubnetKubeManaged, K8sNodeToCalico), and each agent of Cilium creates its own CiliumNode.
+        del node["status"]["addresses"]
+        # The cluster's own DaemonSets, such as kube-proxy, tolerate all taints. Most of them select this label.
+        del node["metadata"]["labels"]["kubernetes.io/os"]
+        node["metadata"]["labels"] |= self._isolation.environment.node_labels
+        return node
 
     def _sync_pod(self, stored: Object, now: float) -> float:
         """Report the state of a pod, and return the time until it changes by itself."""
@@ -135,6 +151,7 @@ class Kubelets:
 
     def _renew_lease(self, machine: Machine, now: float) -> None:
         spec = {"holderIdentity": machine.name, "leaseDurationSeconds": machine.lease_s, "renewTime": micro_timestamp(now)}
-        lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": machine.name}, "spec": spec}
+        metadata = {"name": machine.name, "labels": self._isolation.labels}
+        lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": metadata, "spec": spec}
         if self._send(merge(LEASES.path(LEASE_NAMESPACE, machine.name), lease)).code == 404:
             self._send(create(LEASES.path(LEASE_NAMESPACE), lease))

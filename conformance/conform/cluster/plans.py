@@ -100,11 +100,6 @@ class Case(NamedTuple):
         steps = self.plan.steps if self.generated else self.steps
         return is_about_nodes or bool(self.plan.images) or any(map(needs_own_nodes, steps))
 
-    @property
-    def needs_capacity(self) -> bool:
-        """Whether its pods request resources, or it changes those of nodes."""
-        return any(key in ("cpu", "memory", "allocatable") for step in self.steps for key, _ in list_fields(step.value))
-
     def list_obstacles(self) -> Iterator[str]:
         """Yield what it uses that a client cannot test."""
         yield from filter(None, map(find_obstacle, self.steps))
@@ -135,6 +130,11 @@ def load_shipped() -> list[Case]:
     """Return the shipped plans that need only a client."""
     cases = [Case(name, read_plan(str(path))) for name, path in find_shipped().items()]
     return [case for case in cases if not any(case.list_obstacles())]
+
+
+def load_written() -> list[Case]:
+    """Return those of them that are not generated."""
+    return [case for case in load_shipped() if Path(case.plan.file).parent.name != "generated"]
 
 
 def load_cases(names: Sequence[str]) -> list[Case]:

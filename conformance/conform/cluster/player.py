@@ -14,12 +14,15 @@ from functools import partial
 from statistics import mode
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.cluster.api import NO_RESPONSE, describe_response
+from kubeproof.conformance.conform.cluster.api import describe_response
 from kubeproof.conformance.conform.cluster.failovers import RECOVERY_PATIENCES, Canary, Failover
+from kubeproof.conformance.conform.cluster.isolation import list_fields
 from kubeproof.conformance.conform.cluster.plans import Case
+from kubeproof.conformance.conform.cluster.refusals import find_refused_dependent, is_refusal
+from kubeproof.conformance.conform.cluster.retries import UNAVAILABLE
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox, Testbed
 from kubeproof.conformance.conform.cluster.steps import furnish, take_step
-from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
+from kubeproof.conformance.conform.cluster.survey import Survey, find_foreign_taints, load_probes
 from kubeproof.conformance.conform.tester import STEPS_ACCEPTED
 from kubeproof.conformance.conform.whole.checking import check_trace, list_unmet
 from kubeproof.conformance.operators.harness.inputs import Step
@@ -31,6 +34,7 @@ from kubeproof.conformance.run.details.cluster import MeasuredOutage
 from kubeproof.conformance.run.features import NOT_IMPLEMENTED
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     condition,
@@ -50,6 +54,8 @@ CHANGES_MAX = 1000
 """No step needs so many changes. A controller in a hot loop would slow down all other plans."""
 LOOP_MIN = 200
 """A cluster that misses the deadline of a step with fewer changes may only be slow."""
+STRAYS_MAX = 10
+"""A controller replaces each pod that the test deletes from a real node, and the scheduler may bind that one there, too."""
 AFTERMATH_S = 1.2
 """Nothing waits for a write that should not happen, so the sandbox is watched a little longer."""
 UNSEEN_S = 3.0
@@ -63,6 +69,8 @@ class Pace(NamedTuple):
 
     quiet_s: float
     known: Collection[str] = ()
+    is_fenced: bool = False
+    """As in isolation.py."""
 
 
 class Played(NamedTuple):
@@ -79,6 +87,9 @@ class Played(NamedTuple):
     outage: MeasuredOutage | None
     skipped: Sequence[str] = ()
     """The optional and generated steps that could not be taken, each with the reason."""
+    strays: Sequence[str] = ()
+    """The pods that were bound to real nodes."""
+    is_fenced: bool = False
 
     @property
     def is_complete(self) -> bool:
@@ -108,9 +119,11 @@ class _Ended(Exception):
 def play(bed: Testbed, survey: Survey, case: Case, pace: Pace, failover: Failover | None = None) -> Played:
     """Run a plan in a new sandbox, and check its trace. Raises InvalidInput and Stopped."""
     assigns_nodes = not survey.confines_pods and SCHEDULER not in (*case.features, *case.needs)
-    with closing(Sandbox(bed, case.plan.images, assigns_nodes=assigns_nodes)) as sandbox:
+    with closing(Sandbox(bed, case.plan.images, assigns_nodes=assigns_nodes, is_fenced=pace.is_fenced)) as sandbox:
         player = _Player(sandbox, survey, case, pace)
         player.run(failover)
+    if sandbox.loss:  # The deletions of that client would be taken for those of the controllers.
+        sandbox.rewind()
     account = check_trace(sandbox.trace, bed.release)
     account.extend(player.account)
     restore = sandbox.restore_names
@@ -124,7 +137,18 @@ def play(bed: Testbed, survey: Survey, case: Case, pace: Pace, failover: Failove
         )
         for finding in account.findings
     ]
-    return Played(case, account, sandbox.lines, player.commands, player.rests, player.lack, player.outage, player.skipped)
+    return Played(
+        case,
+        account,
+        sandbox.lines,
+        player.commands,
+        player.rests,
+        player.lack,
+        player.outage,
+        player.skipped,
+        [*sandbox.strays.values()],
+        pace.is_fenced,
+    )
 
 
 class _Player:
@@ -144,6 +168,7 @@ class _Player:
         self._limit_s = RECOVERY_PATIENCES * self._bed.patience_s
         self._outlasted: set[str] = set()
         self._number = 0
+        self._planned_keys = [value for step in case.steps for key, value in list_fields(step.value) if key == "key"]
 
     def run(self, failover: Failover | None) -> None:
         """Take all steps that can be taken."""
@@ -180,10 +205,12 @@ class _Player:
             self.commands.append(taken.command)
             self._sandbox.record("step", command=taken.command)
             return
-        if rejection and rejection.code in (401, NO_RESPONSE):
-            raise self._give_up(describe_response(rejection))
+        self._require_undisturbed()
+        may_fail = bool(step.is_optional or self._case.generated)
+        if rejection and (rejection.code in (401, *UNAVAILABLE) or is_refusal(rejection, self._case.kinds if may_fail else ())):
+            raise self._give_up(f"the cluster refuses the step `{describe_step(step)}` with {describe_response(rejection)}")
         # A generated step was drawn for one state. A tie may rightly have led to another, in which it is impossible.
-        if step.is_optional or self._case.generated:
+        if may_fail or (self._sandbox.strays and not rejection):
             reason = f"status {rejection.code}" if rejection else "its object does not exist"
             self.skipped.append(f"{describe_step(step)}: {reason}")
             return
@@ -250,15 +277,35 @@ class _Player:
         if any(finding.property == DURABLE for finding in unmet):  # The watch may only be late.
             self._relist()
             now, unmet = self._converge()
-        # The trace lacks the pods of others, so the capacity that they take would seem to be free.
-        if self.rests and self._sandbox.name in self._bed.watches.crowded and self._case.needs_capacity:
-            self.lack = "nodes without the pods of others"
-            raise _Ended
+        # The rules expect no pod beyond a quota, so one that the plan has not created would end its work in silence.
+        has_foreign_quota = self._sandbox.list_own("ResourceQuota") and "ResourceQuota" not in self._case.kinds
+        if (unmet or has_foreign_quota) and (refusal := find_refused_dependent(self._sandbox, self._case.kinds)):
+            raise self._give_up(refusal)
         for finding in unmet:
-            if finding.property == INVARIANTS:
+            if finding.property == INVARIANTS and (influence := self._find_influence()):
+                reason = f"{finding.message}, but it is written for a bare cluster, and {influence}"
+                self.account.gaps.append(Gap(GapKind.UNSETTLED, reason, (INVARIANTS,)))
+            elif finding.property == INVARIANTS:
                 self._report(finding.property, finding.code, finding.message)
         self._sandbox.record("rest", t=micro_timestamp(now))
         self.rests.append((self._number, len(self.commands)))
+
+    def _find_influence(self) -> str:
+        """Return what may rightly lead to another state than the invariants of the plan describe, or ""."""
+        if fields := self._bed.environment.admitted_fields:
+            return f"admission sets {join_names(fields)} in each pod"
+        is_about_placement = SCHEDULER in self._case.features or not all(map(node_of, self._sandbox.list_own("Pod")))
+        return "others have pods on the simulated nodes" if self._sandbox.has_foreign_pods and is_about_placement else ""
+
+    def _require_undisturbed(self) -> None:
+        """End the plan if its sandbox is no longer the one that it describes."""
+        sandbox = self._sandbox
+        if sandbox.loss:
+            raise self._give_up(f"another client has deleted {sandbox.loss}")
+        if keys := find_foreign_taints(sandbox, self._planned_keys):
+            raise self._give_up(f"another client has given a simulated node the taint {join_names(sorted(keys))}")
+        if len(sandbox.strays) > STRAYS_MAX:
+            raise self._give_up("the scheduler keeps binding its pods to real nodes")
 
     def _converge(self) -> tuple[float, list[AnyFinding]]:
         """Wait until the cluster has converged, or will not get further. Return when that was, and what is missing."""
@@ -269,6 +316,7 @@ class _Player:
         unmet: set[str] = set()
         while True:
             sandbox.poll()
+            self._require_undisturbed()
             quiet_s = time.monotonic() - sandbox.changed_at
             is_overdue = time.monotonic() > deadline
             if quiet_s > self._bed.patience_s and not sandbox.is_current:
@@ -313,6 +361,8 @@ class _Player:
 
     def _check_invariants(self) -> Iterator[AnyFinding]:
         """Yield the plan's expressions that are false. They count on its images, and on all that it `replaces`."""
+        if self._sandbox.strays:  # The test has deleted pods on which they count.
+            return
         if not self._number or self._bed.image or not self._survey.present.issuperset(self._case.features):
             return
         for invariant in self._case.plan.invariants:
@@ -336,6 +386,7 @@ class _Player:
         return _Ended()
 
     def _give_up(self, reason: str) -> _Ended:
+        reason = self._sandbox.isolation.restore_names(reason)
         self.account.gaps.append(Gap(GapKind.FAILED_WORK, f"the plan {self._case.name} has ended early: {reason}"))
         return _Ended()
 

@@ -13,11 +13,13 @@ from typing import NamedTuple
 import msgspec
 import yaml
 
-from kubeproof.conformance.conform.cluster.api import OWNERS, Api
+from kubeproof.conformance.conform.cluster.api import Api
 from kubeproof.conformance.conform.cluster.campaign import Agenda, Campaign
 from kubeproof.conformance.conform.cluster.cleanup import remove_all
 from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.conform.cluster.features import list_features
+from kubeproof.conformance.conform.cluster.foreign import list_user_workloads
+from kubeproof.conformance.conform.cluster.lease import RunLease
 from kubeproof.conformance.conform.cluster.player import RECOVERS, Played
 from kubeproof.conformance.conform.cluster.repeating import Sighting
 from kubeproof.conformance.conform.cluster.sandbox import Testbed
@@ -81,7 +83,9 @@ def check_cluster(
                 Environment(target.scheduler),
             )
             campaign = Campaign(bed, agenda, limits, tell)
+            lease = RunLease(api, watches.prefix)
             try:
+                _remove_earlier_runs(lease, bed, tell)
                 campaign.run()
             except LimitReached as reached:
                 account.gaps.append(reached.make_gap())
@@ -93,11 +97,14 @@ def check_cluster(
             finally:
                 with defer_signals():
                     show_progress("removing the objects of the test")
-                    if leftovers := remove_all(api, watches, served, target.patience_s):
+                    lease.close()
+                    if leftovers := remove_all(api, watches.prefix, served, target.patience_s):
                         tell(f"objects under {watches.prefix}-* could not be removed")
 
     played = sorted(campaign.played, key=lambda run: run.case.name)
     account.extend(join_plans(run.account for run in played))
+    hindered = {name: reason for name, reason in campaign.hindered.items() if _is_wanted(name, agenda)}
+    account.gaps += [Gap(GapKind.FAILED_WORK, f"{name} cannot be tested: {reason}") for name, reason in hindered.items()]
     if not account.gaps:
         account.gaps += _list_gaps(agenda, played)
     found = {key for run in played for key in run.differences}
@@ -114,7 +121,7 @@ def check_cluster(
         compared_with=release,
         plans=len(played),
         plan_steps=sum(len(run.commands) for run in played),
-        features=list_features(agenda.cases, played, doubts, absent),
+        features=list_features(agenda.cases, played, doubts, absent, _list_unplayed(agenda, campaign) | hindered),
         silent=[component for component in absent if not list_unserved(component, served)],
         causes=[
             _describe(keys, campaign.examples, played, folder / f"difference-{number}", release)
@@ -130,6 +137,9 @@ def check_cluster(
         outages=[run.outage for run in campaign.played if run.outage],
         run=_save_run(folder / "cluster.ndjson", played, release) if played else None,
         leftovers=leftovers,
+        scheduler=campaign.environment.scheduler,
+        admitted_fields=campaign.environment.admitted_fields,
+        stray_pods=sorted({*campaign.strays}),
     )
     message = decision.explain() or f"the tested features conform to Kubernetes {release}"
     return decision.make_result(subject, KIND, details, message=message, seconds=time.monotonic() - started)
@@ -142,13 +152,31 @@ def _require_testable(target: Target, served: Mapping[str, Sequence[Object]]) ->
             raise InvalidInput(
                 url, None, f"expected a cluster that serves the kind {kind}: `conform apiserver` tests other servers"
             )
-    workloads = [value for kind in (*OWNERS, "Pod") if kind != "Service" for value in served.get(kind, ())]
-    foreign = [value for value in workloads if not namespace(value).startswith("kube-")]
+    foreign = [*list_user_workloads(served)]
     if foreign and not target.allows_workloads:
         first = f"{foreign[0]['kind']} {namespace(foreign[0])}/{name(foreign[0])}"
         raise InvalidInput(
             url, None, f"expected a cluster without workloads, but it has {first}: --allow-workloads tests it anyway"
         )
+
+
+def _remove_earlier_runs(lease: RunLease, bed: Testbed, tell: Callable[[str], object]) -> None:
+    if lease.failure:
+        tell(f"this run has no Lease, so no later one removes its objects if it is killed: {lease.failure}")
+    for prefix in lease.list_expired():
+        tell(f"removing the objects under {prefix}-*, since the Lease of their run has expired")
+        if left := remove_all(bed.api, prefix, bed.kinds, bed.patience_s):
+            tell(f"these could not be removed: {join_names(left)}")
+
+
+def _is_wanted(component: str, agenda: Agenda) -> bool:
+    return bool(agenda.generate or agenda.failovers) or any(component in (*case.features, *case.needs) for case in agenda.cases)
+
+
+def _list_unplayed(agenda: Agenda, campaign: Campaign) -> dict[str, str]:
+    """Return the features with a plan that an early end of the test has prevented, each with that reason."""
+    done = {*campaign.skipped, *(run.case.name for run in campaign.played)}
+    return {name: f"the plan {case.name} has not run" for case in agenda.cases if case.name not in done for name in case.features}
 
 
 def _list_gaps(agenda: Agenda, played: Sequence[Played]) -> Iterator[Gap]:
@@ -190,7 +218,7 @@ def _describe(
         message=finding.sentence or finding.message,
         cause=finding.cause,
         further=[examples[key].differences[key].message for key in keys[1:]],
-        plans=[run.case.name for run in played if keys[0] in run.differences],
+        plans=[*dict.fromkeys(run.case.name for run in played if keys[0] in run.differences)],
         steps=[*example.commands[: example.count_before(finding)[1]]],
         plan=plan,
         run=_save_run(stem.with_suffix(".ndjson"), [example], release),
@@ -202,7 +230,6 @@ def _save_run(path: Path, played: Sequence[Played], release: Release) -> str:
     with write_atomically(str(path)) as file:
         file.write(encoder.encode_lines([Header(system=SYSTEM, source=SOURCE, options={"release": release})]))
         for run in played:
-            file.write(
-                encoder.encode_lines({"action": action, "actor": run.case.name, "args": args} for action, args in run.lines)
-            )
+            actor = f"{run.case.name}-fenced" if run.is_fenced else run.case.name
+            file.write(encoder.encode_lines({"action": action, "actor": actor, "args": args} for action, args in run.lines))
     return str(path)

@@ -15,21 +15,23 @@ from functools import partial
 from queue import Empty
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.cluster.api import KINDS, NO_RESPONSE, Api, get_path
+from kubeproof.conformance.conform.cluster.api import KINDS, Api, get_path
 from kubeproof.conformance.conform.cluster.cleanup import remove_objects
 from kubeproof.conformance.conform.cluster.environment import Environment
+from kubeproof.conformance.conform.cluster.foreign import reduce_pod
 from kubeproof.conformance.conform.cluster.isolation import NODE_NAME, Isolation
 from kubeproof.conformance.conform.cluster.kubelets import Kubelets
+from kubeproof.conformance.conform.cluster.retries import NO_RESPONSE, RETRY_S, send_with_retries
 from kubeproof.conformance.conform.cluster.watches import RELIST, Event, Watches
 from kubeproof.conformance.record.kubernetes.stream import format_now
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, name, node_of, uid
 from kubeproof.conformance.systems.kubernetes.whole.completion import complete
 from kubeproof.conformance.systems.kubernetes.whole.trace import Trace
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.strategy import Kind
-from kubeproof.impl.client.requests import LEASES, collection_of
+from kubeproof.impl.client.requests import LEASES, collection_of, delete_by_name
 from kubeproof.impl.node.stand_in import Rule
 from kubeproof.impl.release import Release
 
@@ -58,22 +60,32 @@ class Testbed(NamedTuple):
 class Sandbox:
     """`objects` has the cached objects by their paths, the oldest first. `lines` has the actions and arguments of the trace."""
 
-    def __init__(self, bed: Testbed, images: Sequence[Rule] = (), *, assigns_nodes: bool = False) -> None:
+    def __init__(
+        self, bed: Testbed, images: Sequence[Rule] = (), *, assigns_nodes: bool = False, is_fenced: bool = False
+    ) -> None:
         self.bed = bed
         self.name, self._events = bed.watches.subscribe()
-        self.isolation = Isolation(self.name, bed.image, assigns_nodes, bed.environment)
-        self.kubelets = Kubelets(self.isolation, partial(self.send, is_kubelet=True), images, bed.release.git_version)
+        self.isolation = Isolation(self.name, bed.image, assigns_nodes, bed.environment, is_fenced)
+        # A kubelet repeats its whole sync after a failure.
+        report = partial(send_with_retries, partial(self._send_once, is_kubelet=True), retry_s=0)
+        self.kubelets = Kubelets(self.isolation, report, images, bed.release.git_version)
         self.objects: dict[str, Object] = {}
         self.trace = Trace()
         self.lines: list[tuple[str, Object]] = []
         self.changed_at = self._listed_at = time.monotonic()
+        self.has_foreign_pods = False
+        self.strays: dict[str, str] = {}
+        """By uid, a description of each of its pods that was bound to a real node, and that it has therefore deleted."""
+        self.loss = ""
+        """A node or a namespace of it that another client has deleted."""
+        self._deleted: set[str] = set()
         self._listed: dict[str, int] = {}
         self._observed: dict[str, int] = {}
         self._written: dict[str, int] = {}
         self.record("admission", scheduler=bed.environment.scheduler, fields=bed.environment.changed_fields)
         for kind in bed.kinds:
             if kind == "Node":
-                self.relist(kind)
+                self.relist(kind, RETRY_S)
             else:
                 self._record_watch(kind, kind="LIST", items=[])
 
@@ -93,10 +105,25 @@ class Sandbox:
         self.lines.append((action, args))
         self.trace.add(action, args)
 
-    def send(self, request: Request, *, is_kubelet: bool = False) -> Response:
+    def rewind(self) -> None:
+        """Drop the lines after the last rest, or else all writes."""
+        actions = [action for action, _ in self.lines]
+        rests = [number for number, action in enumerate(actions, 1) if action == "rest"]
+        del self.lines[rests[-1] if rests else actions.index("request") :]
+        self.trace = Trace()
+        for action, args in self.lines:
+            self.trace.add(action, args)
+
+    def send(self, request: Request, retry_s: float = RETRY_S) -> Response:
+        """Send a write request, and repeat it for some time after a transient failure. Raises Stopped."""
+        return send_with_retries(self._send_once, request, retry_s, self.wait)
+
+    def _send_once(self, request: Request, *, is_kubelet: bool = False) -> Response:
         """Send a write request, and record it unless it is a heartbeat."""
+        if request.method == "DELETE":
+            self._deleted.add(request.path)
         line: Object = {"t0": format_now(), "method": request.method, "path": request.path}
-        response = self.bed.api.send(request)
+        response = self.bed.api.send_once(request)
         if collection_of(request.path)[0] == LEASES:
             return response
         if response.code != NO_RESPONSE:
@@ -136,12 +163,12 @@ class Sandbox:
             self.poll()
         return True
 
-    def relist(self, kind: str) -> bool:
+    def relist(self, kind: str, retry_s: float = 0) -> bool:
         """Replace the cache of a kind with a new list. Return whether that has succeeded."""
-        response, objects = self.bed.api.list_objects(kind)
+        response, objects = self.bed.api.list_objects(kind, retry_s)
         if response.code != 200:
             return False
-        listed = {get_path(value): value for value in objects if self.bed.watches.is_visible(value, self.name)}
+        listed = {get_path(value): self._reduce(value) for value in objects if self.bed.watches.is_visible(value, self.name)}
         for value in listed.values():
             value["metadata"].pop("managedFields", None)
         self._record_watch(kind, kind="LIST", items=[*listed.values()])
@@ -179,9 +206,27 @@ class Sandbox:
         if event.type == RELIST:
             self.relist(event.kind)
         elif not version or version > self._listed.get(event.kind, 0) or self._is_removal(event):
-            self._record_watch(event.kind, kind="EVENT", t=event.time, type=event.type, object=event.value)
+            self._note_other_clients(event)
+            self._record_watch(event.kind, kind="EVENT", t=event.time, type=event.type, object=self._reduce(event.value))
             self._observed[event.kind] = max(version, self._observed.get(event.kind, 0))
             self._store(get_path(event.value), None if event.type == "DELETED" else event.value)
+
+    def _is_own(self, value: Object) -> bool:
+        return self.bed.watches.find_sandbox(value) == self.name
+
+    def _reduce(self, value: Object) -> Object:
+        return reduce_pod(value) if value["kind"] == "Pod" and not self._is_own(value) else value
+
+    def _note_other_clients(self, event: Event) -> None:
+        path = get_path(event.value)
+        is_deletion = event.type == "DELETED" or is_deleted(event.value)
+        if event.kind == "Pod" and not self._is_own(event.value):
+            # The trace lacks the causes of this write, so it is recorded as that of a client, which no rule objects to.
+            version = at(event.value, "metadata", "resourceVersion")
+            method = "DELETE" if is_deletion else "PUT"
+            self.record("request", t0=event.time, t1=event.time, method=method, path=path, resourceVersion=version)
+        elif event.kind in ("Node", "Namespace") and is_deletion and self._is_own(event.value) and path not in self._deleted:
+            self.loss = self.loss or f"the {event.kind} {name(event.value)}"
 
     def _is_removal(self, event: Event) -> bool:
         """Whether an event removes a cached object. Some servers give it the version before the removal."""
@@ -191,7 +236,11 @@ class Sandbox:
     def _store(self, path: str, new: Object | None) -> None:
         old = self.objects.get(path)
         value = new or old
-        if value is None or old == new or not self.bed.watches.find_sandbox(value):
+        if value is None or old == new:
+            return
+        if not self._is_own(value):
+            if value["kind"] == "Pod":
+                self.has_foreign_pods = True
             return
         if new:
             self.objects[path] = new
@@ -200,8 +249,16 @@ class Sandbox:
         self.changed_at = time.monotonic()
         if value["kind"] == "Pod":
             self.kubelets.observe_pod(old, new)
+            self._delete_if_stray(value)
         elif value["kind"] == "Node":
             self.kubelets.observe_node(value)
+
+    def _delete_if_stray(self, pod: Object) -> None:
+        """Delete a pod on a real node, whose kubelet would pull and run whichever image has its invented name."""
+        node = node_of(pod)
+        if node and not (self.bed.image or node.startswith(f"{self.bed.watches.prefix}-") or uid(pod) in self.strays):
+            self.strays[uid(pod)] = f"the pod {name(pod)} on the node {node}"
+            send_with_retries(self._send_once, delete_by_name(get_path(pod), gracePeriodSeconds=0), RETRY_S)
 
     def _record_watch(self, kind: str, /, **args: object) -> None:
         self.record("watch", stream=f"cluster/{KINDS[kind].plural}", **args)

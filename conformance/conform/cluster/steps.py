@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import json
 import shlex
-import time
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.cluster.api import NO_RESPONSE, describe_response, get_path
+from kubeproof.conformance.conform.cluster.api import describe_response, get_path
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox
 from kubeproof.conformance.operators.harness.inputs import Selection, Step
 from kubeproof.conformance.operators.harness.steps import is_taken
@@ -18,10 +17,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, labe
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import create, delete_by_name, get, merge
 
-TRANSIENT = (429, 500, 502, 503, 504, NO_RESPONSE)
-RETRY_S = 0.5
-DONE_BEFORE = {"POST": 409, "DELETE": 404}
-"""The response to a repeated request whose first attempt has taken effect."""
+TARGET_S = 0.5
+"""How long a step waits for its object to appear."""
 
 
 class Taken(NamedTuple):
@@ -51,7 +48,7 @@ def furnish(sandbox: Sandbox, nodes: int, *, creates_account: bool) -> None:
     if "ServiceAccount" in bed.kinds:
         # Admission rejects pods until the account exists.
         if creates_account or not sandbox.wait(bed.patience_s, lambda: sandbox.list_own("ServiceAccount")):
-            take_step(sandbox, Step("create", make_object("ServiceAccount", "default")), 0)
+            take_step(sandbox, Step("create", make_object("ServiceAccount", "default")), bed.patience_s)
 
 
 def take_step(sandbox: Sandbox, step: Step, retry_s: float) -> Taken | None:
@@ -63,16 +60,17 @@ def take_step(sandbox: Sandbox, step: Step, retry_s: float) -> Taken | None:
     value = sandbox.isolation.confine(step.value, is_whole=is_whole)
     is_new = (is_whole or step.verb in NODE_STARTS) and not step.select
     if not is_new:
-        if not sandbox.wait(RETRY_S, lambda: _list_targets(sandbox, step, value)):
+        if not sandbox.wait(TARGET_S, lambda: _list_targets(sandbox, step, value)):
             return None
         value["metadata"]["name"] = name(_list_targets(sandbox, step, value)[0])
     command = _format_command(step, sandbox.isolation.restore_names(name(value)))
-    rejection = _send_with_retries(sandbox, step, _make_request(sandbox, step, value), retry_s)
+    response = sandbox.send(_make_request(sandbox, step, value), retry_s)
+    rejection = None if is_taken(step, response) else response
     if rejection and rejection.code == 404 and not is_new and sandbox.bed.api.send(get(get_path(value))).code == 404:
         return None
     if step.verb in NODE_STARTS and not rejection:
         # Admission taints a new node as not ready, and the controller that would remove that taint may be absent.
-        sandbox.send(merge(get_path(value), {"spec": {"taints": [sandbox.isolation.taint]}}))
+        sandbox.send(merge(get_path(value), {"spec": {"taints": sandbox.isolation.taints}}))
     return Taken(command, rejection)
 
 
@@ -109,19 +107,6 @@ def _make_request(sandbox: Sandbox, step: Step, value: Object) -> Request:
     if step.verb == "patch":
         return merge(path, value)
     return Request("PATCH", path, QUERY, HEADERS, json.dumps(value).encode())
-
-
-def _send_with_retries(sandbox: Sandbox, step: Step, request: Request, retry_s: float) -> Response | None:
-    deadline = time.monotonic() + retry_s
-    response = sandbox.send(request)
-    while not is_taken(step, response):
-        if response.code not in TRANSIENT or time.monotonic() > deadline:
-            return response
-        sandbox.wait(RETRY_S)
-        response = sandbox.send(request)
-        if response.code == DONE_BEFORE.get(request.method):
-            break
-    return None
 
 
 def _find_subresource(step: Step) -> str:

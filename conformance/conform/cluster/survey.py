@@ -3,26 +3,33 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from contextlib import closing
 from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
+from kubeproof.conformance.conform.cluster.api import describe_response
+from kubeproof.conformance.conform.cluster.isolation import SANDBOX
+from kubeproof.conformance.conform.cluster.refusals import is_refusal
+from kubeproof.conformance.conform.cluster.retries import RETRY_S
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox, Testbed
 from kubeproof.conformance.conform.cluster.steps import furnish, take_step
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.plan import Plan, read_plan
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.objects.fields import name, node_of
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, items, name, node_of, selects_node
+from kubeproof.impl.control_plane.names import SCHEDULER
 
 DELAYS_S = {"namespace-controller": 5, "pod-garbage-collector-controller": 20}
 """These react only after some time, so only the plans about them wait for that."""
 OF_NODES = ("daemonset-controller", "node-lifecycle-controller", "taint-eviction-controller")
 """These can only be tested with the test's own nodes."""
 PERIOD_S = 0.3
-RETRY_S = 2
-"""One failed request must not make a controller absent, and a partial server may fail on many objects."""
+OF_CONDITIONS = ("not-ready", "unreachable", "unschedulable", "memory-pressure", "disk-pressure", "pid-pressure")
+EXPECTED_TAINTS = frozenset({SANDBOX, *(f"node.kubernetes.io/{key}" for key in OF_CONDITIONS)})
+"""The keys of the test's own taints, and of those that follow from what it writes."""
 
 
 class Survey(NamedTuple):
@@ -30,6 +37,11 @@ class Survey(NamedTuple):
 
     present: frozenset[str]
     confines_pods: bool
+    hindered: Mapping[str, str] = {}
+    """The components that the environment keeps from being tested, each with the reason."""
+    taints: frozenset[str] = frozenset()
+    """The keys of the taints that others have given to its nodes."""
+    strays: tuple[str, ...] = ()
 
 
 @cache
@@ -47,6 +59,12 @@ def list_unserved(component: str, served: Collection[str]) -> list[str]:
     return sorted(kind.plural for kind in load_probes()[component].kinds if kind.name not in served)
 
 
+def find_foreign_taints(sandbox: Sandbox, planned: Collection[str]) -> frozenset[str]:
+    """Return the keys of the taints on the nodes of a sandbox that neither its plan nor its environment explains."""
+    keys = frozenset(taint["key"] for node in sandbox.list_own("Node") for taint in items(node, "spec", "taints"))
+    return keys.difference(EXPECTED_TAINTS, planned, sandbox.bed.environment.taints)
+
+
 def survey_cluster(bed: Testbed, awaited: Collection[str]) -> Survey:
     """Wait until some components have reacted, or until no further one does. Raises InvalidInput."""
     plan = _load_plan()
@@ -59,13 +77,15 @@ def survey_cluster(bed: Testbed, awaited: Collection[str]) -> Survey:
     if all(component in DELAYS_S for component in awaited):
         kinds &= {"Namespace", "Pod"}
     present = set()
+    refused: dict[str, str] = {}
     with closing(Sandbox(bed)) as sandbox:
         furnish(sandbox, plan.nodes, creates_account=True)
         for steps in ([Step("create", manifest.value) for manifest in plan.setup], plan.steps):
             for step in steps:
                 kind = step.value.get("kind", "Pod")
-                if kind in kinds:
-                    take_step(sandbox, step, RETRY_S)
+                taken = take_step(sandbox, step, RETRY_S) if kind in kinds else None
+                if taken and taken.rejection and is_refusal(taken.rejection):
+                    refused[kind] = f"the cluster refuses to {step.verb} a {kind} with {describe_response(taken.rejection)}"
             sandbox.wait(bed.patience_s, lambda: sandbox.is_current)
         progress_at = time.monotonic()
         evaluated = 0.0
@@ -74,9 +94,40 @@ def survey_cluster(bed: Testbed, awaited: Collection[str]) -> Survey:
             if evaluated == sandbox.changed_at:
                 continue
             evaluated = sandbox.changed_at
-            for component in [component for component, probe in missing.items() if sandbox.meets(probe)]:
+            for component in [component for component in missing if _has_reacted(sandbox, component)]:
                 del missing[component]
                 present.add(component)
                 progress_at = time.monotonic()
+        if sandbox.loss:
+            problem = f"another client has deleted {sandbox.loss}, as clouds do with unknown nodes: try --cluster-nodes"
+            raise InvalidInput(bed.api.access.url, None, problem)
+        hindered = {
+            component: refused[kind.name] for component, probe in missing.items() for kind in probe.kinds if kind.name in refused
+        }
+        if reason := _find_misdirection(sandbox):
+            hindered[SCHEDULER] = reason
         nodes = {name(pod): node_of(pod) for pod in sandbox.list_own("Pod")}
-        return Survey(frozenset(present), nodes.get("fits") in sandbox.kubelets.machines and not nodes.get("fits-nowhere"))
+        return Survey(
+            present=frozenset(present.difference(hindered)),
+            confines_pods=nodes.get("fits") in sandbox.kubelets.machines and not (nodes.get("fits-nowhere") or sandbox.strays),
+            hindered=hindered,
+            taints=find_foreign_taints(sandbox, ["leave"]),
+            strays=tuple(sandbox.strays.values()),
+        )
+
+
+def _has_reacted(sandbox: Sandbox, component: str) -> bool:
+    return (component == SCHEDULER and bool(sandbox.strays)) or sandbox.meets(load_probes()[component])
+
+
+def _find_misdirection(sandbox: Sandbox) -> str:
+    """Return why a right scheduler does not put an ordinary pod on the simulated nodes, or ""."""
+    nodes = sandbox.list_own("Node")
+    for pod in sandbox.list_own("Pod") if nodes else ():
+        if name(pod) == "fits" and (gates := items(pod, "spec", "schedulingGates")):
+            return f"admission gives new pods the scheduling gate {at(gates[0], 'name')}"
+        if name(pod) == "fits" and not any(selects_node(pod, node) for node in nodes):
+            return "admission gives new pods a node affinity that excludes the simulated nodes"
+    if nodes and f"spec.nodeSelector.{SANDBOX}" in sandbox.bed.environment.changed_fields:
+        return "the cluster does not keep the nodeSelector of a new pod"
+    return ""

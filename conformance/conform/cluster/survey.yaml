@@ -7,8 +7,9 @@ setup:
   kind: Pod
   metadata: {name: fits, labels: {app: fits}}
   spec: &pod {containers: [{name: app, image: app}], tolerations: [{key: leave, operator: Exists}]}
-- {apiVersion: v1, kind: Pod, metadata: {name: fits-nowhere}, spec: &nowhere {<<: *pod, nodeSelector: {kubeproof.io/none: none}}}
-- {apiVersion: v1, kind: Pod, metadata: {name: held, finalizers: [example.com/hold]}, spec: *nowhere}
+- {apiVersion: v1, kind: Pod, metadata: {name: fits-nowhere}, spec: &unfit {<<: *pod, nodeSelector: {kubeproof.io/none: none}}}
+# A wrong scheduler must not bind the further pods, which the test would then delete.
+- {apiVersion: v1, kind: Pod, metadata: {name: held, finalizers: [example.com/hold]}, spec: &nowhere {<<: *unfit, schedulerName: kubeproof-none}}
 - {apiVersion: v1, kind: Pod, metadata: {name: evicted, finalizers: [example.com/hold]}, spec: {<<: *pod, nodeName: node-2, tolerations: []}}
 - apiVersion: apps/v1
   kind: ReplicaSet
@@ -16,7 +17,7 @@ setup:
   spec:
     replicas: 1
     selector: {matchLabels: {app: owned}}
-    template: {metadata: {labels: {app: owned}}, spec: *pod}
+    template: {metadata: {labels: {app: owned}}, spec: *nowhere}
 - apiVersion: v1
   kind: ConfigMap
   metadata:
@@ -32,7 +33,7 @@ setup:
     template: &template {metadata: {labels: {app: web}}, spec: *nowhere}
 - {apiVersion: apps/v1, kind: ReplicaSet, metadata: {name: kept}, spec: *workload}
 - {apiVersion: apps/v1, kind: StatefulSet, metadata: {name: web}, spec: *workload}
-- {apiVersion: apps/v1, kind: DaemonSet, metadata: {name: web}, spec: {<<: *workload, template: {<<: *template, spec: *pod}}}
+- {apiVersion: apps/v1, kind: DaemonSet, metadata: {name: web}, spec: {<<: *workload, template: {<<: *template, spec: {<<: *pod, schedulerName: kubeproof-none}}}}
 - {apiVersion: v1, kind: ReplicationController, metadata: {name: web}, spec: {selector: {app: web}, template: *template}}
 - {apiVersion: batch/v1, kind: Job, metadata: {name: work}, spec: &job {template: {spec: {<<: *nowhere, restartPolicy: Never}}}}
 - apiVersion: batch/v1

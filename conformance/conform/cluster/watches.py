@@ -12,9 +12,10 @@ from threading import Thread
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.conform.cluster.api import Api, add_type, get_resource
+from kubeproof.conformance.conform.cluster.foreign import find_host
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.stream import Stream, format_now
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, name, namespace, node_of
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, name, namespace
 
 CHANGES = ("ADDED", "MODIFIED", "DELETED")
 RELIST = "RELIST"
@@ -37,14 +38,12 @@ class Watches:
         self.prefix = f"kubeproof-{secrets.token_hex(3)}"
         self.polled = set(kinds)
         """The kinds that have no open watch now."""
-        self.crowded: set[str] = set()
-        """The sandboxes on whose nodes others have had pods."""
         self._pattern = re.compile(rf"{self.prefix}-\d+")
         self._numbers = count(1)
         self._queues: dict[str, SimpleQueue[Event]] = {}
         self._streams = [
             Stream(
-                Client(api.access),
+                Client(api.access, follows_redirects=True),
                 get_resource(kind).everywhere,
                 partial(self._deliver, kind),
                 all_fields=True,
@@ -79,8 +78,13 @@ class Watches:
         return found[0] if found else ""
 
     def is_visible(self, value: Object, sandbox: str) -> bool:
-        """Whether an object matters to a sandbox. The cluster's own nodes do, since its pods may be bound to them."""
+        """Whether an object matters to a sandbox.
+
+        The cluster's own nodes do, since its pods may be bound to them. So do the pods of others that take its capacity.
+        """
         owner = self.find_sandbox(value)
+        if value["kind"] == "Pod" and find_host(value).startswith(f"{sandbox}-"):
+            return True
         return owner == sandbox or (not owner and value["kind"] == "Node")
 
     def _deliver(self, kind: str, line: str, fields: Mapping[str, Any]) -> None:
@@ -93,8 +97,6 @@ class Watches:
                 queue.put(Event(kind, RELIST, {}, format_now()))
         elif fields["type"] in CHANGES and at(fields["object"], "metadata", "name"):
             event = Event(kind, fields["type"], add_type(kind, fields["object"]), format_now())
-            if kind == "Pod" and not self.find_sandbox(event.value) and (host := self._pattern.match(node_of(event.value))):
-                self.crowded.add(host[0])
             for sandbox, queue in self._queues.copy().items():
                 if self.is_visible(event.value, sandbox):
                     queue.put(event)

@@ -16,7 +16,9 @@ from kubeproof.conformance.operators.harness.record import Key, RuleFinding
 from kubeproof.conformance.operators.harness.rules import ESTABLISHED_BY
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.systems.kubernetes.objects.fields import controller, is_deleted, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, controller, is_deleted, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.checker import describe
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
@@ -32,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.whole import failovers, reference
 from kubeproof.conformance.systems.kubernetes.whole.actors import OF_WORKLOAD
 from kubeproof.conformance.systems.kubernetes.whole.exemptions import PARTS, find_absence, find_neglect
 from kubeproof.conformance.systems.kubernetes.whole.pending import compare_pending
-from kubeproof.conformance.systems.kubernetes.whole.store import spare_kinds
+from kubeproof.conformance.systems.kubernetes.whole.store import isolate_object, spare_kinds
 from kubeproof.conformance.systems.kubernetes.whole.trace import NOWHERE, Rest
 from kubeproof.impl.control_plane.names import ALL_ACCOUNTS
 
@@ -84,6 +86,8 @@ def _check_converged(rule: Rule, rest: Rest, cluster: ReplayedCluster, results: 
     if rule.id == "endpoints_are_ready_pods" and reference.PUBLISHERS.keys() & trace.listed_at:
         history = replace(history, store=spare_kinds(history.store, reference.PUBLISHERS))
     check = results.run(rule.id, partial(rule.holds, None, history))
+    if check is None and trace.mistypings.first:
+        check = each_of(_check_each_object(rule, history, cluster, results))
     if history.unsettled:
         results.unchecked[rule.id] = history.unsettled
     if not isinstance(check, Mismatch):
@@ -97,11 +101,30 @@ def _check_converged(rule: Rule, rest: Rest, cluster: ReplayedCluster, results: 
     return each_of(kept)
 
 
+def _check_each_object(rule: Rule, history: History, cluster: ReplayedCluster, results: Results) -> Iterator[Mismatch]:
+    """Yield the mismatches of a rule that rest on no field of a wrong type, although it has read one for some other object.
+
+    Such a mismatch occurs again, without that read, if its object is the only one of its kind. That proves nothing for pods,
+    which compete with each other.
+    """
+    try:
+        suspects = list_mismatches(rule.holds(None, history))
+    except (Unrecorded, *READ_ERRORS):
+        return
+    for suspect in suspects:
+        if suspect.about and (kind := cluster.get_kind(suspect.about)) != "pods":
+            alone = replace(history, store=isolate_object(history.store, kind, make_object_key(suspect.about)))
+            if suspect in list_mismatches(results.run(rule.id, partial(rule.holds, None, alone))):
+                yield suspect
+
+
 def _find_exemption(mismatch: Mismatch, actors: Collection[str], rest: Rest, cluster: ReplayedCluster) -> str:
     """Return why the `actors` are not to blame for a mismatch, or ""."""
     if not mismatch.about:
         return find_absence(cluster.trace, "", mismatch.code, actors)
     kind = cluster.get_kind(mismatch.about)
+    if kind == "namespaces" and not cluster.trace.by_name.get((kind, ("", mismatch.about["metadata"]["name"]))):
+        return "the trace has a pod of a namespace whose other objects it lacks"
     absence = find_absence(cluster.trace, kind, mismatch.code, actors)
     return absence or find_neglect(cluster.trace, kind, mismatch.about, mismatch.code, rest.time)
 
@@ -129,7 +152,12 @@ def _compare_state(rest: Rest, cluster: ReplayedCluster, excluded: Collection[st
 
 
 def _list_lost_writes(rest: Rest, cluster: ReplayedCluster, results: Results) -> Iterator[Found]:
-    for sent, check in failovers.check_durability(cluster.trace, cluster.view_at_rest(rest), rest.time):
+    with cluster.trace.mistypings.observe() as misread:
+        checks = [*failovers.check_durability(cluster.trace, cluster.view_at_rest(rest), rest.time)]
+    if misread:
+        results.unchecked[failovers.DURABLE] = misread[0]
+        return
+    for sent, check in checks:
         for mismatch in results.count(failovers.DURABLE, check):
             message = f"{sent.method} {sent.path} is acknowledged, and then lost: {describe(mismatch)}"
             finding: RuleFinding = Finding(failovers.DURABLE, message, mismatch.code, (Key(sent.kind, *sent.key),), cluster.step)

@@ -1,8 +1,8 @@
 """A minimal HTTP client for a Kubernetes API server, on urllib3, for the recorders in this package.
 
-A recorder needs the raw responses, including errors and Warning headers. So this client follows no redirects and does not
-retry, except once with fresh credentials after a 401. It takes TLS, proxy and credentials from kubeconfig.py, and reports any
-network failure as a one-line InvalidInput. `Watch` collects watch events in a background thread.
+A recorder needs the raw responses, including errors and Warning headers. So this client follows redirects only on request, and
+does not retry, except once with fresh credentials after a 401. It takes TLS, proxy and credentials from kubeconfig.py, and
+reports any network failure as a one-line InvalidInput. `Watch` collects watch events in a background thread.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from threading import Thread
 from typing import Any, NamedTuple
-from urllib.parse import unquote, urlsplit
+from urllib.parse import unquote, urljoin, urlsplit
 
 import msgspec
 import urllib3
@@ -33,6 +33,8 @@ IDLE_S = 1
 QUIET_S = 0.6
 """A watch that has been silent for so long has no more events of earlier requests."""
 UNAUTHORIZED = 401
+REDIRECTS_MAX = 10
+KEEPING_METHOD = (307, 308)
 
 
 class HttpResponse(NamedTuple):
@@ -46,8 +48,9 @@ class HttpResponse(NamedTuple):
 class Client:
     """Sends requests sequentially. `read` transforms the text of each response body before it is parsed."""
 
-    def __init__(self, access: Access, read: Callable[[str], str] = str) -> None:
+    def __init__(self, access: Access, read: Callable[[str], str] = str, *, follows_redirects: bool = False) -> None:
         self._access = access
+        self._follows_redirects = follows_redirects
         self._read = read
         self._settings = access.get_settings()
         self._pools = _create_pools(self._settings)
@@ -113,12 +116,30 @@ class Client:
             self._settings = settings
         all_headers = HTTPHeaderDict([("User-Agent", "kubeproof"), *settings.headers])
         all_headers.update(headers)
-        pool = self._pools.connection_from_url(settings.url)
+        url = settings.url + path
+        response = self._send_to(url, method, all_headers, body)
+        for _ in range(REDIRECTS_MAX if self._follows_redirects else 0):
+            location = response.get_redirect_location()
+            # Go turns a write into a GET after the other statuses, whose response would then pass for that to the write.
+            if not location or (method != "GET" and response.status not in KEEPING_METHOD):
+                break
+            url = urljoin(url, location)
+            if (
+                urlsplit(url).scheme != urlsplit(settings.url).scheme
+            ):  # Credentials go only to servers with a trusted certificate.
+                break
+            response.close()
+            response = self._send_to(url, method, all_headers, body)
+        return response
+
+    def _send_to(self, url: str, method: str, headers: HTTPHeaderDict, body: bytes | None) -> BaseHTTPResponse:
+        parts = urlsplit(url)
+        origin = f"{parts.scheme}://{parts.netloc}"
         # Only a proxy without a tunnel gets the whole URL. The manager's own method would also resolve `..` in the path.
-        is_forwarded = isinstance(self._pools, ProxyManager) and settings.tls is None
-        target = (settings.url if is_forwarded else urlsplit(settings.url).path) + path
-        self._response = pool.urlopen(
-            method, target, body, all_headers, redirect=False, assert_same_host=False, preload_content=False
+        is_forwarded = isinstance(self._pools, ProxyManager) and self._settings.tls is None
+        target = url if is_forwarded else url[len(origin) :]
+        self._response = self._pools.connection_from_url(origin).urlopen(
+            method, target, body, headers, redirect=False, assert_same_host=False, preload_content=False
         )
         return self._response
 

@@ -79,3 +79,9 @@ class ClusterDetails(Details):
     """The path of the Run of all plans."""
     leftovers: list[str]
     """The objects of the test that could not be removed."""
+    scheduler: str = "default-scheduler"
+    """The schedulerName of the tested scheduler."""
+    admitted_fields: list[str] = []
+    """The fields that the cluster's admission sets in a new pod, beyond those that it sets in every cluster."""
+    stray_pods: list[str] = []
+    """The pods of the test that were bound to real nodes, and that it has deleted immediately."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.conformance.commands.conform.cluster.options import DEFAULTS
 from kubeproof.conformance.report.diagnosis import Note, Problem, Table, make_table
 from kubeproof.conformance.report.features import tabulate_features
 from kubeproof.conformance.report.headings import Heading
@@ -28,16 +29,25 @@ class ClusterPresenter(Presenter[ClusterDetails]):
                 why=("a component that does nothing counts as absent and is not tested, but it may be broken",),
                 fixes=make_fixes("if it should run, look at its logs or raise --patience"),
             )
-        if leftovers := self.details.leftovers:
+        if strays := self.details.stray_pods:
             yield Problem(
-                Heading.WARNING, "objects of the test remain", why=(join_names(leftovers),), fixes=make_fixes("delete them")
+                Heading.WARNING,
+                "the scheduler bound pods of the test to real nodes, and the test deleted them immediately",
+                why=(join_names(strays),),
+                fixes=make_fixes("check that the scheduler obeys the nodeSelector of a pod"),
             )
+        if leftovers := self.details.leftovers:
+            fixes = make_fixes("run the test again in a minute, which removes them", "delete them")
+            yield Problem(Heading.WARNING, "objects of the test remain", why=(join_names(leftovers),), fixes=fixes)
 
     def describe_violations(self) -> Iterator[Problem]:
         return map(_describe_difference, self.details.causes)
 
     def advise_on_gaps(self) -> str:
-        return "look for the cause in the cluster's logs; if it is slow, raise --patience or lower --jobs"
+        return (
+            "if a policy of the cluster refuses a write, exempt the namespaces with the label kubeproof.io/run; "
+            "otherwise look for the cause in the cluster's logs, and if it is slow, raise --patience or lower --jobs"
+        )
 
     def list_tables(self) -> Iterator[Table]:
         if self.details.features:
@@ -61,6 +71,10 @@ class ClusterPresenter(Presenter[ClusterDetails]):
     def list_scope(self) -> Iterator[str]:
         details = self.details
         yield from super().list_scope()
+        if details.scheduler != DEFAULTS.scheduler_name:
+            yield f"the row kube-scheduler is about the scheduler named {details.scheduler}"
+        if details.admitted_fields:
+            yield f"the cluster's admission sets these fields of each pod: {join_names(details.admitted_fields)}"
         if details.skipped_plans:
             yield f"these plans were skipped, since the cluster lacks what they need: {join_names(details.skipped_plans)}"
         if details.skipped_steps:

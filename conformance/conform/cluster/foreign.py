@@ -1,0 +1,67 @@
+"""Tells which workloads and pods belong to others, and what a trace keeps of such a pod."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
+
+from kubeproof.conformance.conform.cluster.api import OWNERS
+from kubeproof.conformance.conform.cluster.isolation import NO_SCHEDULER, PREFIX
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items, labels, name, namespace, node_of
+
+SYSTEM_NAMESPACES = (
+    "kube-*",
+    "*-system",
+    "local-path-storage",  # kind
+    "kubernetes-dashboard",  # minikube
+    "gke-*",
+    "gmp-*",
+    "amazon-*",
+    "aws-*",
+    "aks-*",
+    "tigera-operator",
+    "calico-*",
+    "openshift-*",
+)
+ADD_ON_LABELS = ("addonmanager.kubernetes.io/mode", "kubernetes.io/minikube-addons", "kubernetes.azure.com/managedby")
+"""Distributions put these on the namespaces that they manage."""
+METADATA = ("name", "namespace", "uid", "resourceVersion", "labels", "creationTimestamp", "deletionTimestamp")
+SPEC = ("nodeName", "priority", "affinity", "tolerations", "overhead", "resources", "hostNetwork", "dnsPolicy", "restartPolicy")
+CONTAINER = ("name", "resources", "ports", "restartPolicy")
+STATUS = ("phase", "nominatedNodeName")
+
+
+def list_user_workloads(served: Mapping[str, Sequence[Object]]) -> Iterator[Object]:
+    """Yield the workloads and pods that neither came with the cluster nor belong to a run of the test."""
+    managed = {name(value) for value in served.get("Namespace", ()) if labels(value).keys() & ADD_ON_LABELS}
+    for kind in (*OWNERS, "Pod"):
+        for value in served.get(kind, ()) if kind != "Service" else ():
+            within = namespace(value)
+            is_system = within in managed or any(fnmatchcase(within, pattern) for pattern in SYSTEM_NAMESPACES)
+            if not (is_system or PREFIX.match(within)):
+                yield value
+
+
+def find_host(pod: Object) -> str:
+    """Return the node that a pod is bound to, or the one for which it may preempt others."""
+    required = at(pod, "spec", "affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution")
+    # The DaemonSet controller names the node of a pod in this way.
+    fields = [field for term in items(required, "nodeSelectorTerms") for field in items(term, "matchFields")]
+    named = [value for field in fields if field.get("operator") == "In" for value in items(field, "values")]
+    return str(node_of(pod) or at(pod, "status", "nominatedNodeName") or next(iter(named), ""))
+
+
+def reduce_pod(pod: Object) -> Object:
+    """Return what a foreign pod means for the placement of others.
+
+    Its environment and commands may be confidential, and the trace lacks its owner and its volumes. No checked scheduler is
+    responsible for it, since the trace does not show why it may have to wait.
+    """
+    spec = _select(pod.get("spec"), SPEC) | {"schedulerName": NO_SCHEDULER}
+    for field in ("containers", "initContainers"):
+        spec[field] = [_select(container, CONTAINER) for container in items(pod, "spec", field)]
+    return pod | {"metadata": _select(pod["metadata"], METADATA), "spec": spec, "status": _select(pod.get("status"), STATUS)}
+
+
+def _select(value: Object | None, fields: Sequence[str]) -> Object:
+    return {field: child for field, child in (value or {}).items() if field in fields}
