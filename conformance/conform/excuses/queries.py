@@ -6,11 +6,10 @@ from collections.abc import Sequence
 
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding
 from kubeproof.conformance.conform.excuses.scene import Scene
-from kubeproof.conformance.conform.specifications.views import get_kind
 from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, Witness, find_witness
 from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, has_ended, uid
-from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.history import freeze_state
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
@@ -57,21 +56,12 @@ def list_withheld(scene: Scene, position: int) -> list[RecordedWrite]:
 
 def undo(objects: Objects, writes: Sequence[RecordedWrite]) -> Objects:
     """Return a state in which each object of these writes is as it was before the first of them."""
-    for write in reversed(writes):
-        if write.old:
-            objects = objects.include(get_kind(write.key), [write.old])
-        elif write.new:
-            objects = objects.exclude(get_kind(write.key), [write.new])
-    return objects
+    return objects.undo([write.to_write() for write in writes])
 
 
 def is_right_without(finding: KeyedFinding, scene: Scene, writes: Sequence[RecordedWrite]) -> bool:
     """Whether a rule about the converged state, which must not read the time, lacks a finding once some writes are undone."""
     rule = load_all_rules()[finding.property]
-    objects = undo(scene.objects, writes)
-    history = History()
-    for kind in {*rule.reads, *SCALABLE}:
-        for value in objects.all(kind):
-            history.add(Write("", kind, None, value))
+    history = freeze_state(undo(scene.objects, writes), {*rule.reads, *SCALABLE})
     remaining = [mismatch.about for mismatch in list_mismatches(rule.holds(None, history)) if mismatch.code == finding.code]
     return uid(get_wrong(finding)) not in map(uid, filter(None, remaining))

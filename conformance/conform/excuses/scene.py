@@ -10,12 +10,12 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from kubeproof.conformance.conform.components import find_version
-from kubeproof.conformance.conform.specifications.views import Views
 from kubeproof.conformance.operators.harness.inputs import REFERENCE, Operator
-from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite
+from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite, build_history
 from kubeproof.conformance.operators.harness.scripts import find_due_rules, load_script
 from kubeproof.conformance.run.findings import Excuse, Finding, Version, apply_excuses
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.release import MIXED, Release
 
@@ -37,13 +37,7 @@ class Scene:
         }
         """The faults that have happened, each with its position."""
         self.errors = [error for error in record.errors if error.step <= step]
-        self.recorded = [write for write in record.writes if write.step <= step]
-        """All writes, each with its key, its replica, and the position that this had observed."""
-        self.views = Views(setup, self.recorded)
-        self.history = self.views.writes
-        """The same writes in the form that rules have."""
-        self.objects = self.views.get_present(len(self.recorded))
-        """The state at the end of the step."""
+        self._take_writes(setup, [write for write in record.writes if write.step <= step])
         self.first_step = self._find_first_step(operator, wrong_steps)
         """The step after the last check of a converged state at which the object was right."""
         self.start = sum(write.step < self.first_step for write in self.recorded)
@@ -51,6 +45,20 @@ class Scene:
         self.has_race = not all(earlier.rests for earlier in operator.steps[: max(step - 1, 0)][self.first_step - 1 :])
         """Whether a step has followed another without a rest since then. That races with the component as `next-step` does."""
         self.release = identify_release(operator, record)
+
+    def _take_writes(self, setup: Mapping[Key, Object], writes: Sequence[RecordedWrite]) -> None:
+        self.recorded = writes
+        """All writes, each with its key, its replica, and the position that this had observed."""
+        self.cluster = build_history(setup, writes)
+        """Its states have their positions as numbers."""
+        self.history = self.cluster.writes
+        """The same writes in the form that rules have."""
+        self.objects = self.cluster.objects
+        """The state at the end of the step."""
+
+    def get_state(self, position: int) -> Objects:
+        """Return what was stored before the write at a position."""
+        return self.cluster.get_state(position)
 
     def list_positions(self, value: Object, change: str | None = None) -> list[int]:
         """Return the positions of all writes of an object, or of those that make one kind of change."""

@@ -4,8 +4,8 @@ The specifications are those in models/, with the refinement mappings of systems
 justified by the stored objects, or by an earlier state that the controller's informers may still have had. The writes of other
 actors are not checked.
 
-checking.py is the entry point, and views.py reconstructs the possible states of the caches. The oracles that
-decide about each write are in systems/kubernetes/oracles/.
+checking.py is the entry point. It asks the history of the test which caches were possible. The oracles that decide about each
+write are in systems/kubernetes/oracles/.
 
 These specifications of the control plane cannot be checked on the writes of a test:
 

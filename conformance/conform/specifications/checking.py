@@ -7,20 +7,27 @@ does not model, counts as unchecked and not as violated.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from itertools import chain
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.specifications.views import Views
-from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, RuleFinding, Witness
+from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, RuleFinding, Witness, build_history
 from kubeproof.conformance.refinement.judge import NotAllowed
 from kubeproof.conformance.run.details.evidence import FailedGuard
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects import sentences
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object
-from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES, Decider, Decision
+from kubeproof.conformance.systems.kubernetes.objects.caches import Caches
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Version
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import (
+    DISRUPTION_CONTROLLER,
+    ORACLES,
+    Decider,
+    Decision,
+    is_accounted_for,
+    relabel,
+)
 from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Oracle
 from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
 
@@ -41,18 +48,18 @@ def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite
     """Check the writes of the component that `replaces` some controllers or the scheduler, from the objects of the setup on."""
     accounts = {ALL_ACCOUNTS[flag_name] for name in replaces for flag_name in find_flag_names(name)}
     accounts |= {SCHEDULER}.intersection(replaces)
-    views = Views(setup, writes)
+    history = build_history(setup, writes)
     checked: set[str] = set()
     findings: list[RuleFinding] = []
     unchecked: dict[str, str] = {}
     for oracle in ORACLES:
         if accounts.isdisjoint(oracle.controllers):
             continue
-        for index, decision in _decide_all(oracle, views):
+        for index, decision in _decide_all(oracle, history, writes):
             if not decision.rejection:
                 checked.add(oracle.name)
                 continue
-            write = views.writes[index]
+            write = writes[index].to_write()
             description = sentences.compose_sentence(write.actor, [sentences.describe_object_change(write.old, write.new)])
             if decision.caveat:
                 unchecked.setdefault(oracle.name, f"{description}, which the specification cannot decide: {decision.caveat}")
@@ -76,22 +83,40 @@ def _make_finding(name: str, description: str, rejection: NotAllowed, write: Rec
     return Finding(name, f"{description}, but {rejection}", rejection.reason, (write.key,), write.step, (witness,), guard)
 
 
-def _decide_all(oracle: Oracle, views: Views) -> Iterator[tuple[int, Decision]]:
+def _decide_all(oracle: Oracle, history: History, recorded: Sequence[RecordedWrite]) -> Iterator[tuple[int, Decision]]:
     """Yield the index and the decision for each write of the oracle's controllers that is no stutter.
 
     A write whose user agent names no controller may be one of them.
     """
     decider = Decider(oracle)
-    for index, write in enumerate(views.writes):
+    for index, write in enumerate(history.writes):
         if write.actor != CONTROLLER_MANAGER and write.actor not in oracle.controllers:
             continue
-        present = views.get_present(index)
-        decision = decider.decide(present, write)
+        decision = decider.decide(history.get_state(index), write)
         if decision and decision.rejection:
-            relabelled = ((present, form) for form in views.list_relabelled(index))
-            stale = ((objects, write) for objects in views.list_stale(index, oracle.cached))
-            decision = decider.reconsider(decision, chain(relabelled, stale))
+            decision = decider.reconsider(decision, _iter_alternatives(history, recorded, index, oracle.cached))
             if write.actor == CONTROLLER_MANAGER:
                 decision = decision._replace(caveat="the user agent of the request names no controller")
         if decision:
             yield index, decision
+
+
+def _iter_alternatives(
+    history: History, recorded: Sequence[RecordedWrite], index: int, kinds: Collection[str]
+) -> Iterator[tuple[Objects, Write]]:
+    """Yield the other states and forms in which its sender may have seen the write with an index."""
+    own = recorded[index]
+    write = own.to_write()
+    present = history.get_state(index)
+    if write.change == BINDS:
+        olds = [earlier.old for earlier in recorded[own.observed : index] if earlier.old and uid(earlier.old) == uid(write.value)]
+        yield from ((present, form) for form in relabel(write, olds))
+
+    def is_observed(version: Version) -> bool:
+        earlier = recorded[version.number - 1]
+        is_listed_in_budget = earlier.verb == "evict" and write.actor == DISRUPTION_CONTROLLER
+        return earlier.key == own.key or is_listed_in_budget or is_accounted_for(version.write, write.actor)
+
+    cached = [each.narrow(is_observed) for each in history.list_cached(dict.fromkeys(kinds, own.observed), index)]
+    # A fault holds back one watch of a replica, or all of them.
+    yield from ((state.build_objects(), write) for state in Caches(present, cached).iter_with_one_lag())

@@ -16,6 +16,7 @@ from kubeproof.conformance.operators.harness.inputs import THE_OPERATOR, Operato
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
+from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Served, Write
 from kubeproof.impl.apiserver.messages import Request
@@ -34,6 +35,12 @@ class Key(NamedTuple):
     resource: str
     namespace: str
     name: str
+
+    @property
+    def kind(self) -> str:
+        """The plural, as a Write has it. A custom kind keeps its group, since a built-in one may have the same plural."""
+        plural, _, group = self.resource.partition(".")
+        return plural if "." not in group or group.endswith(".k8s.io") else self.resource
 
     def __str__(self) -> str:
         return f"{self.resource} {self.namespace}/{self.name}" if self.namespace else f"{self.resource} {self.name}"
@@ -75,6 +82,19 @@ class RecordedWrite(NamedTuple):
         if not self.new or self.key.resource not in WORKLOADS:
             return False
         return not self.old or self.old["spec"].get("template") != self.new["spec"].get("template")
+
+    def to_write(self) -> Write:
+        """Return it in the form that rules have. Only a write of the tested component has an actor."""
+        return Write(self.controller, self.key.kind, self.old, self.new)
+
+
+def build_history(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite]) -> History:
+    """Return the history of a test. The state with the number N is the one before the write with the index N."""
+    history = History()
+    history.start_from((key.kind, value) for key, value in setup.items())
+    for write in writes:
+        history.add(write.to_write())
+    return history
 
 
 class RecordedRequest(NamedTuple):

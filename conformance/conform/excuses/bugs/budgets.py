@@ -5,7 +5,6 @@ from __future__ import annotations
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding, excuses
 from kubeproof.conformance.conform.excuses.queries import get_witness, get_wrong, is_right_without
 from kubeproof.conformance.conform.excuses.scene import Scene
-from kubeproof.conformance.conform.specifications.views import get_kind
 from kubeproof.conformance.operators.harness.record import RecordedWrite
 from kubeproof.conformance.run.findings import ALL_RELEASES
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels, namespace, selects
@@ -28,7 +27,7 @@ def budget_keeps_relabelled_pod(finding: KeyedFinding, scene: Scene) -> bool:
 def budget_overlooks_scaling(finding: KeyedFinding, scene: Scene) -> bool:
     """A disruption budget keeps its allowance when its workload is scaled, until one of its pods changes."""
     writes = _list_writes_without_sync(finding, scene)
-    scalings = [write for write in writes if get_kind(write.key) in SCALABLE]
+    scalings = [write for write in writes if write.key.kind in SCALABLE]
     if all(get_spec_replicas(write.old) == get_spec_replicas(write.new) for write in scalings):
         return False
     return any(is_right_without(finding, scene, scalings[index:]) for index in range(len(scalings)))
@@ -45,7 +44,7 @@ def _list_writes_without_sync(finding: KeyedFinding, scene: Scene) -> list[Recor
         has_new_spec = write.key == finding.objects[0] and at(write.old, "spec") != at(write.new, "spec")
         if has_new_spec or _covers(budget, write.new or write.old):
             writes = []
-        elif get_kind(write.key) in ("pods", *SCALABLE):
+        elif write.key.kind in ("pods", *SCALABLE):
             writes.append(write)
     return writes
 

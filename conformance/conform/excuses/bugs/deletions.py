@@ -38,7 +38,7 @@ def first_timer_stays(finding: KeyedFinding, scene: Scene) -> bool:
     pod = get_wrong(finding)
     present = _list_evicting_taints(pod, scene.objects)
     for position in reversed(range(len(scene.history) + 1)):
-        objects = scene.views.get_present(position)
+        objects = scene.get_state(position)
         earlier = _list_evicting_taints(pod, objects)
         if not _has_timer(objects.get_by_uid("pods", uid(pod)), earlier):
             return False

@@ -34,7 +34,7 @@ def failed_list_stalls_recreation(finding: KeyedFinding, scene: Scene) -> bool:
     """A Deployment with the strategy Recreate stays without pods if a list of ReplicaSets fails when its last pod is removed."""
     deployment = get_wrong(finding)
     positions = range(scene.start, len(scene.history) + 1)
-    with_pods = [position for position in positions if _list_pods(deployment, scene.views.get_present(position))]
+    with_pods = [position for position in positions if _list_pods(deployment, scene.get_state(position))]
     if finding.code != "pods" or not _recreates(deployment) or not with_pods:
         return False
     listed = Key("replicasets.apps", namespace(deployment), "")

@@ -33,6 +33,6 @@ def new_template_starts_no_sync(finding: KeyedFinding, scene: Scene) -> bool:
     wanted = {(namespace(pod), entry.get("resourceClaimTemplateName")) for entry in items(pod, "spec", "resourceClaims")}
     for position, write in enumerate(scene.history[scene.start :], scene.start):
         is_wanted = write.kind == "resourceclaimtemplates" and (namespace(write.value), name(write.value)) in wanted
-        if is_wanted and write.creates and scene.views.get_present(position).get_by_uid("pods", uid(pod)):
+        if is_wanted and write.creates and scene.get_state(position).get_by_uid("pods", uid(pod)):
             return True
     return False

@@ -25,8 +25,8 @@ def list_openings(finding: KeyedFinding, scene: Scene, *filters: Rule) -> Iterat
     pod = get_wrong(finding)
     nodes = [name(node) for node in scene.objects.all("nodes") if fits_node(pod, node, scene.objects)]
     for position in range(_find_last_attempt(pod, scene.recorded), len(scene.recorded)):
-        before = scene.views.get_present(position)
-        after = scene.views.get_present(position + 1)
+        before = scene.get_state(position)
+        after = scene.get_state(position + 1)
         for rule, node in product(filters, nodes):
             if _rejects(rule, uid(pod), node, before) and not _rejects(rule, uid(pod), node, after):
                 yield pod, scene.history[position]

@@ -46,7 +46,7 @@ def zone_label_is_ignored(finding: KeyedFinding, scene: Scene) -> bool:
     """The zone label of a volume is ignored if its claim is ephemeral, or waits for its first consumer."""
     position = get_witness(finding).position
     pod = scene.history[position].value
-    objects = scene.views.get_present(position)
+    objects = scene.get_state(position)
     chosen = {uid(write.value) for write in scene.history[:position] if write.actor == SCHEDULER}
     for claim_name in list_claim_names(pod):
         claim = objects.get("persistentvolumeclaims", claim_name, namespace(pod))
@@ -66,9 +66,9 @@ def shared_port_is_freed(finding: KeyedFinding, scene: Scene) -> bool:
     forgotten = []
     for earlier, write in enumerate(scene.history[:position]):
         if leaves(write) and node_of(write.value) == node:
-            neighbours = scene.views.get_present(earlier).list_on_node("pods", node)
+            neighbours = scene.get_state(earlier).list_on_node("pods", node)
             forgotten += [uid(pod) for pod in neighbours if find_shared_ports(pod, write.value)]
-    objects = scene.views.get_present(position)
+    objects = scene.get_state(position)
     without_ports = [_remove_ports(pod) for pod in objects.list_on_node("pods", node) if uid(pod) in forgotten]
     return _fits_only_in(objects.include("pods", without_ports), finding, scene)
 
@@ -102,7 +102,7 @@ def _fits_only_without(missed: Sequence[RecordedWrite], finding: KeyedFinding, s
         known = {write.key for write in unobserved[cached:] if write.replica and write not in missed}
         delayed = [write for write in unobserved[cached:] if write.key not in known]
         lacking = [write for write in unobserved if write in missed or write in delayed]
-        if _fits_only_in(undo(scene.views.get_present(position), lacking), finding, scene):
+        if _fits_only_in(undo(scene.get_state(position), lacking), finding, scene):
             return True
     return False
 
@@ -116,7 +116,7 @@ def _fits_only_in(cache: Objects, finding: KeyedFinding, scene: Scene) -> bool:
         node = objects.get("nodes", node_of(pod), "")
         return node is not None and find_violation(pod, node, objects, FILTERS_BY_PROPERTY[finding.property]) is None
 
-    return fits(cache) and not fits(scene.views.get_present(position))
+    return fits(cache) and not fits(scene.get_state(position))
 
 
 def _remove_ports(pod: Object) -> Object:

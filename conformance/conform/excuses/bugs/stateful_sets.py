@@ -84,7 +84,7 @@ def _pair_removals_with_missing_pods(finding: KeyedFinding, scene: Scene) -> Ite
     missing = _name_missing_pods(uid(stateful_set), scene.objects)
     for position, write in enumerate(scene.history[scene.start :], scene.start):
         if write.new is None and namespace(write.value) == namespace(stateful_set):
-            for pod_name in missing & _name_missing_pods(uid(stateful_set), scene.views.get_present(position)):
+            for pod_name in missing & _name_missing_pods(uid(stateful_set), scene.get_state(position)):
                 yield write, pod_name
 
 

@@ -38,7 +38,7 @@ def modes_of_reserved_volume_are_ignored(finding: KeyedFinding, scene: Scene) ->
     write = scene.history[position]
     if write.actor != SCHEDULER or not write.old or not at(write.old, "spec", "claimRef") or get_claim_uid(write.old):
         return False
-    claim = scene.views.get_present(position).get_by_uid(CLAIMS, get_claim_uid(write.new))
+    claim = scene.get_state(position).get_by_uid(CLAIMS, get_claim_uid(write.new))
     if claim is None or may_bind(claim, write.old):
         return False
     return may_bind(claim | {"spec": claim["spec"] | {"accessModes": []}}, write.old)

@@ -1,21 +1,17 @@
-"""Reconstructs the caches that a fault may have left a replica with, and checks a property on one of them.
-
-Each kind has a watch of its own. So a cache has, for each kind, the objects as they were at some position of the test.
-"""
+"""Says which watches of a replica a fault may have held back, and checks a property on a cache that the history then allows."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
-from itertools import product
+from collections.abc import Mapping
 from math import inf
 
-from kubeproof.conformance.conform.excuses.queries import undo
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.conform.specifications.checking import is_action
 from kubeproof.conformance.operators.harness.faults import find_stale_position
 from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT
+from kubeproof.conformance.systems.kubernetes.objects.caches import Caches, StaleState
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, node_of
-from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.history import freeze_state
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
@@ -51,31 +47,14 @@ def is_withheld(scene: Scene, earlier: int, position: int) -> bool:
     return is_unobserved and find_lag(scene, scene.history[earlier].kind, write.step) is not None
 
 
-def iter_lacking(scene: Scene, starts: Mapping[str, int], end: int) -> Iterator[list[int]]:
-    """Yield the positions before `end` whose writes a cache may lack, if each kind's watch has got at least to its start."""
-    tails = []
-    for kind, start in starts.items():
-        positions = [position for position in range(start, end) if scene.history[position].kind == kind]
-        cuts = [cut for cut, position in enumerate(positions) if _may_matter(scene.history[position])]
-        tails.append([[], *(positions[cut:] for cut in cuts)])
-    for chosen in product(*tails):
-        yield sorted(position for tail in chosen for position in tail)
+def find_caches(scene: Scene, starts: Mapping[str, int], end: int) -> Caches:
+    """Return what caches may have held at the position `end`, if each kind's watch has got at least to its start."""
+    return Caches(scene.get_state(end), scene.cluster.list_cached(starts, end), _may_matter)
 
 
-def build_cache(scene: Scene, end: int, lacking: Collection[int]) -> Objects:
-    """Return the state at the position `end` without some earlier writes."""
-    return undo(scene.views.get_present(end), [scene.recorded[position] for position in lacking])
-
-
-def build_history(objects: Objects, kinds: Collection[str]) -> History:
-    """Return a history in which no cache has anything but these objects."""
-    # A record has no clock, so each ready pod counts as available.
-    history = History(now=inf)
-    for kind in kinds:
-        for value in objects.all(kind):
-            history.add(Write("", kind, None, value))
-    history.observed = history.read = history.count
-    return history
+def list_lacking(state: StaleState) -> list[int]:
+    """Return the positions of the writes that a cache lacks."""
+    return [version.number - 1 for version in state.lacking]
 
 
 def list_read_kinds(property_: str) -> list[str]:
@@ -96,7 +75,7 @@ def allows(property_: str, write: Write, objects: Objects) -> bool:
     if rule in FILTERS:
         node = objects.get("nodes", node_of(write.value), "")
         return bool(node and FILTERS[rule](write.value, node, SchedulerCache(objects, objects)))
-    history = build_history(objects, list_read_kinds(property_))
+    history = freeze_state(objects, list_read_kinds(property_), now=inf)  # A record has no clock, so each ready pod is available.
     history.add(write)
     return bool(rule.holds(write, history))
 

@@ -98,7 +98,7 @@ def forgets_job(finding: KeyedFinding, scene: Scene) -> bool:
 def overlooks_job(finding: KeyedFinding, scene: Scene) -> bool:
     """Whether the cached status of a CronJob may have lacked all its other Jobs when one was created."""
     position = get_witness(finding).position
-    others = scene.views.get_present(position).list_controlled("jobs", controller(get_wrong(finding)))
+    others = scene.get_state(position).list_controlled("jobs", controller(get_wrong(finding)))
     for job in others:
         listed = _find_listing(job, scene)
         if not (_is_forgotten(job, scene) if listed is None else listed > position or is_withheld(scene, listed, position)):
@@ -134,7 +134,7 @@ def follows_failed_binding(finding: KeyedFinding, scene: Scene) -> bool:
         return False
     errors = [error for error in scene.errors if witness.write.observed <= error.position <= witness.position]
     unobserved = {write.key for write in scene.list_unobserved(witness.position) if write.replica}
-    objects = scene.views.get_present(witness.position)
+    objects = scene.get_state(witness.position)
     claim = witness.write.key
 
     def has_failed(pod_name: str) -> bool:

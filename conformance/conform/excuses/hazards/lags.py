@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding
-from kubeproof.conformance.conform.excuses.hazards.caches import build_cache, build_history, find_lag, is_withheld, iter_lacking
+from kubeproof.conformance.conform.excuses.hazards.caches import find_caches, find_lag, is_withheld
 from kubeproof.conformance.conform.excuses.hazards.interruptions import find_declaration
 from kubeproof.conformance.conform.excuses.queries import get_witness, get_wrong, leaves
 from kubeproof.conformance.conform.excuses.scene import Scene
@@ -21,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     taints,
     uid,
 )
+from kubeproof.conformance.systems.kubernetes.objects.history import freeze_state
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, Write
 from kubeproof.conformance.systems.kubernetes.refinement.ownership import is_orphaning
 from kubeproof.conformance.systems.kubernetes.rules.api import quotas_show_the_usage
@@ -36,7 +37,7 @@ COUNTED = "pods", "configmaps", "secrets"
 def misses_dependents(finding: KeyedFinding, scene: Scene) -> bool:
     """Whether a write ends the orphaning of an owner, and its sender may have missed each remaining dependent."""
     position = get_witness(finding).position
-    dependents = scene.views.get_present(position).list_dependents(uid(get_wrong(finding)))
+    dependents = scene.get_state(position).list_dependents(uid(get_wrong(finding)))
     return bool(dependents) and all(_is_overlooked(dependent, position, scene) for dependent in dependents)
 
 
@@ -69,7 +70,7 @@ def misses_heartbeats(finding: KeyedFinding, scene: Scene) -> bool:
     node = scene.objects.get("nodes", node_of(get_wrong(finding)), "")
     if node is None or witness.write is None:
         return False
-    states = map(scene.views.get_present, range(witness.write.observed, witness.position + 1))
+    states = map(scene.get_state, range(witness.write.observed, witness.position + 1))
     if not any(taints(objects.get("nodes", name(node), ""), "NoExecute") for objects in states):
         return False
     declared = find_declaration(scene, node)
@@ -93,7 +94,7 @@ def _is_late(attachment: Object, scene: Scene) -> bool:
     for position, write in enumerate(scene.history):
         if not leaves(write) or node_of(write.value) != node_of(attachment):
             continue
-        objects = scene.views.get_present(position)
+        objects = scene.get_state(position)
         claims = [objects.get(CLAIMS, claim, namespace(write.value)) for claim in list_claim_names(write.value)]
         is_missed = any(is_withheld(scene, position, created) for created in scene.list_positions(attachment, CREATES))
         if is_missed and volume in map(get_bound_volume, claims):
@@ -139,9 +140,9 @@ def _counts(quota: Object, kind: str) -> bool:
 
 
 def _is_right_in_some_cache(quota: Object, scene: Scene, starts: Mapping[str, int], end: int) -> bool:
-    for lacking in iter_lacking(scene, starts, end):
-        cache = build_cache(scene, end, lacking)
-        mismatches = list_mismatches(quotas_show_the_usage.holds(None, build_history(cache, (QUOTAS, *COUNTED))))
+    for state in find_caches(scene, starts, end):
+        cache = state.build_objects()
+        mismatches = list_mismatches(quotas_show_the_usage.holds(None, freeze_state(cache, (QUOTAS, *COUNTED))))
         wrong = [uid(mismatch.about) for mismatch in mismatches if mismatch.about]
         if at(cache.get_by_uid(QUOTAS, uid(quota)), "status", "used") and uid(quota) not in wrong:
             return True

@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES
 
 def has_misled_twin(finding: KeyedFinding, scene: Scene) -> bool:
     """Whether all pods of a node but one were created by a replica that has missed another."""
-    objects = scene.views.get_present(get_witness(finding).position + 1)
+    objects = scene.get_state(get_witness(finding).position + 1)
     twins = [*filter(is_active, objects.list_on_node("pods", node_of(get_wrong(finding))))]
     return sum(not _is_surplus(scene, pod, "one_daemon_per_node") for pod in twins) <= 1 < len(twins)
 
@@ -41,7 +41,7 @@ def follows_misled_deletion(finding: KeyedFinding, scene: Scene, like: str) -> b
 def counts_success_again(finding: KeyedFinding, scene: Scene) -> bool:
     """Whether each Job has no more surplus successes than misled replicas have listed for counting."""
     end = get_witness(finding).position + 1
-    objects = scene.views.get_present(end)
+    objects = scene.get_state(end)
     for job in objects.all("jobs"):
         successes = sum(at(pod, "status", "phase") == "Succeeded" for pod in objects.list_controlled("pods", uid(job)))
         for position in scene.list_positions(job):
@@ -62,7 +62,7 @@ def misses_rival_or_releases_pod(finding: KeyedFinding, scene: Scene) -> bool:
         pod = get_wrong(finding)
         position = get_witness(finding).position
         # Of too many running pods, the controller may give up any.
-        others = scene.views.get_present(position).list_unsettled_pods(controller(pod)) if is_active(pod) else []
+        others = scene.get_state(position).list_unsettled_pods(controller(pod)) if is_active(pod) else []
         if any(_is_superfluous(scene, candidate, position) for candidate in (pod, *others)):
             return True
     return misses_rival(finding, scene)

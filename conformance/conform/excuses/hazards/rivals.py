@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding
-from kubeproof.conformance.conform.excuses.hazards.caches import allows, build_cache, iter_lacking, list_read_kinds
+from kubeproof.conformance.conform.excuses.hazards.caches import allows, find_caches, list_lacking, list_read_kinds
 from kubeproof.conformance.conform.excuses.queries import get_witness
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.systems.kubernetes.objects.fields import controller, is_deleted, name, namespace, node_of, uid
@@ -27,14 +27,14 @@ def misses_rival(finding: KeyedFinding, scene: Scene, like: str = "") -> bool:
 def is_misled(scene: Scene, position: int, property_: str) -> bool:
     """Whether the write at a position violates a rule or a specification only for want of what a rival has done."""
     write = scene.history[position]
-    if not has_rival(scene, position) or allows(property_, write, scene.views.get_present(position)):
+    if not has_rival(scene, position) or allows(property_, write, scene.get_state(position)):
         return False
     starts = dict.fromkeys(list_read_kinds(property_), scene.recorded[position].observed)
     if scene.recorded[position].verb == "update":
         starts[write.kind] = _find_proven(scene, position)
-    for lacking in iter_lacking(scene, starts, position):
-        cache = build_cache(scene, position, lacking)
-        for remembered in _list_remembered(scene, position, lacking):
+    for state in find_caches(scene, starts, position):
+        cache = state.build_objects()
+        for remembered in _list_remembered(scene, position, list_lacking(state)):
             cache = _apply(cache, remembered)
         if _is_right(property_, write, cache):
             return True

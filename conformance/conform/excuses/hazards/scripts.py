@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.conform.excuses.bugs.requeueing import anti_affinity_overlooks_nodes, repelling_pod_leaves
 from kubeproof.conformance.conform.excuses.declaration import KeyedFinding
-from kubeproof.conformance.conform.excuses.hazards.caches import allows, build_cache, is_withheld, iter_lacking, list_read_kinds
+from kubeproof.conformance.conform.excuses.hazards.caches import allows, find_caches, is_withheld, list_lacking, list_read_kinds
 from kubeproof.conformance.conform.excuses.hazards.conditions import declare
 from kubeproof.conformance.conform.excuses.hazards.shipped import HAZARDS_BY_PLAN
 from kubeproof.conformance.conform.excuses.queries import get_witness, get_wrong
@@ -45,9 +45,9 @@ def _is_right_for_stale_cache(finding: KeyedFinding, scene: Scene) -> bool:
     position = get_witness(finding).position
     starts = dict.fromkeys(list_read_kinds(finding.property), scene.recorded[position].observed)
     return any(
-        allows(finding.property, scene.history[position], build_cache(scene, position, lacking))
-        for lacking in iter_lacking(scene, starts, position)
-        if lacking and all(is_withheld(scene, earlier, position) for earlier in lacking)
+        allows(finding.property, scene.history[position], state.build_objects())
+        for state in find_caches(scene, starts, position)
+        if state.lacking and all(is_withheld(scene, earlier, position) for earlier in list_lacking(state))
     )
 
 

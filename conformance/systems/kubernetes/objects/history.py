@@ -5,22 +5,24 @@ Creating a fourth pod for three replicas is legal if the cache showed only two. 
 most rules accept a write if any `iter_recent_states` state justifies it. Where a controller must first read from the API
 server, they accept only the `iter_fresh_states` states: those since the first request of its current sync.
 
-Scripts, simulations, logs and operator tests all feed their writes into this one class.
+Scripts, simulations, logs and tests of real components all feed their writes into this one class. The specifications and the
+hazards ask it, too. They also try caches in which each kind has a lag of its own (caches.py).
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from itertools import takewhile
+from itertools import islice, takewhile
 from math import inf
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec import ValidationError
 
 from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts
+from kubeproof.conformance.systems.kubernetes.objects.caches import Cached, iter_versions_since
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
@@ -40,7 +42,6 @@ from kubeproof.conformance.systems.kubernetes.objects.states import (
     Store,
     Unrecorded,
     Version,
-    iter_version_chain,
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
 
@@ -97,6 +98,13 @@ class History:
     store: Store = field(default_factory=Store)
     _versions: deque[Version] = field(default_factory=deque)
 
+    def start_from(self, objects: Iterable[tuple[str, Object]]) -> None:
+        """Take the objects that exist before the first write, each with its kind. All caches have them."""
+        for kind, value in objects:
+            self.store.add(0, Write("", kind, None, value))
+            if kind == "resourcequotas":
+                self._note_quota(value)
+
     def add(self, write: Write) -> Version:
         """Append the next write."""
         if write.kind == "nodes":
@@ -137,7 +145,7 @@ class History:
         if write.new is None:
             self.tainted_at.pop(node, None)
         elif write.old and taints(write.new, "NoExecute"):
-            cached = self._iter_cached(self.store.latest["nodes"].get(("", node)))
+            cached = iter_versions_since(self.store.latest["nodes"].get(("", node)), self.observed)
             if not any(taints(value, "NoExecute") for value in (write.old, *[version.write.new for version in cached])):
                 self.tainted_at[node] = write.time
 
@@ -197,6 +205,26 @@ class History:
 
     # ---- versions and writes
 
+    def find_cached(self, kind: str, key: Key, since: int = 0) -> Cached:
+        """Return what a cache may have had under a name before the latest write, if it had reached the state `since`."""
+        self.store.require_object(kind, key)
+        latest = self.store.latest[kind].get(key)
+        if latest is None:
+            self.store.require_absence(kind, key)
+        elif latest.number == self.count:
+            latest = latest.previous
+        return Cached(self.store, latest, max(self.observed, since))
+
+    def list_cached(self, reached: Mapping[str, int], number: int) -> list[Cached]:
+        """Return what caches may have had of the objects that were written up to the state with a number.
+
+        The watch of each kind has `reached` some state, and only the objects with a later write are listed.
+        """
+        first = self.count - len(self._versions)
+        recent = islice(self._versions, max(0, min(reached.values(), default=number) - first), number - first)
+        latest = {(each.write.kind, each.key): each for each in recent if each.number > reached.get(each.write.kind, number)}
+        return [Cached(self.store, version, reached[kind]) for (kind, _), version in latest.items()]
+
     def list_cached_versions(self, kind: str, its_uid: str) -> list[Object]:
         """Return the versions of an object that a cache may have, the oldest first."""
         key = self.store.keys.get((kind, its_uid))
@@ -208,7 +236,7 @@ class History:
     def list_namesakes(self, kind: str, key: Key) -> list[Object]:
         """Return the known versions that a cache may have under a name, the oldest first. In a log, none proves no absence."""
         self.store.require_object(kind, key)
-        values = [version.write.new for version in self._iter_cached(self.store.latest[kind].get(key))]
+        values = [version.write.new for version in iter_versions_since(self.store.latest[kind].get(key), self.observed)]
         return [value for value in reversed(values) if value]
 
     def is_from_slow_sync(self, write: Write) -> bool:
@@ -293,11 +321,12 @@ class History:
     def _list_dependent_versions(self, kind: str, owner: str) -> list[Version]:
         self.store.require(kind, OF, owner)
         latest: Mapping[Any, Version] = self.store.latest[kind]
-        return [version for key in self.store.index.get((kind, OF, owner), ()) for version in self._iter_cached(latest[key])]
+        keys = self.store.index.get((kind, OF, owner), ())
+        return [version for key in keys for version in iter_versions_since(latest[key], self.observed)]
 
-    def _iter_cached(self, latest: Version | None) -> Iterator[Version]:
-        """Yield the versions of an object, from the latest back to the one that all caches have observed."""
-        for version in iter_version_chain(latest):
-            yield version
-            if version.number <= self.observed:
-                return
+
+def freeze_state(objects: Objects, kinds: Collection[str], now: float = 0.0) -> History:
+    """Return a history in which no cache has anything but the objects of some kinds in one state."""
+    history = History(now)
+    history.start_from((kind, value) for kind in kinds for value in objects.all(kind))
+    return history

@@ -102,6 +102,14 @@ class Store:
     def require_object(self, kind: str, key: Key) -> None:
         """Raise Unrecorded unless the versions of an object are known."""
 
+    def is_known_since(self, kind: str, key: Key, number: int) -> bool:  # noqa: ARG002
+        """Whether the store has each version of an object from the state with a number on."""
+        return True
+
+    def is_creation(self, version: Version) -> bool:
+        """Whether a version is that of a creation, and not just the first one that is known."""
+        return version.write.old is None
+
     def add(self, number: int, write: Write) -> Version:
         """Add the next version. If a malformed object causes an exception, the store is unchanged."""
         _, kind, old, new = write[:4]
@@ -347,6 +355,13 @@ class Objects:
     def include(self, kind: str, values: Sequence[Object]) -> Objects:
         """Return the state with more objects of a kind, which replace those with the same names."""
         return self._overlay(kind, {make_object_key(value): value for value in values})
+
+    def undo(self, writes: Sequence[Write]) -> Objects:
+        """Return the state in which each object of some writes is as it was before the first of them."""
+        changes = {kind: dict(values) for kind, values in self._changes.items()}
+        for write in reversed(writes):
+            changes.setdefault(write.kind, {})[make_object_key(write.value)] = write.old
+        return Objects(changes, self._store, self.number)
 
     def _find_selecting(self, kind: str, pod: Object) -> dict[Key, None]:
         found: dict[Key, None] = {}

@@ -17,7 +17,6 @@ import msgspec
 from msgspec.structs import replace
 
 from kubeproof.conformance.conform.excuses.scene import excuse_findings
-from kubeproof.conformance.conform.specifications.views import get_kind
 from kubeproof.conformance.conform.tester import add_refinement, list_findings
 from kubeproof.conformance.operators.harness.inputs import Fault, Operator, OperatorTest, Point, Step
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Ending, ErrorResponse, Key, Record, RecordedWrite
@@ -119,7 +118,7 @@ class Recording(msgspec.Struct):
 
     def _run_rules(self, operator):
         event = self.events[0]
-        creations = [Write("", get_kind(key), None, value) for key, value in self.setup]
+        creations = [Write("", key.kind, None, value) for key, value in self.setup]
         rules = Rules(Replacement(operator), Cloud(), (), creations, SimpleNamespace(read=lambda: event.time))
         rules.monitor.checker = CHECKER
         objects = dict(self.setup)
@@ -138,7 +137,7 @@ class Recording(msgspec.Struct):
             if _is_recorded(event):
                 recorded = self._make_write(event, old)
                 writes.append(recorded)
-            rules.check_write(Write(event.actor, get_kind(event.key), old, event.new, request), event.now, recorded)
+            rules.check_write(Write(event.actor, event.key.kind, old, event.new, request), event.now, recorded)
         return rules, writes
 
     def _make_write(self, change, old):

@@ -194,11 +194,9 @@ class RecordedStore(Store):
         return self._uncertain[kind].get(key) == inf
 
     def is_known_since(self, kind: str, key: Key, number: int) -> bool:
-        """Whether the logs have each version of an object from the state with a number on."""
         return self._uncertain[kind].get(key, 0) <= number
 
     def is_creation(self, version: Version) -> bool:
-        """Whether a version is that of a logged creation, and not just the first one in the logs."""
         return version.write.old is None and (OF, uid(version.write.value)) in self._created
 
     # ---- what a rule reads

@@ -7,7 +7,7 @@ from functools import partial
 from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt, find_creation
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import add_doubt, find_creation
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.changes import CREATE, DELETE, SAME, Change, Changes
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
@@ -59,7 +59,7 @@ def _decide_secret(checker: StepChecker, write: Write, history: History) -> Deci
 def _decide_token(checker: StepChecker, write: Write, history: History) -> Decision:
     """The controller annotates a Secret with the UID of the account whose token it writes."""
     given = _get_annotation(write.new, "uid")
-    accounts = Cached(history, ACCOUNTS, (namespace(write.value), _get_annotation(write.old, "name")))
+    accounts = history.find_cached(ACCOUNTS, (namespace(write.value), _get_annotation(write.old, "name")))
     is_named = _get_annotation(write.old, "uid") in ("", given) and any(account and uid(account) == given for account in accounts)
     state: Tuples = {
         **_NAMED,
@@ -68,20 +68,20 @@ def _decide_token(checker: StepChecker, write: Write, history: History) -> Decis
         spec.token: list_if(at(write.old, "data", "token"), ("secret", "predecessor")),
     }
     decision = decide(checker, [Run.of(spec.accounts, state, [("fill", {"s": "secret", "a": "account"})])])
-    secrets = Cached(history, write.kind, make_object_key(write.value))
+    secrets = history.find_cached(write.kind, make_object_key(write.value))
     if decision.rejection and len({_get_annotation(each, "name") for each in secrets if each}) > 1:
         return decision._replace(caveat=EDITED)
     return add_doubt(decision, accounts)
 
 
 def _decide_deletion(checker: StepChecker, write: Write, history: History) -> Decision:
-    secrets = Cached(history, write.kind, make_object_key(write.value))
+    secrets = history.find_cached(write.kind, make_object_key(write.value))
     versions = [secret for secret in secrets if secret and uid(secret) == uid(write.value)] or [write.value]
     runs = []
     read = [secrets]
     for its_name, its_uid in dict.fromkeys((_get_annotation(each, "name"), _get_annotation(each, "uid")) for each in versions):
         key = namespace(write.value), its_name
-        accounts = Cached(history, ACCOUNTS, key, find_creation(write, history))
+        accounts = history.find_cached(ACCOUNTS, key, find_creation(write, history))
         read.append(accounts)
         stays = all(account and its_uid in ("", uid(account)) for account in accounts)
         runs += _explain_deletion(stays=stays, is_removed=key in history.account_removed_at and not (its_uid and stays))

@@ -23,7 +23,6 @@ from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, 
 from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
 from kubeproof.conformance.systems.kubernetes.logs.rules.assignments import get_logged_node
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.judge import Judge, Suspicion, name_sender
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide
 from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Score
@@ -313,7 +312,7 @@ def _describe_removal(write: Write, history: History) -> list[Change]:
     change = Change(DELETE, stored, stored, uid=named_uid, in_background=not keeps)
     if not stored.is_finalized:
         return [change]
-    versions = Cached(history, write.kind, make_object_key(write.value)).iter_versions()
+    versions = history.find_cached(write.kind, make_object_key(write.value)).iter_versions()
     replaced = [version.write.old for version in versions if version.write.time > write.time - REQUEST_TIMEOUT_S]
     earlier = [_describe_content(value) for value in replaced if value and uid(value) == uid(write.value)]
     return [change, *(change._replace(read=read) for read in earlier)]

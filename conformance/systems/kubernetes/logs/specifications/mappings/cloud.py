@@ -7,9 +7,10 @@ from ipaddress import IPv4Network, IPv6Network, ip_network
 
 from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt, find_creation
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import add_doubt, find_creation, is_settled
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
+from kubeproof.conformance.systems.kubernetes.objects.caches import Cached
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, has, is_deleted, items, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import iter_version_chain, make_object_key
@@ -62,7 +63,7 @@ def sets_addresses(write: Write) -> bool:
 
 def _decide_addresses(checker: StepChecker, write: Write, history: History) -> Decision | None:
     """A call to the cloud may take any time, so the finalizer may be that of any earlier version."""
-    services = Cached(history, "services", make_object_key(write.value))
+    services = history.find_cached("services", make_object_key(write.value))
     versions = (version.write.value for version in iter_version_chain(services.latest))
     is_protected = any(FINALIZER in finalizers(service) for service in versions)
     if not (is_protected or find_creation(write, history)):
@@ -112,7 +113,7 @@ def _decide_node(checker: StepChecker, write: Write, history: History) -> Decisi
 
 def _decide_deletion(checker: StepChecker, write: Write, history: History) -> Decision:
     """All that logs show of the end of an instance is that its node is not ready."""
-    nodes = Cached(history, "nodes", make_object_key(write.value))
+    nodes = history.find_cached("nodes", make_object_key(write.value))
     if any(node and not has(node, "Ready") for node in nodes):
         return decide(checker, [_explain({}, "terminate", "look_up", "delete_node")])
     return add_doubt(decide(checker, [_explain({}, "look_up", "delete_node"), _explain({}, "delete_node")]), nodes)
@@ -120,10 +121,10 @@ def _decide_deletion(checker: StepChecker, write: Write, history: History) -> De
 
 def _is_observed(other: Object, write: Write, history: History) -> bool:
     """Whether the sender of a write has assigned another node's range, or that is older than the written node."""
-    cached = Cached(history, "nodes", make_object_key(other), find_creation(write, history))
+    cached = history.find_cached("nodes", make_object_key(other), find_creation(write, history))
     writes = [version.write for version in iter_version_chain(cached.latest) if uid(version.write.value) == uid(other)]
     is_own = any(each.actor == write.actor and _parse_ranges(each.old) != _parse_ranges(each.new) for each in writes)
-    return is_own or (cached.is_settled() and all(map(_parse_ranges, cached)))
+    return is_own or (is_settled(cached, history) and all(map(_parse_ranges, cached)))
 
 
 def _overlaps(other: Object, node: Object) -> bool:

@@ -12,9 +12,10 @@ from typing import NamedTuple
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import add_doubt
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
+from kubeproof.conformance.systems.kubernetes.objects.caches import Cached
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
@@ -104,11 +105,11 @@ def _decide(checker: StepChecker, write: Write, history: History) -> Decision | 
     if not changed or SERVICE_NAME not in labels(write.value):
         return None
     its_namespace = namespace(write.value)
-    services = Cached(history, "services", (its_namespace, labels(write.value)[SERVICE_NAME]))
+    services = history.find_cached("services", (its_namespace, labels(write.value)[SERVICE_NAME]))
     actions: dict[str, None] = {}
     is_unfenced = False
     for endpoint in changed:
-        pods = Cached(history, "pods", (its_namespace, endpoint.name))
+        pods = history.find_cached("pods", (its_namespace, endpoint.name))
         if endpoint in new:
             decision = decide(checker, (_explain(reading, new[endpoint]) for reading in _iter_readings(endpoint, services, pods)))
         else:
@@ -146,7 +147,7 @@ def _decide_withdrawal(
         return decision._replace(caveat=NEW_LAYOUT)
     node = node_of(next(filter(None, pods), None))
     # The cache has had the node when the endpoint was published.
-    is_removed = any(version.write.new is None for version in Cached(history, "nodes", ("", node)).iter_versions())
+    is_removed = any(version.write.new is None for version in history.find_cached("nodes", ("", node)).iter_versions())
     return decision._replace(caveat=NO_NODE) if is_removed or not history.before.get("nodes", node, "") else decision
 
 
@@ -171,9 +172,9 @@ def _list_readings_since_wanted(endpoint: _Endpoint, services: Cached, pods: Cac
         return not any(_read(endpoint, service, pod).is_wanted for service in some_services for pod in some_pods)
 
     if not is_unwanted(later_services, later_pods):
-        if not services.find_doubt():
+        if services.is_complete:
             later_services = [*dropwhile(lambda service: is_unwanted([service], later_pods), later_services)]
-        if not pods.find_doubt():
+        if pods.is_complete:
             later_pods = [*dropwhile(lambda pod: is_unwanted(later_services, [pod]), later_pods)]
     return [*dict.fromkeys(_read(endpoint, service, pod) for service in later_services for pod in later_pods)]
 
@@ -203,7 +204,7 @@ def _is_listed_elsewhere(endpoint: _Endpoint, write: Write, history: History) ->
     return any(
         endpoint in _read_endpoints(version)
         for other in others
-        for version in Cached(history, write.kind, make_object_key(other))
+        for version in history.find_cached(write.kind, make_object_key(other))
     )
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from functools import cache, partial
 
 from kubeproof.conformance.refinement.judge import StepChecker
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.changes import CREATE, DELETE, SAME, Change, PodChanges
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
@@ -59,7 +58,7 @@ def _decide(checker: StepChecker, write: Write, history: History) -> Decision | 
 
 def _decide_removal(checker: StepChecker, write: Write, history: History) -> Decision:
     pod = write.value
-    versions = Cached(history, "pods", make_object_key(pod)).iter_versions()
+    versions = history.find_cached("pods", make_object_key(pod)).iter_versions()
     earlier = [version.write for version in versions if version.write.actor == KUBELET and uid(version.write.value) == uid(pod)]
     if write.actor == KUBELET:
         # Simulated kubelets report nothing about a termination, but their report of a start may cross the deletion.

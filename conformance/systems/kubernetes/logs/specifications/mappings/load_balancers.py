@@ -10,7 +10,6 @@ from functools import cache
 
 from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cloud import (
     SERVICE_CONTROLLERS,
     qualify_rejection,
@@ -51,7 +50,7 @@ def _decide(checker: StepChecker, write: Write, history: History) -> Decision | 
         actions = "start_ensure", "complete_ensure"
     else:
         return None
-    services = Cached(history, "services", make_object_key(write.value))
+    services = history.find_cached("services", make_object_key(write.value))
     # The controller removes only a finalizer that it has read.
     read = [service for service in services if service and (FINALIZER in finalizers(service) or "start_ensure" in actions)]
     runs = (build_run(*actions, is_wanted=_wants_balancer(service)) for service in read or [write.value])

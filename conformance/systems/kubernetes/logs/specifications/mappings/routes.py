@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import add_doubt
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cloud import SHARED_ACCOUNT
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
@@ -32,7 +32,7 @@ def _decide(checker: StepChecker, write: Write, history: History) -> Decision | 
         return None
     if status != "False":
         return follow(checker, _explain("mark_unavailable", has_range=False))
-    nodes = Cached(history, "nodes", make_object_key(write.value))
+    nodes = history.find_cached("nodes", make_object_key(write.value))
     if any(items(node, "spec", "podCIDRs") for node in nodes):
         return decide(checker, [_explain("create_route", "mark_available", has_range=True)])
     return add_doubt(decide(checker, [_explain("mark_available", has_range=False)]), nodes)

@@ -10,11 +10,12 @@ from collections.abc import Iterator, Sequence
 from functools import cache, partial, reduce
 
 from kubeproof.conformance.refinement.judge import StepChecker
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt, find_creation
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import add_doubt, find_creation, is_settled
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.changes import Change, PodChanges
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
 from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, add_amounts, parse_amounts
+from kubeproof.conformance.systems.kubernetes.objects.caches import Cached
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     HOSTNAME,
     Object,
@@ -70,7 +71,7 @@ def _explain(*, exists: bool, fits: bool = True, is_repelled: bool = False, is_e
 
 
 def _decide_binding(checker: StepChecker, write: Write, history: History) -> Decision:
-    nodes = Cached(history, "nodes", ("", node_of(write.new)))
+    nodes = history.find_cached("nodes", ("", node_of(write.new)))
     decision = decide(checker, _iter_runs(write, history, nodes, is_fenced=True))
     if decision.rejection:
         decision = decide(checker, _iter_runs(write, history, nodes, is_fenced=False))._replace(is_unfenced=True)
@@ -89,14 +90,14 @@ def _iter_runs(write: Write, history: History, nodes: Cached, *, is_fenced: bool
     yield _place([write.value], [[pod] for pod in others], next(filter(None, nodes)), history)
     since = find_creation(write, history)
     counted = [versions for pod in others if (versions := _list_counted(pod, write, history, since, is_fenced=is_fenced))]
-    own = [pod for pod in Cached(history, "pods", make_object_key(write.value)) if pod and uid(pod) == uid(write.value)]
+    own = [pod for pod in history.find_cached("pods", make_object_key(write.value)) if pod and uid(pod) == uid(write.value)]
     for node in filter(None, nodes):
         yield _place([write.value, *own], counted, node, history)
 
 
 def _list_counted(other: Object, binding: Write, history: History, since: int, *, is_fenced: bool) -> list[Object]:
     """Return the versions in which the sender of a binding may have counted another pod. There are none if it need not have."""
-    cached = Cached(history, "pods", make_object_key(other), since)
+    cached = history.find_cached("pods", make_object_key(other), since)
     versions = [version for version in cached if version and uid(version) == uid(other)]
     writes = [version.write for version in iter_version_chain(cached.latest) if uid(version.write.value) == uid(other)]
     if not is_fenced:
@@ -104,7 +105,9 @@ def _list_counted(other: Object, binding: Write, history: History, since: int, *
     is_own = at(other, "spec", "schedulerName") == at(binding.value, "spec", "schedulerName") and any(
         (write.change, write.actor, write.is_acknowledged) == (BINDS, SCHEDULER, True) for write in writes
     )
-    was_there = cached.is_settled() and all(version and uid(version) == uid(other) and node_of(version) for version in cached)
+    was_there = is_settled(cached, history) and all(
+        version and uid(version) == uid(other) and node_of(version) for version in cached
+    )
     return versions if (is_own or was_there) and not any(map(has_ended, versions)) else []
 
 

@@ -8,9 +8,10 @@ from math import ceil, inf
 
 from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import add_doubt
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
+from kubeproof.conformance.systems.kubernetes.objects.caches import Cached
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, has, items, node_of, taints, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import iter_version_chain, make_object_key
@@ -28,15 +29,15 @@ _CONFIGURATION: Tuples = {spec.grace.symbol: [(Fraction(0),)], spec.zone: [("nod
 
 
 def _decide_eviction(checker: StepChecker, write: Write, history: History) -> Decision:
-    pods = Cached(history, "pods", make_object_key(write.value))
+    pods = history.find_cached("pods", make_object_key(write.value))
     versions = [pod for pod in pods if pod and node_of(pod)]
     own = [write.value, *(pod for pod in versions if uid(pod) == uid(write.value))]
-    nodes = Cached(history, "nodes", ("", node_of(write.value)))
+    nodes = history.find_cached("nodes", ("", node_of(write.value)))
     decision = decide(checker, [_explain(own, nodes, history)])
     if not decision.rejection:
         return decision
     earlier = {uid(pod): pod for pod in versions if uid(pod) != uid(write.value)}
-    runs = [_explain([pod], Cached(history, "nodes", ("", node_of(pod))), history, "successor") for pod in earlier.values()]
+    runs = [_explain([pod], history.find_cached("nodes", ("", node_of(pod))), history, "successor") for pod in earlier.values()]
     if runs and not (by_name := decide(_make_released_checker(), runs)).rejection:
         # The specification allows that without another leader, too. But then nothing tells it from a needless eviction.
         if any(version.write.is_of_other_leader(write) for version in pods.iter_versions()):
