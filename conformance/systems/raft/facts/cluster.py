@@ -8,10 +8,13 @@ the entries that each node has ever stored, from which quorums are counted when 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Container, Set
+from collections.abc import Callable, Container, Sequence, Set
+from typing import NamedTuple
 
-from kubeproof.conformance.systems.raft.facts.lines import Id, Ids, Receive, Stored
-from kubeproof.conformance.systems.raft.paper.cluster import UNKNOWN_MEMBERSHIP, PaperCluster, Server
+from kubeproof.conformance.systems.raft.facts.lines import Id, Ids, QuorumSizes, ReadRequest, Receive, Send, Stored
+from kubeproof.conformance.systems.raft.facts.machines import Clock, StateMachines
+from kubeproof.conformance.systems.raft.facts.streams import LISTED_WRITES
+from kubeproof.conformance.systems.raft.paper.cluster import UNKNOWN_MEMBERSHIP, PaperCluster, Server, is_quorum
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log, Segment
 from kubeproof.conformance.systems.raft.trace.properties import (
@@ -21,13 +24,37 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     ONE_CHANGE_AT_A_TIME,
     READS_ARE_LINEARIZABLE,
     STATE_MACHINE_SAFETY,
+    VOTE_UP_TO_DATE,
 )
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
 
 RECEIVED_VOTES = (Receive, "MsgVoteResp")
 RECEIVED_ACKNOWLEDGEMENTS = (Receive, "MsgAppResp")
 NO_DATA = "no payload was compared, since no two facts have the `data` of the same entry"
-_NEVER_CHECKABLE = {NO_PANIC.id: "no sign that a panic would be printed", READS_ARE_LINEARIZABLE.id: "no reads in this format"}
+NO_READS = "no served read that an ordered file or times with a clock_skew place after an applied command"
+_NEVER_CHECKABLE = {NO_PANIC.id: "no sign that a panic would be printed"}
+
+PendingVote = tuple[int, int, str, Evidence]
+"""A write that is not durable yet: its number, a term, the vote in that term or "", and its line."""
+Position = tuple[int, int]
+"""The term and the index of a log's last entry. The greater one is more up to date."""
+
+
+class Unlogged(CannotBeJudged):
+    """Raised when a fact depends on something that the trace omits. The rules of `partial` still apply to such a trace."""
+
+
+class Doubt(NamedTuple):
+    """A vote or an append after which a voter's log, which ends at `position`, seems to be ahead of its candidate's.
+
+    `memberships` are those by which the candidate may count its votes.
+    """
+
+    candidate: str
+    position: Position
+    memberships: list[Membership]
+    is_append: bool
+    violation: WrongEvent
 
 
 class Premature(Exception):
@@ -55,11 +82,14 @@ class FactServer(Server):
         "log_line",
         "members",
         "passed",
+        "stale_appends",
+        "start_line",
         "stored_write",
         "superseded",
         "unnamed_votes",
         "unstored",
         "unstored_logs",
+        "unstored_snapshots",
     )
 
     def __init__(self, id_: str, log: Log) -> None:
@@ -69,14 +99,17 @@ class FactServer(Server):
         self.superseded: list[tuple[tuple[int, int], Membership]] = []
         # The indexes that its state machine has skipped most recently.
         self.passed = range(0)
-        self.base = self.log_line = self.changed_through = 0
+        self.base = self.log_line = self.start_line = self.changed_through = 0
         # By term: the last entry of that term that the node has ever stored, and, if less, the last that it stored in that term.
         self.held: dict[int | None, int] = {}
         self.held_in_time: dict[int | None, int] = {}
         # Writes that are not durable yet, each starting with its batch number: terms with their votes, and logs.
-        self.unstored: deque[tuple[int, int, str, Evidence]] = deque()
+        self.unstored: deque[PendingVote] = deque()
         self.unstored_logs: deque[tuple[int, Log]] = deque()
+        self.unstored_snapshots: dict[int, Log] = {}
         self.stored_write = -1
+        # By a term that it has left: its last index when the first append of that term came too late, and that line.
+        self.stale_appends: dict[int, tuple[int, Evidence]] = {}
         # The terms in which it has a vote for an unknown node.
         self.unnamed_votes: set[int] = set()
 
@@ -87,6 +120,19 @@ class FactServer(Server):
                 f"write: expected a number above {self.stored_write}, which is stored: the lines are out of order"
             )
         return write or 0
+
+    def note_held(self, log: Log, term: int) -> None:
+        """Count the node, which is in `term`, as a holder of all entries of `log` from now on."""
+        segment, last = log
+        held = self.held
+        while (held_before := held.get(segment.term, 0)) < last:
+            held[segment.term] = last
+            if segment.term != term:
+                self.held_in_time.setdefault(segment.term, held_before)
+            if held_before:
+                return  # The earlier segments were recorded when this one was first stored.
+            last = segment.start - 1
+            segment = segment.parent
 
     def list_memberships_since(self, entry: Log) -> list[Membership]:
         """Return the memberships that the node has shown since an entry was written, the present one first."""
@@ -108,11 +154,19 @@ class FactCluster(PaperCluster):
     whether the facts of different nodes arrive in the order in which they happened.
     """
 
-    def __init__(self, hooks: Set[object], ids: Set[Id], *, has_real_order: bool) -> None:
+    def __init__(
+        self, hooks: Set[object], ids: Set[Id], clock: Clock, sizes: Sequence[QuorumSizes], *, has_real_order: bool
+    ) -> None:
         super().__init__()
-        self.hooks = set(hooks)
+        self.ignored_messages = _find_unusable_messages(hooks)
+        self.hooks = set(hooks) - self.ignored_messages
         self.ids = set(ids)
         self.defers_writes = Stored in hooks
+        self.lists_writes = LISTED_WRITES in hooks
+        self.has_reads = ReadRequest in hooks
+        self.machines = StateMachines(self, clock)
+        self.election_sizes = {size.voters: size.election for size in sizes}
+        self.commit_sizes = {size.voters: size.commit for size in sizes}
         self.has_real_order = has_real_order
         self.nodes: dict[str, FactServer] = {}
         # By the id as it is written in the facts.
@@ -125,6 +179,12 @@ class FactCluster(PaperCluster):
         self.settled: tuple[Log, Membership] | None = None
         self.snapshot_before: Log | None = None
         self.highest_term = 0
+        # By term and candidate: the end of the log with which it has campaigned.
+        self.candidacies: dict[tuple[int, str], Position] = {}
+        # By term and voter. The candidate's next appends may still clear an open doubt.
+        self.open_doubts: dict[tuple[int, str], Doubt] = {}
+        self.doubts: dict[tuple[int, str], Doubt] = {}
+        self.granted_in_doubt: set[tuple[int, str]] = set()
         # The nodes that must have facts, each with the line that names it.
         self.expected: dict[str, int] = {}
         self.forgotten_through = 0
@@ -142,13 +202,25 @@ class FactCluster(PaperCluster):
         Without a clock or messages, the trace proves that a majority existed, but not that it existed in time.
         """
         lacking = super().not_judged() | _NEVER_CHECKABLE
-        if not self.has_compared_data:
+        if not (self.has_compared_data or self.machines.has_compared_digests):
             lacking.setdefault(STATE_MACHINE_SAFETY.id, NO_DATA)
+        if READS_ARE_LINEARIZABLE.id in lacking:
+            lacking[READS_ARE_LINEARIZABLE.id] = NO_READS
+        if VOTE_UP_TO_DATE.id in lacking:
+            lacking[VOTE_UP_TO_DATE.id] = "no vote of a node with entries for a known candidate"
         if not self.has_real_order:
             by_messages = {ELECTION_QUORUM: RECEIVED_VOTES, COMMIT_QUORUM: RECEIVED_ACKNOWLEDGEMENTS, ONE_CHANGE_AT_A_TIME: None}
             unordered = (guarantee.id for guarantee, hook in by_messages.items() if hook not in self.hooks)
             lacking = dict.fromkeys(unordered, "no times with a clock_skew, which order the facts of different nodes") | lacking
         return lacking
+
+    def can_elect(self, nodes: Container[str], members: Membership) -> bool:
+        """Return whether the votes of these nodes elect a leader."""
+        return _has_size(nodes, members, self.election_sizes) if self.election_sizes else is_quorum(nodes, members)
+
+    def can_commit(self, nodes: Container[str], members: Membership) -> bool:
+        """Return whether an entry that these nodes have stored may be committed."""
+        return _has_size(nodes, members, self.commit_sizes) if self.commit_sizes else is_quorum(nodes, members)
 
     def set_membership(self, node: FactServer, members: Membership) -> None:
         """Note the membership that a node has now. A commit by its former one may still be printed."""
@@ -175,6 +247,24 @@ class FactCluster(PaperCluster):
         """Return the candidate for which a node has stored its vote, or an empty id."""
         vote = self.votes.get((term, voter))
         return "" if vote is None else vote[0]
+
+
+def _has_size(nodes: Container[str], members: Membership, sizes: dict[int, int]) -> bool:
+    """Return whether each half of a membership has its declared quorum among the nodes, or else a majority."""
+    halves = [half for half in members if half]
+    return bool(halves) and all(
+        sum(voter in nodes for voter in half) >= sizes.get(len(half), len(half) // 2 + 1) for half in halves
+    )
+
+
+def _find_unusable_messages(hooks: Set[object]) -> set[object]:
+    """Return the hooks for messages that cannot be checked, because the hook for their cause is missing."""
+    unusable: set[object] = {
+        hook for hook in hooks if isinstance(hook, tuple) and hook[0] is Receive and (Send, hook[1]) not in hooks
+    }
+    if (Send, "MsgVoteResp") in hooks and (Receive, "MsgVote") not in hooks - unusable:
+        unusable |= {(Send, "MsgVoteResp"), RECEIVED_VOTES}
+    return unusable
 
 
 def membership(voters: Ids, outgoing: Ids) -> Membership:

@@ -2,7 +2,7 @@
 
 A missing hook or two swapped lines can look like a bug of the library. For example, a node seems to skip entry 5, but the line
 on which it applies entry 5 follows a little later. So before `order` reports a violation, it searches the following facts with
-these functions. If they find such a sign, the trace is reported as invalid input, with advice.
+these functions. If they find such a sign, the result blames the trace, with advice.
 """
 
 from __future__ import annotations
@@ -10,15 +10,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from kubeproof.conformance.systems.raft.facts import lines
-from kubeproof.conformance.systems.raft.facts.cluster import FactServer
+from kubeproof.conformance.systems.raft.facts.cluster import FactServer, Unlogged
+from kubeproof.conformance.systems.raft.facts.lines import Numbered
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged
 
-Numbered = tuple[int, lines.Fact]
 
-
-def explain_gap(node: FactServer, index: int) -> CannotBeJudged:
+def explain_gap(node: FactServer, index: int) -> Unlogged:
     """Return the error for an index beyond the end of the log that the node's facts describe."""
-    return CannotBeJudged(
+    return Unlogged(
         f"index: the log of node {node.id} has a gap: it ends with entry {node.log.last}, but this fact needs entry {index}; "
         "a hook for append or snapshot is probably missing, or the lines are out of order"
     )
@@ -39,6 +38,17 @@ def find_next_gap(node: FactServer, following: Iterable[Numbered]) -> tuple[Numb
             return (number, fact), explain_gap(node, fact.index)
         if isinstance(fact, lines.Append | lines.Snapshot | lines.Start):
             break
+    return None
+
+
+def find_unlogged_snapshot(node: FactServer, facts: Iterable[Numbered]) -> tuple[Numbered, Unlogged] | None:
+    """Return the node's next start with an error, if it has a snapshot that no fact has reported."""
+    for number, fact in facts:
+        if isinstance(fact, lines.Start):
+            if fact.base <= node.base:
+                break
+            lack = f"base: node {node.id} starts with a snapshot of entry {fact.base}: the hook for snapshot is probably missing"
+            return (number, fact), Unlogged(lack)
     return None
 
 

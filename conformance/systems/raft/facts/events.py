@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator
 from contextlib import suppress
-from itertools import islice
+from itertools import chain, islice
 from typing import Any
 
+from kubeproof.conformance.run.event_lines import extract_events
 from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import list_unwrappings
@@ -20,7 +21,8 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.facts import lines
 from kubeproof.conformance.systems.raft.facts.reader import FactReader
 from kubeproof.conformance.systems.raft.facts.sentences import describe_fact
-from kubeproof.conformance.systems.raft.formats import is_raft_facts_line
+from kubeproof.conformance.systems.raft.facts.streams import FactStream
+from kubeproof.conformance.systems.raft.formats import FACT_SIGNATURE, is_raft_facts_line
 
 ENTRIES_SHOWN = 10
 """A state has so many entries from the end of the log."""
@@ -33,11 +35,11 @@ def read_fact_events(path: str) -> Iterator[tuple[int, Event]]:
     commits: dict[str, int] = {}
     has_appends = _has_appends(path)
     with suppress(InvalidInput, CannotBeJudged):
-        reader = FactReader(path, _read_unwrapped(path), Limits())
-        for line, fact in reader.facts:
-            node = str(fact.node)
-            sentence = describe_fact(fact, reader.ids, has_run=node in states)
-            state = states[node] = _advance_state(states.get(node, {}), fact, reader.ids)
+        stream = _open_stream(path)
+        for line, fact in stream.facts:
+            node = str(fact.node) if fact.group is None else f"{fact.node} in group {fact.group}"
+            sentence = describe_fact(fact, stream.ids, has_run=node in states)
+            state = states[node] = _advance_state(states.get(node, {}), fact, stream.ids)
             if isinstance(fact, lines.Start):
                 commits[node] = fact.commit
             elif isinstance(fact, lines.Commit):
@@ -49,10 +51,16 @@ def read_fact_events(path: str) -> Iterator[tuple[int, Event]]:
             yield line, Event(action=str(fact.__struct_config__.tag), actor=node, state=state, args={"sentence": sentence})
 
 
+def _open_stream(path: str) -> FactStream:
+    """Return the facts of all groups in a file."""
+    reader = FactReader(path, _read_unwrapped(path), Limits())
+    return FactStream(reader, chain.from_iterable(reader.batches))
+
+
 def _has_appends(path: str) -> bool:
     """Return whether the library prints its appends. Otherwise its logs are unknown, and not empty."""
     with suppress(InvalidInput, CannotBeJudged):
-        return any(isinstance(fact, lines.Append) for _, fact in FactReader(path, _read_unwrapped(path), Limits()).facts)
+        return any(isinstance(fact, lines.Append) for _, fact in _open_stream(path).facts)
     return False
 
 
@@ -77,7 +85,7 @@ def _read_unwrapped(path: str) -> Iterator[bytes]:
     """Read the file without the wrapping of a container runtime or logger, which is detected from the first fact."""
     texts = (view for block in read_blocks(path) for line in block.split(b"\n") for view in list_unwrappings(line))
     unwrap = next((unwrap for text, unwrap in texts if is_raft_facts_line(text)), None)
-    return unwrap(read_blocks(path)) if unwrap else iter(())
+    return extract_events(path, unwrap(read_blocks(path)), FACT_SIGNATURE) if unwrap else iter(())
 
 
 def _advance_state(state: dict[str, Any], fact: lines.Fact, ids: Container[lines.Id]) -> dict[str, Any]:

@@ -21,7 +21,19 @@ UNNAMED = "?"
 """The vote of a node that has stored one, but cannot tell for which node."""
 
 
-class Version(Struct, kw_only=True):
+class QuorumSizes(Struct, kw_only=True, frozen=True):
+    """How many of so many `voters` elect a leader, and how many commit an entry, if that is not a majority."""
+
+    voters: Index
+    election: Index
+    commit: Index
+
+    def __post_init__(self) -> None:
+        if max(self.election, self.commit) > self.voters or self.election + self.commit <= self.voters:
+            raise ValueError("expected quorums of at most `voters` that overlap: election + commit must be above voters")
+
+
+class Version(Struct, kw_only=True, frozen=True):
     """The optional line that names the format.
 
     `ordered` says that the lines of all nodes in this file are in the order in which things happened. `clock_skew` is the number
@@ -33,6 +45,7 @@ class Version(Struct, kw_only=True):
     source: str = ""
     ordered: bool = False
     clock_skew: Annotated[float, Meta(ge=0)] | None = None
+    quorums: tuple[QuorumSizes, ...] = ()
 
 
 class Members(Struct, kw_only=True, gc=False):
@@ -68,14 +81,18 @@ class Message(Struct, kw_only=True, gc=False, rename={"from_": "from"}):
 
 
 class _Fact(Struct, kw_only=True, gc=False, tag_field="fact"):
-    """`time` is in seconds, milliseconds, microseconds or nanoseconds since 1970, or as in RFC 3339."""
+    """`time` is in seconds, milliseconds, microseconds or nanoseconds since 1970, or as in RFC 3339.
+
+    `group` tells apart the Raft groups that share a file.
+    """
 
     node: Id
     time: float | str | None = None
+    group: Id | None = None
 
 
 class _Write(_Fact, kw_only=True):
-    """`write` numbers the batches of a node that hands several to its storage before the first is durable."""
+    """`write` numbers a write that starts, so that `stored` can name it when it has ended."""
 
     write: Natural | None = None
 
@@ -87,6 +104,7 @@ class Start(_Fact, tag="start", kw_only=True):
     vote: Id | None = None
     commit: Natural = 0
     applied: Natural = 0
+    digest: Id | None = None
     base: Natural = 0
     base_term: Natural = 0
     entries: tuple[Entry, ...] | None = None
@@ -123,9 +141,19 @@ class Append(_Write, tag="append", kw_only=True):
 
 
 class Stored(_Write, tag="stored", kw_only=True):
-    """What a node has written is durable: only the batches up to `write`, and the entries up to `index`, if these are given."""
+    """The `writes` with these numbers are durable.
 
+    Without that field all earlier ones are: only those up to `write`, and the entries up to `index`, if these are given.
+    """
+
+    writes: tuple[Natural, ...] | None = None
     index: Natural | None = None
+
+
+class Failed(_Fact, tag="failed", kw_only=True):
+    """A write has had no effect, and the node resumes without it."""
+
+    write: Natural
 
 
 class Commit(_Fact, tag="commit", kw_only=True):
@@ -135,11 +163,12 @@ class Commit(_Fact, tag="commit", kw_only=True):
 
 
 class Apply(_Fact, tag="apply", kw_only=True):
-    """A node's state machine gets an entry."""
+    """A node's state machine gets an entry. `digest` stands for its state after that entry."""
 
     index: Index
     term: Natural | None = None
     data: Any = None
+    digest: Id | None = None
 
 
 class Snapshot(_Write, tag="snapshot", kw_only=True):
@@ -151,6 +180,7 @@ class Snapshot(_Write, tag="snapshot", kw_only=True):
     index: Index
     term: Natural
     restored: bool | None = None
+    digest: Id | None = None
     voters: Ids = None
     outgoing: Ids = None
     learners: Ids = None
@@ -162,6 +192,19 @@ class Config(_Fact, tag="config", kw_only=True):
     voters: Ids
     outgoing: Ids = None
     learners: Ids = None
+
+
+class ReadRequest(_Fact, tag="read_request", kw_only=True):
+    """A client's request for a linearizable read has arrived at a node."""
+
+    id: Id
+
+
+class ReadServed(_Fact, tag="read_served", kw_only=True):
+    """A node serves that read from a state machine that has the entries up to `index`."""
+
+    id: Id
+    index: Natural
 
 
 class Crash(_Fact, tag="crash", kw_only=True):
@@ -186,7 +229,11 @@ class Receive(_Fact, tag="receive", kw_only=True):
     message: Message
 
 
-Fact = Start | Term | Vote | Role | Append | Stored | Commit | Apply | Snapshot | Config | Crash | Panic | Send | Receive
+Fact = (
+    Start | Term | Vote | Role | Append | Stored | Failed | Commit | Apply | Snapshot | Config | Crash | Panic | Send | Receive
+) | (ReadRequest | ReadServed)
+Numbered = tuple[int, Fact]
+"""A fact with its line."""
 
 
 def normalize_vote(fact: Start | Vote, ids: Container[Id]) -> str:

@@ -1,7 +1,7 @@
 """Checks the appends and snapshots in a `raft-facts` trace (Raft paper, sections 5.3 and 7).
 
 `steps` calls these functions for each fact that changes a node's log. They rebuild the log and check Log Matching, that a
-leader only appends, that no committed entry is deleted, and that a snapshot covers only committed entries. They also record
+leader only appends, that no committed entry is deleted, and that a snapshot covers only committed entries. `writes` records
 which entries are durable on which node, so that `quorums` can count them.
 
 All logs share one trie (`trace/log_trie.py`), in which a segment holds consecutive entries of one term.
@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubeproof.conformance.systems.raft.facts import damage, memberships, quorums
-from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature, membership
+from kubeproof.conformance.systems.raft.facts import damage, memberships, quorums, votes, writes
+from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature, Unlogged, membership
 from kubeproof.conformance.systems.raft.facts.lines import Append, Entry, Snapshot
 from kubeproof.conformance.systems.raft.paper import rules
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     ONE_CHANGE_AT_A_TIME,
     STATE_MACHINE_SAFETY,
 )
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import Deed, Evidence, WrongEvent
 
 _FORGET_EVERY = 4096
 """Payloads that no log has any more are forgotten when snapshots have advanced by so many entries."""
@@ -41,20 +41,27 @@ def append(cluster: FactCluster, node: FactServer, fact: Append) -> None:
         log = _replace(cluster, node, fact.index, entries)
     node.log_line = cluster.line
     cluster.checked.add(LEADER_APPEND_ONLY.id if node.role == "StateLeader" else LOG_MATCHING.id)
-    if not cluster.defers_writes:
-        store(cluster, node, log)
-    elif fact.write is not None:
-        node.unstored_logs.append((node.validate_write_number(fact.write), log))
+    if cluster.defers_writes:
+        writes.start_append(cluster, node, fact.write)
+    else:
+        writes.store(cluster, node, log)
+    if log.segment.term != node.term or cluster.open_doubts:
+        votes.note_append(cluster, node, old)
 
 
 def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequence[Entry]) -> Log:
     old = node.log
     if index > old.last:
         raise damage.explain_gap(node, index)
+    may_precede_term = not entries and not cluster.defers_writes
+    is_for_later_leader = may_precede_term and _conflicts_with_later_term(cluster, node, old.take_prefix(index))
+    if is_for_later_leader:
+        node.role = "StateFollower"
     if node.role == "StateLeader":
         reason = Deed(f"replaces entry {index} while it is leader in term {node.term}")
         evidence = (cluster.reigns[node.term].cite_election(), node.cite_last_append())
-        raise WrongEvent(LEADER_APPEND_ONLY, node.id, reason, evidence=evidence)
+        violation = WrongEvent(LEADER_APPEND_ONLY, node.id, reason, evidence=evidence)
+        raise Premature("a leader of a later term", lambda _: violation) if may_precede_term else violation
     if index <= node.base:  # what a snapshot covers is not read again
         if entries and index + len(entries) <= node.base + 1:
             return old
@@ -65,14 +72,22 @@ def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequen
         reason = Deed(f"truncates entry {shared + 1}, which is committed")
         raise WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_commit(),))
     if shared < node.durable.log.last:
-        _require_conflict(cluster, node, old.take_prefix(shared + 1))
+        _require_conflict(cluster, node, old.take_prefix(shared + 1), is_for_later_leader=is_for_later_leader)
     node.durable.replace(log)
     node.log = log
     update_members(cluster, node)
     return log
 
 
-def _require_conflict(cluster: FactCluster, node: FactServer, deleted: Log) -> None:
+def _conflicts_with_later_term(cluster: FactCluster, node: FactServer, entry: Log) -> bool:
+    """Return whether a leader of a later term may lack an entry.
+
+    In a trace without `stored`, a truncation is printed before its write, and a new term in the same write only afterwards.
+    """
+    return any(other.term > node.term and not other.log.has_prefix(entry) for other in cluster.nodes.values())
+
+
+def _require_conflict(cluster: FactCluster, node: FactServer, deleted: Log, *, is_for_later_leader: bool) -> None:
     """A stored entry is deleted only if it conflicts with the log of the leader (Raft paper, figure 2, AppendEntries, rule 3).
 
     That log has the entries of the leader's own term, and all that were committed up to it. A log that lacks the last committed
@@ -87,7 +102,7 @@ def _require_conflict(cluster: FactCluster, node: FactServer, deleted: Log) -> N
         violation = WrongEvent(
             STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.cite_last_append(), cluster.cite_last_commit())
         )
-    elif deleted.get_last_term() == node.term:
+    elif deleted.get_last_term() == node.term and not is_for_later_leader:
         reason = Deed(f"deletes entry {deleted.last} of its own term {node.term}, which cannot conflict with the leader's log")
         violation = WrongEvent(LOG_MATCHING, node.id, reason, evidence=(node.cite_last_append(),))
     else:
@@ -123,7 +138,7 @@ def _start_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log
     term = log.get_last_term() or 0
     index = log.last
     if own_term is not None and term > max(own_term, 1):
-        raise CannotBeJudged(
+        raise Unlogged(
             f"entries: expected a term of at most {own_term}, that of node {node.id}, got {term}: "
             "the hook for term is probably missing, or prints after that for append"
         )
@@ -135,11 +150,35 @@ def _start_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log
     known = cluster.segments.setdefault(term, log.segment)
     if known is not log.segment:
         rival_entry = Log(known, min(max(index, known.start), known.last))
-        holders = (other for other in cluster.nodes.values() if other.log.has_prefix(rival_entry))
+        holder = next((other for other in cluster.nodes.values() if other.log.has_prefix(rival_entry)), None)
         has_same_predecessor = before.segment is known or (before.segment is known.parent and index == known.start)
         how = "with other data" if has_same_predecessor else "behind other entries"
+        reason = Deed(f"has entry {rival_entry.last} of term {term} {how} than the leader of that term has written")
+        if holder is not None and holder is not node and _is_sole_author(cluster, node, rival_entry):
+            violation = WrongEvent(
+                LOG_MATCHING, holder.id, reason, evidence=(cluster.cite_election(term), _cite_write(cluster, log))
+            )
+            violation.line = holder.log_line
+            violation.happened = f"node {holder.id} appends entries of term {term}, in which it is not the leader"
+            raise violation
         reason = Deed(f"has entry {index} of term {term} {how} than the leader of that term has written")
-        raise WrongEvent(LOG_MATCHING, node.id, reason, evidence=(next((holder.cite_last_append() for holder in holders), None),))
+        raise WrongEvent(LOG_MATCHING, node.id, reason, evidence=(holder and holder.cite_last_append(),))
+
+
+def _is_sole_author(cluster: FactCluster, node: FactServer, rival_entry: Log) -> bool:
+    """Return whether the node is the leader of an entry's term, and certainly has never written that entry."""
+    reign = cluster.reigns.get(node.term)
+    return (
+        reign is not None
+        and reign.leader == node.id
+        and reign.line > node.start_line
+        and rival_entry.segment.term == node.term
+        and not node.log.has_prefix(rival_entry)
+    )
+
+
+def _cite_write(cluster: FactCluster, log: Log) -> Evidence:
+    return Evidence(cluster.line, f"the leader appends its own entry {log.last}")
 
 
 def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, entry: Entry) -> None:
@@ -148,9 +187,7 @@ def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, 
     # The leader's own fact may come later, or lack its role.
     is_new = log.last not in log.segment.changes and not cluster.is_bootstrap(log)
     if node.up and (is_new or node.role == "StateLeader"):
-        _require_no_pending_change(cluster, node, before)
-        if declared is not None:
-            memberships.require_entry_follows(cluster, node, before, declared)
+        _require_change_allowed(cluster, node, before, log, declared)
     log.segment.note_change(log.last, ())
     cluster.settled = None
     if declared is not None:
@@ -159,6 +196,37 @@ def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, 
             reason = Deed(f"has entry {log.last} of term {entry.term} with other voters than another node")
             raise WrongEvent(LOG_MATCHING, node.id, reason)
     node.members = cluster.declared.get(log) or node.get_membership()
+
+
+def _require_change_allowed(cluster: FactCluster, node: FactServer, before: Log, log: Log, new: Membership | None) -> None:
+    """Check a new membership entry. A leader of Ratis, JRaft or NuRaft starts its term with one that changes nothing."""
+    if new is None:
+        if log.segment is before.segment:
+            _require_no_pending_change(cluster, node, before)
+        return
+    old = memberships.find_membership(cluster, node, before)
+    if new == old:
+        return
+    _require_no_pending_change(cluster, node, before)
+    memberships.require_succession(cluster, node, old, new)
+    if len(old.voters) > 1 and not old.outgoing and not new.outgoing:
+        _require_commit_in_term(cluster, node, log)
+
+
+def _require_commit_in_term(cluster: FactCluster, node: FactServer, change: Log) -> None:
+    """A change of one voter that counts from its append waits for a commit in its term (Ongaro, raft-dev, July 2015).
+
+    Otherwise the change of a former leader may still win, and the quorums of the two need not overlap.
+    """
+    segment = change.segment
+    term = segment.term or 0
+    if all(earlier >= term for earlier in cluster.campaigns):
+        return
+    if change.last > segment.start and quorums.is_chosen(cluster, Log(segment, segment.start)):
+        return
+    reason = Deed(f"appends a membership change in entry {change.last} before an entry of term {term} is committed")
+    violation = WrongEvent(ONE_CHANGE_AT_A_TIME, node.id, reason, evidence=(cluster.cite_election(term),))
+    raise Premature(f"an entry of term {term} on a majority", lambda _: violation)
 
 
 def _require_no_pending_change(cluster: FactCluster, node: FactServer, log: Log) -> None:
@@ -174,29 +242,6 @@ def _require_no_pending_change(cluster: FactCluster, node: FactServer, log: Log)
 def update_members(cluster: FactCluster, node: FactServer) -> None:
     """Recompute the node's effective membership after its log or its reported membership has changed."""
     node.members = cluster.find_declared_membership(node.log) or node.get_membership()
-
-
-def store(cluster: FactCluster, node: FactServer, log: Log) -> None:
-    """Record that `log` is durable on the node."""
-    durable = node.durable
-    durable.log = log
-    durable.log_line = cluster.line
-    note_held(node, log, node.term)
-
-
-def note_held(node: FactServer, log: Log, term: int) -> None:
-    """Count the node, which is in `term`, as a holder of all entries of `log` from now on."""
-    segment = log.segment
-    last = log.last
-    held = node.held
-    while (held_before := held.get(segment.term, 0)) < last:
-        held[segment.term] = last
-        if segment.term != term:
-            node.held_in_time.setdefault(segment.term, held_before)
-        if held_before:
-            return  # The earlier segments were recorded when this one was first stored.
-        last = segment.start - 1
-        segment = segment.parent
 
 
 # ---- snapshots
@@ -215,6 +260,7 @@ def apply_snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> No
         node.durable.replace(covered)
         node.log = covered
         node.log_line = cluster.line
+        votes.forget_candidacy(cluster, node)
     if fact.index > node.commit:
         cluster.commit(node, fact.index, cluster.highest_term)
     node.base = max(node.base, fact.index)
@@ -224,10 +270,9 @@ def apply_snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> No
     elif fact.restored is None:
         node.snapshots = [*(index for index in node.snapshots if index > (node.applied or 0)), fact.index]
     update_members(cluster, node)
-    if not cluster.defers_writes:
-        store(cluster, node, node.log)
-    elif fact.write is not None:
-        node.unstored_logs.append((node.validate_write_number(fact.write), node.log))
+    writes.start_snapshot(cluster, node, fact.write, covered)
+    if fact.digest is not None:
+        cluster.machines.compare_digest(node.id, fact.index, fact.digest)
     forget_compacted(cluster, fact.index)
 
 
@@ -257,7 +302,7 @@ def find_committed_log(cluster: FactCluster, node: FactServer, index: int, term:
     if segment is None or not segment.start <= index <= segment.last:
         needs = f"an append of entry {index} of term {term}"
         advice = "a node or its hook for append is probably missing, or the trace does not begin with the cluster's first start"
-        raise Premature(needs, lambda _: CannotBeJudged(f"expected {needs} before this fact: {advice}"))
+        raise Premature(needs, lambda _: Unlogged(f"expected {needs} before this fact: {advice}"))
     quorums.require_chosen(cluster, node, Log(segment, index))
     return Log(segment, index)
 
@@ -272,10 +317,10 @@ def resolve_first_snapshot(cluster: FactCluster, node: FactServer, index: int, t
     return find_committed_log(cluster, node, index, term)
 
 
-def _explain_different_starts(node: FactServer) -> CannotBeJudged:
-    return CannotBeJudged(
+def _explain_different_starts(node: FactServer) -> Unlogged:
+    return Unlogged(
         f"base: expected node {node.id} to start with the same snapshot as the others, or with nothing: "
-        "the trace must begin with the cluster's first start"
+        "the trace does not begin with the cluster's first start"
     )
 
 
@@ -288,17 +333,3 @@ def forget_compacted(cluster: FactCluster, through: int) -> None:
     for segment in cluster.segments.values():
         if segment.start <= through:
             segment.forget_payloads(through, [indexes for indexes in kept if indexes])
-
-
-def forget_lost(cluster: FactCluster, node: FactServer) -> None:
-    """Forget the entries that a crashed leader has lost and no other node has. It may write others in the same term."""
-    segment = node.log.segment
-    if not cluster.defers_writes or segment.term is None or not rules.was_elected(cluster, node, segment.term):
-        return
-    others = (measure_common_prefix(other.log, node.log) for other in cluster.nodes.values() if other is not node)
-    last = max(*others, *(holder.held.get(segment.term, 0) for holder in cluster.nodes.values()), 0)
-    if last < segment.start:
-        del cluster.segments[segment.term]
-        segment.parent.children[segment.start, segment.term].remove(segment)
-    elif last < segment.last:
-        segment.shorten(last)

@@ -46,7 +46,7 @@ def list_for_commit(cluster: FactCluster, entry: Log) -> list[Membership]:
         # A sole voter of hashicorp/raft commits the entry that adds a second one alone (appendConfigurationEntry).
         for leader in _find_leaders(cluster, segment.term or 0):
             alone = Membership((leader.id,), ())
-            if _find_membership(cluster, leader, entry.take_prefix(entry.last - 1)) == alone:
+            if find_membership(cluster, leader, entry.take_prefix(entry.last - 1)) == alone:
                 options.append(alone)
     # The leader may have appended the next change meanwhile. The one after that has to wait for this entry's commit.
     for index, _ in Log(segment, segment.last).list_changes_after(entry.last)[:1]:
@@ -77,15 +77,15 @@ def require_voter(cluster: FactCluster, node: FactServer) -> None:
         return
     options = [*list_for_election(cluster, node), *node.list_memberships_since(node.log)]
     if change > node.commit:
-        options.append(_find_membership(cluster, node, node.log.take_prefix(change - 1)))
+        options.append(find_membership(cluster, node, node.log.take_prefix(change - 1)))
     voters = {voter for members in options for half in members for voter in half}
     if voters and node.id not in voters:
         reason = Deed(f"becomes leader, but is none of the voters {format_voters(*options[0])}")
         raise WrongEvent(CONFIG_CHANGE, node.id, reason, evidence=(node.cite_last_append(),))
 
 
-def _find_membership(cluster: FactCluster, node: FactServer, log: Log) -> Membership:
-    """Return the membership at the end of a part of the node's log, or NOBODY if it is not known."""
+def find_membership(cluster: FactCluster, node: FactServer, log: Log) -> Membership:
+    """Return the membership at the end of a part of the node's log, or UNKNOWN_MEMBERSHIP if it is not known."""
     if log.find_last_change():
         return cluster.find_membership_after(log) or UNKNOWN_MEMBERSHIP
     return node.first_members
@@ -104,20 +104,16 @@ def can_follow(old: Membership, new: Membership) -> bool:
     return len({*old.voters} ^ {*new.voters}) <= 1
 
 
-def require_entry_follows(cluster: FactCluster, node: FactServer, before: Log, new: Membership) -> None:
-    """Raise Premature unless the membership that an entry states can follow that of the log before it."""
-    _require_succession(cluster, node, _find_membership(cluster, node, before), new)
-
-
 def require_reported_follows(cluster: FactCluster, node: FactServer, new: Membership) -> None:
     """Raise Premature unless the membership that a node reports can follow its current one."""
     # A snapshot may take a follower to any membership that another node has had.
     is_restored = node.role != "StateLeader" and new in cluster.known_memberships
     if not is_restored and not cluster.is_bootstrap(node.log):
-        _require_succession(cluster, node, node.get_membership(), new)
+        require_succession(cluster, node, node.get_membership(), new)
 
 
-def _require_succession(cluster: FactCluster, node: FactServer, old: Membership, new: Membership) -> None:
+def require_succession(cluster: FactCluster, node: FactServer, old: Membership, new: Membership) -> None:
+    """Raise Premature unless the new membership can follow the old one."""
     if old == UNKNOWN_MEMBERSHIP:
         return
     cluster.checked.add(ONE_CHANGE_AT_A_TIME.id)

@@ -20,7 +20,8 @@ from typing import NamedTuple
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.facts import damage, lines, steps
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, Premature
-from kubeproof.conformance.systems.raft.facts.reader import FactReader
+from kubeproof.conformance.systems.raft.facts.machines import Clock
+from kubeproof.conformance.systems.raft.facts.streams import FactStream
 from kubeproof.conformance.systems.raft.trace.times import parse_timestamp
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, WrongEvent
 
@@ -37,6 +38,14 @@ def extract_line(number: int) -> int:
     return number & ((1 << LINE_BITS) - 1)
 
 
+class Declarations(NamedTuple):
+    """What the version lines and the options say about a trace."""
+
+    is_ordered: bool
+    clock: Clock
+    quorums: list[lines.QuorumSizes]
+
+
 class Failure(Exception):
     """Raised for a fact that is a violation or cannot be checked."""
 
@@ -49,17 +58,15 @@ class Failure(Exception):
 class Order:
     """Passes the facts to their handlers in `steps`, and counts them. Its methods raise Failure."""
 
-    def __init__(self, readers: Sequence[FactReader], *, merges: bool, clock_skew: float | None) -> None:
-        versions = [version for reader in readers for version in reader.versions]
+    def __init__(self, streams: Sequence[FactStream], declared: Declarations, *, merges: bool) -> None:
         self.count = 0
-        self.skew = max((skew for _, skew in versions if skew is not None), default=None)
-        if clock_skew is not None:
-            self.skew = clock_skew
-        self.is_exact = any(ordered for ordered, _ in versions)
-        hooks = {hook for reader in readers for hook in reader.hooks}
-        ids = {id_ for reader in readers for id_ in reader.ids}
-        self.cluster = FactCluster(hooks, ids, has_real_order=not merges or self.skew is not None)
-        self._readers = readers
+        self.skew = declared.clock.skew
+        self.is_exact = declared.is_ordered
+        hooks = {hook for stream in streams for hook in stream.hooks}
+        ids = {id_ for stream in streams for id_ in stream.ids}
+        has_real_order = not merges or self.skew is not None
+        self.cluster = FactCluster(hooks, ids, declared.clock, declared.quorums, has_real_order=has_real_order)
+        self._streams = streams
         self._merges = merges
         self._times: dict[lines.Id, float] = {}
         self._goes_back: tuple[int, lines.Fact] | None = None
@@ -84,12 +91,16 @@ class Order:
         return Failure(*self._goes_back, CannotBeJudged(f"{reason}; print them under one lock, or sort them"))
 
     def _review_error(
-        self, number: int, fact: lines.Fact, error: WrongEvent | CannotBeJudged, following: Sequence[damage.Numbered]
+        self, number: int, fact: lines.Fact, error: WrongEvent | CannotBeJudged, following: Sequence[lines.Numbered]
     ) -> Failure:
         """Return the failure to report: the given error, unless the following facts reveal that the trace is damaged."""
         node = self.cluster.nodes.get(error.node) if isinstance(error, WrongEvent) else None
+        own_facts = [numbered for numbered in following if node is not None and str(numbered[1].node) == node.id]
+        if node is not None and lines.Snapshot not in self.cluster.hooks and not isinstance(fact, lines.Term | lines.Vote):
+            since = [(number, fact), *own_facts] if str(fact.node) == node.id else own_facts
+            if lack := damage.find_unlogged_snapshot(node, since):
+                return Failure(*lack[0], lack[1])
         if node is not None and not isinstance(fact, lines.Start | lines.Append | lines.Snapshot):
-            own_facts = [numbered for numbered in following if str(numbered[1].node) == node.id]
             if gap := damage.find_next_gap(node, own_facts):
                 return Failure(*gap[0], gap[1])
             if (
@@ -110,7 +121,7 @@ class Order:
         """Check the facts of a single file in the order of its lines."""
         cluster = self.cluster
         table = steps.STEPS
-        facts = self._readers[0].facts
+        facts = self._streams[0].facts
         count = 0
         try:
             for line, fact in facts:
@@ -170,7 +181,7 @@ class Order:
         """Check the facts of all files: ordered by their times, else by the terms of their nodes, and always after their
         causes.
         """
-        files = [_File(at << LINE_BITS, reader.facts) for at, reader in enumerate(self._readers)]
+        files = [_File(at << LINE_BITS, stream.facts) for at, stream in enumerate(self._streams)]
         waiting: dict[str, _Waiting] = {}
         files = [source for source in files if self._read(source)]
         try:
@@ -275,9 +286,9 @@ def _completes_write(later: lines.Fact, fact: lines.Fact) -> bool:
     return isinstance(later, lines.Stored)
 
 
-def _read_ahead(facts: Iterator[damage.Numbered]) -> list[damage.Numbered]:
+def _read_ahead(facts: Iterator[lines.Numbered]) -> list[lines.Numbered]:
     """Read the next facts, up to the limit or a damaged line."""
-    first: list[damage.Numbered] = []
+    first: list[lines.Numbered] = []
     with suppress(InvalidInput):
         first.extend(islice(facts, _LOOKAHEAD))
     return first

@@ -18,14 +18,14 @@ from kubeproof.conformance.systems.raft.facts.cluster import (
     FactCluster,
     FactServer,
     Premature,
+    Unlogged,
 )
 from kubeproof.conformance.systems.raft.facts.lines import Config, Vote
-from kubeproof.conformance.systems.raft.paper.cluster import is_quorum
 from kubeproof.conformance.systems.raft.trace import safety
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
 from kubeproof.conformance.systems.raft.trace.properties import COMMIT_QUORUM, ELECTION_QUORUM, STATE_MACHINE_SAFETY
-from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, Evidence, WrongEvent
+from kubeproof.conformance.systems.raft.trace.violation import Deed, Evidence, WrongEvent
 
 
 def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
@@ -43,23 +43,26 @@ def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
     voters = {*votes}
     if _counts_own_vote(cluster, node, term, options):
         voters.add(node.id)
-    if any(is_quorum(voters, members) for members in options):
+    if any(cluster.can_elect(voters, members) for members in options):
         return
     if not has_messages:
         unsure = {
             other.id for other in cluster.nodes.values() if cast[other.id] is None and _may_have_voted(cluster, other, term)
         }
-        if any(is_quorum(voters | unsure, members) for members in options):
+        if any(cluster.can_elect(voters | unsure, members) for members in options):
             cluster.assumptions += 1
             return
 
     def build_violation() -> WrongEvent:
+        if size := cluster.election_sizes.get(len(options[0].voters)):
+            reason = Deed(f"becomes leader without the {size} votes that the trace declares as a quorum")
+            return WrongEvent(ELECTION_QUORUM, node.id, reason, evidence=votes.values())
         return safety.explain_too_few_votes(node, options[0], tuple(sorted(voters)), votes.values())
 
     needs = f"the votes of a majority in term {term}"
     raise Premature(
         needs,
-        lambda incomplete: _blame_trace(cluster, node, options, voters, incomplete, needs, "become leader") or build_violation(),
+        lambda incomplete: _blame_trace(cluster, node, options, voters, incomplete, needs, is_election=True) or build_violation(),
     )
 
 
@@ -70,7 +73,7 @@ def _counts_own_vote(cluster: FactCluster, node: FactServer, term: int, options:
     if stored := cluster.get_stored_vote(node.id, term):
         return stored == node.id
     # A sole voter has no rival. In tikv's raft it is leader before its vote is written.
-    return any(is_quorum((node.id,), members) for members in options)
+    return any(cluster.can_elect((node.id,), members) for members in options)
 
 
 def _may_have_voted(cluster: FactCluster, node: FactServer, term: int) -> bool:
@@ -97,11 +100,12 @@ def require_counted(cluster: FactCluster, node: FactServer, index: int) -> bool:
             if other.held.get(term, 0) >= index:
                 holders.add(other.id)
     voters = node.members.voters
-    if node.members.outgoing or 2 * len(holders.intersection(voters)) <= len(voters):  # the usual case needs no others
+    # The usual case, a majority of the leader's own voters, needs no other membership.
+    if node.members.outgoing or cluster.commit_sizes or 2 * len(holders.intersection(voters)) <= len(voters):
         options = memberships.list_for_commit(cluster, node.log.take_prefix(index))
         if not options:
             return True
-        if not any(is_quorum(holders, members) for members in options):
+        if not any(cluster.can_commit(holders, members) for members in options):
             raise _explain_too_few_holders(cluster, node, node.log.take_prefix(index), options, holders)
     cluster.checked.add(COMMIT_QUORUM.id)
     return True
@@ -152,10 +156,10 @@ def _has_quorum(cluster: FactCluster, entry: Log, *, in_time: bool) -> bool:
     holders = _find_holders(cluster, entry, in_time=in_time)
     if cluster.settled is not None:  # Most entries count by the same membership as the one before.
         first, members = cluster.settled
-        if entry.segment is first.segment and entry.last >= first.last and is_quorum(holders, members):
+        if entry.segment is first.segment and entry.last >= first.last and cluster.can_commit(holders, members):
             return True
     options = memberships.list_for_commit(cluster, entry)
-    if not any(is_quorum(holders, option) for option in options):
+    if not any(cluster.can_commit(holders, option) for option in options):
         return not options
     if len({*options}) == 1 and entry.segment.find_last_change(entry.segment.last) <= entry.last:
         cluster.settled = entry, options[0]
@@ -190,12 +194,17 @@ def _explain_too_few_holders(
         members = options[0]
         others = (cluster.nodes[voter] for voter in sorted({*members.voters, *members.outgoing} & cluster.nodes.keys()))
         shown = safety.cite_acknowledgements(node) or [*filter(None, (other.cite_last_append() for other in others))]
+        if size := cluster.commit_sizes.get(len(members.voters)):
+            reason = Deed(f"commits entry {log.last} without the {size} voters that the trace declares as a quorum")
+            return WrongEvent(COMMIT_QUORUM, node.id, reason, evidence=shown)
         return safety.explain_too_few_holders(node, members, log.last, holders, shown)
 
     needs = f"entry {log.last} on a majority"
     return Premature(
         needs,
-        lambda incomplete: _blame_trace(cluster, node, options, holders, incomplete, needs, "committed") or build_violation(),
+        lambda incomplete: (
+            _blame_trace(cluster, node, options, holders, incomplete, needs, is_election=False) or build_violation()
+        ),
     )
 
 
@@ -206,9 +215,11 @@ def _blame_trace(
     supporters: set[str],
     incomplete: Container[str],
     needs: str,
-    action: str,
-) -> CannotBeJudged | None:
+    *,
+    is_election: bool,
+) -> Unlogged | None:
     """Return an error about the trace, if missing files or hooks may be why the supporters are no quorum."""
+    is_quorum, action = (cluster.can_elect, "become leader") if is_election else (cluster.can_commit, "committed")
     reign = cluster.reigns.get(node.term)
     leader = node.id if reign is None else reign.leader
     lacks_own_write = any(is_quorum({*supporters, leader}, option) for option in options)
@@ -231,10 +242,10 @@ def _blame_trace(
         for members in options:
             lacking = sorted(voter for voter in {*members.voters, *members.outgoing} - supporters if is_cause(voter))
             if is_quorum({*supporters, *lacking}, members):
-                return CannotBeJudged(f"expected {needs}, but node {lacking[0]} {advice}")
+                return Unlogged(f"expected {needs}, but node {lacking[0]} {advice}")
     change = node.log.find_last_change()
     if change and Config not in cluster.hooks and node.log.take_prefix(change) not in cluster.declared:
-        return CannotBeJudged(
+        return Unlogged(
             f"expected {needs}, but no fact contains the membership after entry {change}: the hook for config is probably missing"
         )
     return None

@@ -1,17 +1,16 @@
 """Decodes the lines of a `raft-facts` trace from a log file, and skips whatever else the program has logged.
 
-Most kinds of fact are optional, and the checker must know in advance which ones to expect. So the reader looks ahead, and
-records in `hooks` which kinds occur. An undecodable fact is reported only after all facts before it have been consumed, so that
-it cannot hide an earlier violation.
+An undecodable fact ends the reading, and is kept in `error`. `streams` raises it after all facts before it have been consumed.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from itertools import chain, compress, islice
+from itertools import compress
 from typing import Any, cast
 
+from kubeproof.conformance.run.event_lines import skip_line
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.limits import Limits
@@ -19,49 +18,46 @@ from kubeproof.conformance.run.log_lines import parse_leading_object
 from kubeproof.conformance.run.ndjson import LineDecoder
 from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.raft.facts.lines import Fact, Receive, Send, Version, list_ids
+from kubeproof.conformance.systems.raft.facts.lines import Fact, Version
+from kubeproof.conformance.systems.raft.formats import FACT_SIGNATURE
 
-LOOK_AHEAD = 10_000
-"""How many facts at the start of a file are read to find out which of the optional hooks are connected."""
 _SCHEMA = Schema(
     Fact,
     others=("node", "term", "index", "role", "commit", "entries"),
     harmless=("learners", "reason"),
-    types={"changes": list[Any] | dict[str, Any]},
+    types={"changes": list[Any] | dict[str, Any], "digest": None, "group": None, "writes": None},
     synonyms={
         **dict.fromkeys(("command", "cmd", "payload", "value"), "data"),
         **dict.fromkeys(("peers", "members", "nodes"), "voters"),
         **dict.fromkeys(("ts", "timestamp", "@timestamp", "date"), "time"),
+        **dict.fromkeys(("state_hash", "state_digest", "checksum"), "digest"),
+        **dict.fromkeys(("shard", "shard_id", "region", "region_id"), "group"),
         "log": "entries",
     },
 )
 _FURTHER_FACT = re.compile(rb'.*"fact"\s*:')
-_VERSION = Shape("the version line", {"kubeproof": str, "version": int, "ordered": bool, "clock_skew": float}, ("source",))
+_VERSION = Shape(
+    "the version line", {"kubeproof": str, "version": int, "ordered": bool, "clock_skew": float, "quorums": None}, ("source",)
+)
 
 
 class FactReader(LineDecoder[Fact]):
-    """The reader of one file. `facts` yields line numbers and facts.
-
-    `hooks` has the kinds of fact and message that occur early on, and `ids` the nodes.
-    """
+    """The reader of one file. Each of its `batches` yields facts with their lines."""
 
     def __init__(self, path: str, blocks: Iterator[bytes], limits: Limits) -> None:
         super().__init__(path, Fact)
-        self.versions: set[tuple[bool, float | None]] = set()
+        self.versions: set[Version] = set()
         self.remark = ""
-        self._error: InvalidInput | None = None
-        rest = chain.from_iterable(self._read_batches(blocks, limits))
-        ahead = list(islice(rest, LOOK_AHEAD))
-        self.hooks: set[object] = {type(fact) for _, fact in ahead}
-        self.hooks |= {(type(fact), fact.message.type) for _, fact in ahead if isinstance(fact, Send | Receive)}
-        self.ids = {id_ for _, fact in ahead for id_ in list_ids(fact)}
-        self.facts: Iterator[tuple[int, Fact]] = chain(iter(ahead), rest, self._raise_deferred_error())
+        self.error: InvalidInput | None = None
+        self.may_have_groups = False
+        self.batches = self._read_batches(blocks, limits)
 
     def _read_batches(self, blocks: Iterator[bytes], limits: Limits) -> Iterator[Iterator[tuple[int, Fact]]]:
         scanner = KeyScanner(_SCHEMA)
         try:
             for block in blocks:
                 limits.check()
+                self.may_have_groups = b'"group"' in block
                 scanner.scan_lines(self.name, self.line, block)
                 for first, facts in self.decode(block):
                     numbered = cast("Iterator[tuple[int, Fact]]", enumerate(facts, first))
@@ -69,12 +65,7 @@ class FactReader(LineDecoder[Fact]):
         except Incomplete as end:
             self.remark = str(end)
         except InvalidInput as error:  # the facts before it are checked first
-            self._error = error
-
-    def _raise_deferred_error(self) -> Iterator[tuple[int, Fact]]:
-        if self._error is not None:
-            raise self._error
-        yield from ()
+            self.error = error
 
     def _decode_whole(self, block: bytes, count: int) -> list[Fact | None] | None:
         """Decode a block in one call, or return None if it has to be decoded line by line.
@@ -92,6 +83,7 @@ class FactReader(LineDecoder[Fact]):
     def decode_line(self, line: bytes, number: int) -> Fact | None:
         """Decode a fact. The version line is noted, and other lines are passed over unless they are a damaged fact."""
         if b'"fact"' not in line and b'"raft-facts"' not in line and not line.startswith(b'{"node"'):
+            skip_line(self.name, number, line, FACT_SIGNATURE)
             return None
         try:
             return super().decode_line(line, number)
@@ -106,5 +98,7 @@ class FactReader(LineDecoder[Fact]):
         if record.get("kubeproof") == "raft-facts":
             version = LineDecoder[Version](self.name, Version).decode_line(text, number)
             assert version is not None
-            self.versions.add((version.ordered, version.clock_skew))
+            self.versions.add(version)
+        elif "fact" not in record:
+            skip_line(self.name, number, line, FACT_SIGNATURE)
         return super().decode_line(text, number) if "fact" in record else None

@@ -52,6 +52,14 @@ def _describe_action(fact: lines.Fact, ids: Container[lines.Id]) -> str:
             return describe_send(convert_message(fact.message))
         case lines.Receive():
             return describe_receive(convert_message(fact.message))
+        case lines.ReadRequest():
+            return f"gets the request for the read {fact.id}"
+        case lines.ReadServed():
+            return f"serves the read {fact.id} as of entry {fact.index}"
+        case lines.Failed():
+            return f"resumes without its write {fact.write}, which has failed"
+        case lines.Crash():
+            return "crashes"
         case lines.Panic():
             return "panics"
     return "has stored what it has written"

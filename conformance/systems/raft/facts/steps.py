@@ -4,7 +4,7 @@ A fact is a line about one state change of one node. Its handler checks that Raf
 `FactCluster`. `order` calls the handlers through the table `STEPS`. A handler may raise:
 
 - `WrongEvent`, if the library has broken a rule of Raft;
-- `CannotBeJudged`, if the trace is at fault, for example because a hook is missing;
+- `CannotBeJudged`, if the trace is at fault, and `Unlogged` if that is because it omits something;
 - `Premature`, if another node's fact must be read first. Nothing that matters has changed then, so the fact can be retried.
 """
 
@@ -13,8 +13,8 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Mapping
 from typing import Any, cast
 
-from kubeproof.conformance.systems.raft.facts import damage, lines, logs, memberships, quorums
-from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature, membership
+from kubeproof.conformance.systems.raft.facts import damage, lines, logs, memberships, quorums, votes, writes
+from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature, Unlogged, membership
 from kubeproof.conformance.systems.raft.paper import messages, rules
 from kubeproof.conformance.systems.raft.trace import safety
 from kubeproof.conformance.systems.raft.trace.log_trie import Log, measure_common_prefix
@@ -31,7 +31,7 @@ def check_fact(cluster: FactCluster, fact: lines.Fact) -> None:
     node = cluster.nodes.get(str(fact.node))
     if node is None or not (node.up or isinstance(fact, lines.Crash | lines.Panic)):
         when = "" if node is None else "after its crash and "
-        raise CannotBeJudged(
+        raise (Unlogged if node is None else CannotBeJudged)(
             f"node: expected a start of node {fact.node} {when}before this fact: "
             "the hook for start is probably missing, or the lines are out of order"
         )
@@ -60,7 +60,7 @@ def _start(cluster: FactCluster, fact: lines.Start) -> None:
         raise WrongEvent(DURABLE_STATE, name, Deed(f"starts with commit index {fact.commit}, which is beyond its log"))
     members = membership(fact.voters, fact.outgoing)
     memberships.require_kept(cluster, node, log, members)
-    logs.note_held(node, log, fact.term)
+    node.note_held(log, fact.term)
     known_committed = max(fact.commit, fact.base)
     if fact.applied > log.last:
         quorums.require_applicable(cluster, node, fact.applied)
@@ -69,12 +69,15 @@ def _start(cluster: FactCluster, fact: lines.Start) -> None:
     if known_committed > cluster.committed.last and not is_first:
         quorums.require_chosen(cluster, node, log.take_prefix(known_committed))
     if not is_first and not log.has_prefix(node.log):
-        logs.store(cluster, node, log)
-        logs.forget_lost(cluster, node)
+        writes.store(cluster, node, log)
+        writes.forget_lost(cluster, node)
+    votes.forget_candidacy(cluster, node)
     if is_first:
         node.first_members = members
     cluster.set_membership(node, members)
     _reset_node(cluster, node, fact, log, known_committed)
+    if fact.digest is not None:
+        cluster.machines.compare_digest(name, max(fact.applied, fact.base), fact.digest)
     if is_first and not cluster.reigns:
         cluster.expected = dict.fromkeys(node.members.voters, cluster.line) | cluster.expected
 
@@ -83,7 +86,7 @@ def _resolve_stored_vote(cluster: FactCluster, node: FactServer, fact: lines.Sta
     """Return the vote with which a node starts. If the fact cannot name the candidate, take it from earlier facts."""
     if fact.vote != lines.UNNAMED:
         return lines.normalize_vote(fact, cluster.ids)
-    if fact.term == node.term:
+    if fact.term == node.term and not node.unstored:
         return node.vote
     if fact.term == node.durable.term:
         return node.durable.vote
@@ -116,7 +119,9 @@ def _reset_node(cluster: FactCluster, node: FactServer, fact: lines.Start, log: 
     node.stored_write = -1
     node.unstored.clear()
     node.unstored_logs.clear()
-    node.term_line = node.vote_line = node.log_line = node.applied_line = line
+    node.unstored_snapshots.clear()
+    node.stale_appends.clear()
+    node.start_line = node.term_line = node.vote_line = node.log_line = node.applied_line = line
     node.applied = max(fact.applied, fact.base)
     node.voters, node.outgoing = membership(fact.voters, fact.outgoing)
     logs.update_members(cluster, node)
@@ -125,9 +130,9 @@ def _reset_node(cluster: FactCluster, node: FactServer, fact: lines.Start, log: 
     node.commit = fact.commit
     node.commit_line = line
     node.durable.restart(fact.term, vote, [log], line)
-    logs.store(cluster, node, log)
+    writes.store(cluster, node, log)
     if vote:
-        _count_vote(cluster, node, fact.term, vote, Evidence(line, f"node {node.id} starts with its vote for node {vote}"))
+        writes.count_vote(cluster, node, fact.term, vote, Evidence(line, f"node {node.id} starts with its vote for node {vote}"))
 
 
 def _crash(cluster: FactCluster, node: FactServer, _fact: lines.Crash) -> None:
@@ -149,7 +154,7 @@ def _handle_term(cluster: FactCluster, node: FactServer, fact: lines.Term | line
         raise WrongEvent(MONOTONE_TERM, node.id, reason, evidence=(node.cite_last_term(),))
     _enter_term(cluster, node, term)
     if term > node.durable.term:
-        _write(cluster, node, fact, "", f"node {node.id} enters term {term}")
+        writes.start_vote(cluster, node, fact, "", f"node {node.id} enters term {term}")
 
 
 def _enter_term(cluster: FactCluster, node: FactServer, term: int) -> None:
@@ -161,47 +166,19 @@ def _vote(cluster: FactCluster, node: FactServer, fact: lines.Vote) -> None:
     candidate = lines.normalize_vote(fact, cluster.ids)
     if fact.term >= node.term or not candidate:  # another thread may have raised the term while the vote was written
         _handle_term(cluster, node, fact)
+        is_new = candidate != node.vote
         rules.vote(cluster, node, candidate)
+        if is_new:
+            votes.note_vote(cluster, node)
     if candidate:
         cluster.hooks.add(lines.Vote)
         cluster.expected.setdefault(candidate, cluster.line)
-        _write(cluster, node, fact, candidate, f"node {node.id} votes for node {candidate} in term {fact.term}")
+        writes.start_vote(cluster, node, fact, candidate, f"node {node.id} votes for node {candidate} in term {fact.term}")
 
 
-def _write(cluster: FactCluster, node: FactServer, fact: lines.Term | lines.Vote, vote: str, what: str) -> None:
-    node.unstored.append((node.validate_write_number(fact.write), fact.term, vote, Evidence(cluster.line, what)))
-    if not cluster.defers_writes:
-        _store_votes(cluster, node, None)
-
-
-def _store_votes(cluster: FactCluster, node: FactServer, through: int | None, *stored: Evidence) -> None:
-    """Make the pending terms and votes durable: those up to the batch `through`, or all."""
-    while node.unstored and (through is None or node.unstored[0][0] <= through):
-        _, term, vote, written = node.unstored.popleft()
-        node.durable.keep_vote(term, vote, written, *stored)
-        if vote:
-            _count_vote(cluster, node, term, vote, written)
-
-
-def _count_vote(cluster: FactCluster, node: FactServer, term: int, vote: str, where: Evidence) -> None:
-    cluster.campaigns.add(term)
-    safety.count_vote(cluster, term, node.id, vote, where)
-
-
-def _handle_stored(cluster: FactCluster, node: FactServer, fact: lines.Stored) -> None:
-    cluster.defers_writes = True
-    if node.unstored:
-        _store_votes(cluster, node, fact.write, Evidence(cluster.line, f"node {node.id} has stored that"))
-    while node.unstored_logs and (fact.write is None or node.unstored_logs[0][0] <= fact.write):
-        _, log = node.unstored_logs.popleft()
-        logs.store(cluster, node, log)
-        node.durable.log = log.take_prefix(measure_common_prefix(log, node.log))  # a later write may replace it
-    if fact.write is None:
-        log = node.log if fact.index is None else node.log.take_prefix(min(fact.index, node.log.last))
-        if log.last > node.durable.log.last:
-            logs.store(cluster, node, log)
-    else:
-        node.stored_write = fact.write
+def _handle_failed(cluster: FactCluster, node: FactServer, fact: lines.Failed) -> None:
+    writes.undo(cluster, node, fact.write)
+    logs.update_members(cluster, node)
 
 
 def _handle_role(cluster: FactCluster, node: FactServer, fact: lines.Role) -> None:
@@ -212,9 +189,7 @@ def _handle_role(cluster: FactCluster, node: FactServer, fact: lines.Role) -> No
             node.role = "StateCandidate" if fact.role == "candidate" else "StateFollower"
         return
     if not term:
-        raise CannotBeJudged(
-            f"term: expected node {node.id} to be leader in a term above 0: the hook for term is probably missing"
-        )
+        raise Unlogged(f"term: expected node {node.id} to be leader in a term above 0: the hook for term is probably missing")
     safety.require_no_other_leader(cluster, node, term)
     if term < node.term:
         return
@@ -266,7 +241,7 @@ def _apply(cluster: FactCluster, node: FactServer, fact: lines.Apply) -> None:
     index = fact.index
     log = node.log
     if index > node.commit:
-        if index > log.last and cluster.defers_writes and fact.term is not None:
+        if cluster.defers_writes and fact.term is not None and (index > log.last or _is_replaced(cluster, log, fact)):
             _apply_unwritten(cluster, node, fact, logs.find_committed_log(cluster, node, index, fact.term))
             return
         _apply_beyond_commit(cluster, node, index)
@@ -280,11 +255,22 @@ def _apply(cluster: FactCluster, node: FactServer, fact: lines.Apply) -> None:
         cluster.note_data(index, log.take_prefix(index).get_last_term())
     node.applied = index
     node.applied_line = cluster.line
+    if fact.digest is not None:
+        cluster.machines.compare_digest(node.id, index, fact.digest)
+    if cluster.has_reads:
+        cluster.machines.note_apply(node.id, fact)
     # A node that applies its log once more may have a later membership already.
     if index in segment.changes and index > node.changed_through and Log(segment, index) not in cluster.declared:
         node.changed_through = index
         if lines.Config in cluster.hooks:
             rules.require_agreement(cluster, node, Log(segment, index))
+
+
+def _is_replaced(cluster: FactCluster, log: Log, fact: lines.Apply) -> bool:
+    """Return whether a write that still waits in a queue may replace the log's entry by the applied one."""
+    if fact.term == log.segment.term and fact.index >= log.segment.start:
+        return False
+    return lines.Commit not in cluster.hooks and log.take_prefix(fact.index).get_last_term() not in (None, fact.term)
 
 
 def _apply_unwritten(cluster: FactCluster, node: FactServer, fact: lines.Apply, log: Log) -> None:
@@ -321,6 +307,20 @@ def _apply_beyond_commit(cluster: FactCluster, node: FactServer, index: int) -> 
         node.commit, node.commit_line = commit
 
 
+# ---- reads
+
+
+def _request_read(cluster: FactCluster, node: FactServer, fact: lines.ReadRequest) -> None:
+    cluster.has_reads = True
+    cluster.machines.request_read(node.id, fact)
+
+
+def _serve_read(cluster: FactCluster, node: FactServer, fact: lines.ReadServed) -> None:
+    if cluster.committed.last < fact.index <= node.log.last:
+        quorums.require_chosen(cluster, node, node.log.take_prefix(fact.index))
+    cluster.machines.serve_read(node.id, fact)
+
+
 # ---- messages
 
 
@@ -338,19 +338,11 @@ def convert_message(message: lines.Message) -> Message:
 
 
 def _send(cluster: FactCluster, node: FactServer, fact: lines.Send) -> None:
-    if fact.message.type not in messages.CHECKED_TYPES:
+    if fact.message.type not in messages.CHECKED_TYPES or (lines.Send, fact.message.type) in cluster.ignored_messages:
         return
     message = convert_message(fact.message)
     if message.type in messages.FROM_LEADER and lines.Role in cluster.hooks:
         messages.require_leader(cluster, node, message)
-    if (
-        message.type == "MsgVoteResp"
-        and not message.reject
-        and (lines.Receive, "MsgVote") not in cluster.hooks
-        and not node.requests
-        and message.to != node.id
-    ):
-        raise CannotBeJudged("expected a receive of MsgVote before its response: the hook for receive is probably missing")
     if (
         message.type == "MsgAppResp"
         and not message.reject
@@ -358,11 +350,13 @@ def _send(cluster: FactCluster, node: FactServer, fact: lines.Send) -> None:
         and message.index > node.log.last
     ):
         raise damage.explain_gap(node, message.index)
+    if message.type in messages.RESPONSES and not message.reject:
+        votes.note_response(cluster, node, message)
     messages.send(cluster, node, message)
 
 
 def _receive(cluster: FactCluster, node: FactServer, fact: lines.Receive) -> None:
-    if fact.message.type not in messages.CHECKED_TYPES:
+    if fact.message.type not in messages.CHECKED_TYPES or (lines.Receive, fact.message.type) in cluster.ignored_messages:
         return
     message = convert_message(fact.message)
     sender = cluster.nodes.get(message.from_)
@@ -371,14 +365,17 @@ def _receive(cluster: FactCluster, node: FactServer, fact: lines.Receive) -> Non
 
         def explain(incomplete: Container[str]) -> WrongEvent | CannotBeJudged:
             if sender is None or sender.id in incomplete:
-                return CannotBeJudged(
-                    f"expected {needs}, whose facts are missing: give the whole files of all nodes, with --merge"
-                )
+                return Unlogged(f"expected {needs}, whose facts are missing: give the whole files of all nodes, with --merge")
             if (lines.Send, message.type) not in cluster.hooks:
-                return CannotBeJudged(f"expected {needs}: the hook for send is probably missing")
+                return Unlogged(f"expected {needs}: the hook for send is probably missing")
             return messages.explain_never_sent(node, message)
 
         raise Premature(needs, explain)
+    if message.type == "MsgApp" and message.term < node.term:
+        arrival = Evidence(cluster.line, f"node {node.id} receives an append of term {message.term}")
+        node.stale_appends.setdefault(message.term, (node.log.last, arrival))
+    elif cluster.lists_writes and message.type in messages.RESPONSES and not message.reject:
+        writes.require_stored_before_response(cluster, sender, message)
     messages.receive(cluster, node, sender, message)
 
 
@@ -388,7 +385,10 @@ STEPS: Mapping[type, Callable[[FactCluster, FactServer, Any], None]] = {
     lines.Vote: _vote,
     lines.Role: _handle_role,
     lines.Append: logs.append,
-    lines.Stored: _handle_stored,
+    lines.Stored: writes.handle_stored,
+    lines.Failed: _handle_failed,
+    lines.ReadRequest: _request_read,
+    lines.ReadServed: _serve_read,
     lines.Commit: _commit,
     lines.Apply: _apply,
     lines.Snapshot: logs.apply_snapshot,
