@@ -11,7 +11,7 @@ from kubeproof.conformance.operators.harness.rules import REFERENCE_CHECKER as I
 from kubeproof.conformance.operators.harness.rules import RELEASE_CHECKER
 from kubeproof.conformance.proofs.describe import warn_of_claim
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
-from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, OF_TESTS, PROPERTIES
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, OF_TESTS, PROPERTIES, UNIQUE_UIDS
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS
 from kubeproof.conformance.systems.kubernetes.simulation.safety import RULES as SIMULATED
 from kubeproof.conformance.systems.kubernetes.whole.failovers import BOUNDED, BOUNDED_SENTENCE
+from kubeproof.conformance.systems.kubernetes.whole.mistypings import TYPED, TYPED_SENTENCE
 from kubeproof.models import catalogue
 from tools.manual.markdown import code, table
 from tools.manual.scenarios import CHECKED, list_models
@@ -54,10 +55,11 @@ def find_checks() -> Iterator[Check]:
         ("conform", RELEASE_CHECKER.rules),
     ):
         yield from (Check(rule.id, command) for rule in rules)
-    for each in (*PROPERTIES, *OF_TESTS, EXPLAINED):
+    for each in (*PROPERTIES, *OF_TESTS, UNIQUE_UIDS, EXPLAINED):
         source = f"[{each.guard[0]}](../specifications/{each.guard[0]}.md)" if each.guard else ""
         yield Check(each.id, "check", each.sentence, source, f"Fix: {get_advice(each.id).fix}.")
     yield Check(BOUNDED, "conform", BOUNDED_SENTENCE, "[the bounds](cluster-tests.md#after-a-fault)")
+    yield Check(TYPED, "conform", TYPED_SENTENCE, "[wrong types](cluster-tests.md#broken-foundations)")
     refined = {name for subject in SUBJECTS if subject.name in EXPLORED for name in subject.maps}
     for name in sorted(refined):
         spec = catalogue.load(name)

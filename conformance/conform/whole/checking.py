@@ -4,13 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from http import HTTPStatus
 from math import inf
 
 from kubeproof.conformance.conform.excuses.scene import Scene, parse_version
 from kubeproof.conformance.conform.generated.excusing import EXCUSES
-from kubeproof.conformance.conform.specifications.views import Views
 from kubeproof.conformance.conform.whole.cluster import ReplayedCluster
+from kubeproof.conformance.conform.whole.foundations import (
+    drop_known_faults,
+    may_follow_from_sharing,
+    report_mistypings,
+    report_repeated_version,
+    report_shared_uids,
+)
 from kubeproof.conformance.conform.whole.replay import check_last_state, check_periods
 from kubeproof.conformance.conform.whole.results import CHECKER, Found, Settings
 from kubeproof.conformance.operators.harness.record import ErrorResponse, Key
@@ -20,9 +27,11 @@ from kubeproof.conformance.run.findings import AnyFinding, Finding, Version, app
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, at, controller, is_healthy, name, namespace, uid
+from kubeproof.conformance.systems.kubernetes.objects.uids import MAY_CONFUSE
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type, list_rejections
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED
 from kubeproof.conformance.systems.kubernetes.whole.periods import has_global_versions, list_periods
+from kubeproof.conformance.systems.kubernetes.whole.sharing import find_shared_uids, separate_uids
 from kubeproof.conformance.systems.kubernetes.whole.trace import Rest, Trace, reject_line
 from kubeproof.impl.release import SUPPORTED, Release
 
@@ -39,10 +48,7 @@ class _ClusterScene(Scene):
     def __init__(self, cluster: ReplayedCluster, step: int, release: Version | None, *, has_race: bool) -> None:
         self.step = self.first_step = step
         self.faults = {}
-        self.recorded = [write for write in cluster.recorded if write.step <= step]
-        self.views = Views(cluster.setup, self.recorded)
-        self.history = self.views.writes
-        self.objects = self.views.get_present(len(self.recorded))
+        self._take_writes(cluster.setup, [write for write in cluster.recorded if write.step <= step])
         self.start = sum(write.step < step for write in self.recorded)
         self.has_race = has_race
         self.release = release
@@ -79,11 +85,14 @@ def check_trace(
     Without a release, the cluster may follow any supported one. Raises InvalidInput and LimitReached.
     """
     settings = Settings(_list_releases(release), custom, profiles, limits or Limits())
+    shared = find_shared_uids(trace)
+    trace = separate_uids(trace, shared)
     periods = [*list_periods(trace, trace.rests)]
     with _blame_invalid_objects(trace):
         cluster, results = check_periods(trace, periods, settings)
         confirmed = results.found if has_global_versions(trace) else _confirm_in_other_orders(results.found, trace, settings)
-    account = Account(sorted(results.checked), outside=results.unchecked)
+    causes = [*report_shared_uids(shared), *report_repeated_version(trace)]
+    account = Account(sorted(results.checked), causes, outside=results.unchecked)
     for found in results.found:
         if found not in confirmed:
             account.outside[found.finding.property] = UNORDERED
@@ -97,6 +106,9 @@ def check_trace(
         account.gaps.append(Gap(GapKind.UNCHECKED, reason, converged))
     for found in _drop_repetitions(confirmed):
         finding = found.finding
+        if may_follow_from_sharing(found, shared):
+            account.outside[finding.property] = MAY_CONFUSE
+            continue
         step = finding.step or 1
         for possible in settings.releases:
             scene = _ClusterScene(cluster, step, parse_version(possible), has_race=len(periods[step - 1].requests) > 1)
@@ -107,6 +119,7 @@ def check_trace(
     for reported, line in trace.reported:
         evidence = [Evidence(*line, "the test has found this")]
         account.findings.append(Finding(reported.property, reported.message, reported.code, evidence=evidence, advice=ADVICE))
+    account.findings += report_mistypings(trace.mistypings)
     return account
 
 
@@ -115,7 +128,7 @@ def join_plans(accounts: Iterable[Account]) -> Account:
     joined = Account()
     checked: set[str] = set()
     for account in accounts:
-        joined.extend(account)
+        joined.extend(replace(account, findings=drop_known_faults(account.findings, joined.findings)))
         checked |= {*account.checked} - account.outside.keys()
     joined.outside = {id_: reason for id_, reason in joined.outside.items() if id_ not in checked}
     return joined
@@ -124,8 +137,11 @@ def join_plans(accounts: Iterable[Account]) -> Account:
 def list_unmet(trace: Trace, now: float, release: Release | None = None) -> list[AnyFinding]:
     """Return what would be wrong if the cluster were at rest at a time. Raises InvalidInput."""
     settings = Settings(_list_releases(release), (), (), Limits())
+    shared = find_shared_uids(trace)
+    trace = separate_uids(trace, shared)
     with _blame_invalid_objects(trace):
-        return [found.finding for found in check_last_state(trace, list_periods(trace, trace.rests), Rest(now), settings)]
+        unmet = check_last_state(trace, list_periods(trace, trace.rests), Rest(now), settings)
+    return [found.finding for found in unmet if not may_follow_from_sharing(found, shared)]
 
 
 def _list_releases(release: Release | None) -> Sequence[Release]:

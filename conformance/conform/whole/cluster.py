@@ -49,12 +49,16 @@ class ReplayedCluster:
         return len(self._settled)
 
     def add(self, change: Change, requests: OwnRequests, *, is_failover: bool) -> list[str]:
-        """Append the write of a change. Return those who may have made it, of whom it is attributed to the first."""
+        """Append the write of a change. Return those who may have made it, of whom it is attributed to the first.
+
+        There are none if only a field of a wrong type would tell.
+        """
         observed = self._settled[0] if is_failover else self._settled[-1]
         self.history = self._make_history(change.time, observed)
         write = self._make_write(change)._replace(is_acknowledged=not is_failover)
-        sent = requests.find_cause(change, write)
-        actors = [sent.actor] if sent else list_actors(write, self.history)
+        with self.trace.mistypings.observe() as misread:
+            sent = requests.find_cause(change, write)
+            actors = [sent.actor] if sent else list_actors(write, self.history)
         if sent:
             write = write._replace(request=Request(sent.method, sent.path))
         self.history.add(write._replace(actor=actors[0]))
@@ -70,7 +74,7 @@ class ReplayedCluster:
             observed=observed - self._settled[0],
         )
         self.recorded.append(recorded)
-        return actors
+        return [] if misread else actors
 
     def attribute(self, change: Change, actor: str) -> Write:
         """Attribute the write of the latest change to another of its possible actors, and return it."""

@@ -26,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 from kubeproof.conformance.systems.kubernetes.logs.readers.clients import ClientReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import detect_reader
 from kubeproof.conformance.systems.kubernetes.logs.readers.watches import WatchReader
+from kubeproof.conformance.systems.kubernetes.objects.uids import UNIQUE
 from kubeproof.conformance.systems.kubernetes.whole.periods import REST_S, has_global_versions, infer_rests
 from kubeproof.conformance.systems.kubernetes.whole.trace import Trace
 from kubeproof.impl.release import Release
@@ -57,7 +58,12 @@ def check_recording(paths: Sequence[str], release: Release | None, options: LogO
     checked = _check_all([trace], release, options, limits)
     remarks = [f"assumes no other client, and rest after {quiet_s:g} s without a write (--cache-lag)"]
     if has_global_versions(trace):
-        _add_server_guarantees(checked.account, [part for part in parts if part.path not in skipped], limits)
+        try:
+            _add_server_guarantees(checked.account, [part for part in parts if part.path not in skipped], limits)
+        except InvalidInput as error:
+            if not trace.mistypings.first:
+                raise
+            remarks.append(f"not checked: the API server's guarantees, which need a field of a wrong type ({error})")
     else:
         remarks.append("not checked: the API server's guarantees, since its versions are not from one counter")
     if skipped:
@@ -70,6 +76,8 @@ def _add_server_guarantees(account: Account, parts: Iterable[Part], limits: Limi
     with UnreadKeys().collect():  # The omitted fields of which it warns have been added for the rules.
         of_server = check_recordings([Recording(part.path, part.read()) for part in parts], limits, rules=()).account
     of_server.outside = {id_: why for id_, why in of_server.outside.items() if id_ not in (*account.checked, *account.outside)}
+    if any(finding.property == UNIQUE for finding in account.findings):
+        of_server.findings = [finding for finding in of_server.findings if finding.property != UNIQUE]
     account.extend(of_server)
 
 

@@ -41,7 +41,7 @@ def check_periods(trace: Trace, periods: Iterable[Period], settings: Settings) -
             if has_all_writes:
                 wrong = check_change(change, actors, cluster, results, is_failover=is_failover)
                 results.found += wrong
-                if not wrong and not is_failover:
+                if actors and not wrong and not is_failover:
                     accepted[len(cluster.recorded) - 1] = change
         if period.rest:
             damaged = _end_period(period, period.rest, damaged, replay)

@@ -11,6 +11,7 @@ from kubeproof.conformance.operators.harness.record import RuleFinding
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.explain.calls import ALL
+from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, select_rules_with
@@ -53,15 +54,23 @@ class Results:
         self._trace = trace
 
     def run(self, id_: str, check: Callable[[], Check]) -> Check:
-        """Return the result of a check, or None if the trace lacks what it needs."""
-        lack = find_lack(self._trace, id_)
-        if not lack:
+        """Return the result of a check, or None if the trace lacks what it needs, or has that with a wrong type."""
+        if lack := find_lack(self._trace, id_):
+            self.unchecked.setdefault(id_, lack)
+            return None
+        result: Check = None
+        with self._trace.mistypings.observe() as lacks:
             try:
-                return check()
+                result = check()
             except Unrecorded as missing:
-                lack = describe_unwatched(str(missing))
-        self.unchecked.setdefault(id_, lack)
-        return None
+                lacks.append(describe_unwatched(str(missing)))
+            except READ_ERRORS:
+                if not lacks:  # Otherwise it has missed a field that was removed for its type.
+                    raise
+        if lacks:
+            self.unchecked.setdefault(id_, lacks[0])
+            return None
+        return result
 
     def compare(self, actor: str, comparison: Comparison, history: History) -> Check:
         """Run a comparison of a controller with the reference, for which any of the possible releases will do."""

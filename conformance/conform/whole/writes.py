@@ -24,11 +24,17 @@ from kubeproof.conformance.systems.kubernetes.whole.exemptions import find_lack
 from kubeproof.conformance.systems.kubernetes.whole.trace import Change
 from kubeproof.impl.control_plane.names import ACCOUNTS
 
+UNATTRIBUTED = "only a field of a wrong type tells who has made a write"
+
 
 def check_change(
     change: Change, actors: Sequence[str], cluster: ReplayedCluster, results: Results, *, is_failover: bool
 ) -> list[Found]:
     """Return what is wrong with the latest change. It is right if any of its possible actors may make it."""
+    if not actors:
+        for rule in CHECKER.about(change.kind, None, None):
+            results.unchecked.setdefault(rule.id, UNATTRIBUTED)
+        return []
     faults = sum(time <= change.time for time in cluster.trace.faults)
     # The first actor is tried again if none may make the write, since the finding is about that one.
     for actor in (*actors, actors[0]):
@@ -73,7 +79,10 @@ def _describe_write(id_: str, mismatch: Mismatch, write: Write, change: Change, 
 
 def check_specifications(accepted: Mapping[int, Change], cluster: ReplayedCluster, results: Results) -> list[Found]:
     """Return those of the `accepted` changes that a specification forbids. They are given by the positions of their writes."""
-    refinement = check_refinement(cluster.setup, cluster.recorded, [*ACCOUNTS, SCHEDULER])
+    with cluster.trace.mistypings.observe() as misread:
+        refinement = check_refinement(cluster.setup, cluster.recorded, [*ACCOUNTS, SCHEDULER])
+    if misread:  # All specifications run in one pass, so any of them may have read the field.
+        results.unchecked |= dict.fromkeys((*refinement.checked, *[each.property for each in refinement.findings]), misread[0])
     for oracle in ORACLES:
         if lack := find_lack(cluster.trace, oracle.name, (*oracle.kinds, *oracle.cached)):
             results.unchecked[oracle.name] = lack

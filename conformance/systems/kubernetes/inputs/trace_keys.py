@@ -12,11 +12,13 @@ from typing import Any
 
 from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.objects.masks import is_masked
 from kubeproof.impl.apiserver.schema.types import NEVER_STORED, Type, type_named, type_of
 
 Where = tuple[str, int | None]
 """A file, and a line if that is known."""
 _SCALARS = {"string": str, "Time": str, "MicroTime": str, "bool": bool, "int32": int, "int64": int}
+_TYPE_NAMES = {str: "a string", bool: "true or false", int: "an integer", list: "a list", dict: "an object"}
 _SYNONYMS = {"node": "nodeName", "host": "nodeName", "rv": "resourceVersion", "version": "resourceVersion", "id": "uid"}
 _WITHOUT = {
     "name": "it cannot be told from others",
@@ -88,9 +90,25 @@ def _note_typed(where: Where, value: object, type_: Type) -> None:
     elif isinstance(value, dict) and type_.fields:
         if not value.keys() <= type_.fields.keys():
             get_unread_keys().note(*where, value, _describe_type(type_))
+        types = _describe_type(type_).fields
         for key, child in value.items():
-            if type(child) is not str and key in type_.fields:
+            if key not in types:
+                continue
+            if type(child) is not types[key] and types[key] is not Any and child is not None:
+                _note_wrong_type(where, type_, key, child)
+            elif type(child) is not str:
                 _note_typed(where, child, type_.fields[key].type)
+
+
+def _note_wrong_type(where: Where, type_: Type, key: str, value: object) -> None:
+    """Note a field of another type than its own. Log shippers replace values with placeholders, and write integers as floats."""
+    shape = _describe_type(type_)
+    expected = shape.fields[key]
+    if not is_masked(value) and not (expected is int and type(value) is float):
+        effect = (
+            f"the field {key!r} of {shape.name} has a wrong type, which typed clients reject: expected {_TYPE_NAMES[expected]}"
+        )
+        get_unread_keys().note_omission(*where, f"{type_.name}.{key}", effect)
 
 
 @cache

@@ -11,6 +11,7 @@ from typing import NamedTuple
 from kubeproof.conformance.run.format import TraceFinding
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import COORDINATED, SUCCEEDS
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import EARLY_DELETION
+from kubeproof.conformance.systems.kubernetes.objects import uids
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 
 
@@ -131,6 +132,7 @@ _ADVICE = {
     ),
     "namespace_selector_breaks_pages": Advice("a known bug of kube-apiserver", "name the namespace in the path of the request"),
     "removal_is_requested": _SERVER,
+    uids.UNIQUE: Advice(uids.CAUSE, uids.FIX),
     "finalizers_delay_removal": Advice(
         "the logs show no known race of kube-apiserver that explains it",
         "add the audit logs of all API servers. If they show none either, report it to the makers of the API server",

@@ -38,6 +38,8 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Share
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import is_snapshot, may_be_watch
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Recorded
 from kubeproof.conformance.systems.kubernetes.logs.verdicts import build_log_result, list_findings
+from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.rules.ownership import COLLECTOR
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule as OfCluster
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 
@@ -98,18 +100,27 @@ def check_recordings(
         return CheckedTrace(files.events, account, files=[*files.paths, *components.paths])
     result = build_log_result(checker, files, components, names)
     # A Run is no audit log: its controllers are the reference itself.
-    if files.have_audit_log and checker.context.audited.has_controllers:
+    if files.have_audit_log and checker.context.audited.has_controllers and not checker.history.has_several_counters:
         from kubeproof.conformance.systems.kubernetes.logs.explanations import add_explanations
 
+        exempt = [*custom_controllers, *_list_confused(checker)]
         try:
             with pause_collector():
-                result = add_explanations(result, checker, files, baseline, cache_lag_s, custom_controllers, jobs, limits)
+                result = add_explanations(result, checker, files, baseline, cache_lag_s, exempt, jobs, limits)
         except INTERRUPTIONS as interruption:
             result.account.gaps.append(make_gap(interruption, properties=(EXPLAINED.id,)))
     if files.have_audit_log:
         result.account.gaps[:0] = find_absences(checker, files)
-    result.account.gaps[:0] = _list_misspelt_keys()
+    result.account.gaps += _list_misspelt_keys()
     return result._replace(files=[*files.paths, *components.paths, *[dump.path for dump in dumps]])
+
+
+def _list_confused(checker: LogChecker) -> Sequence[str]:
+    """Return the controllers that shared uids may have misled, and whose writes the reference therefore need not explain."""
+    shared = checker.controllers.shared_uids
+    if any(shared.values()):
+        return [COLLECTOR, *WORKLOADS]
+    return [COLLECTOR] if shared else []
 
 
 def _list_misspelt_keys() -> list[Gap]:

@@ -14,6 +14,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import cache, partial
 from itertools import chain, zip_longest
 
+from msgspec import ValidationError
+
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.coverage import Coverage
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import (
@@ -74,6 +76,8 @@ class LogChecker:
             self.history, self.findings, self.context.processes, Agenda(), [], {}, self.context.audited, self.context.exchanges
         )
         self.controllers = make_controllers(self.shared)
+        self.mistyped: dict[str, tuple[int, str]] = {}
+        """By resource, the place and the problem of the first version that counts as without content for a wrong type in it."""
         self._heartbeats = Heartbeats(self.shared)
         rule_factories: list[Callable[[Shared], Rule]] = [*RULES, *more_rules]
         self._rules = [self._heartbeats, *[make_rule(self.shared) for make_rule in rule_factories], self.controllers]
@@ -250,10 +254,13 @@ class LogChecker:
             fullest = version.fullest
             decode, methods = self._for_resource(version.life.resource)
             try:
-                if fullest.content and fullest.form != PARTIAL:
-                    version.object = decode(fullest.content)
-                elif fullest.source == WATCH and fullest.content and b'"PartialObjectMetadata"' not in fullest.content:
-                    version.object = decode_object(fullest.content)  # Only its spec was trimmed.
+                try:
+                    if fullest.content and fullest.form != PARTIAL:
+                        version.object = decode(fullest.content)
+                    elif fullest.source == WATCH and fullest.content and b'"PartialObjectMetadata"' not in fullest.content:
+                        version.object = decode_object(fullest.content)  # Only its spec was trimmed.
+                except ValidationError as error:
+                    self.mistyped.setdefault(version.life.resource, (fullest.place, f"{version.what} is invalid: {error}"))
                 known = history.append(version)
                 for method in methods:
                     method(version, known)

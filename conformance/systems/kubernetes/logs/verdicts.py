@@ -30,6 +30,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.properties import (
     OF_TESTS,
     ONE_LEADER,
     PROPERTIES,
+    UNIQUE_UIDS,
     Property,
 )
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import recognize_users
@@ -43,14 +44,30 @@ from kubeproof.conformance.systems.kubernetes.logs.policy import (
     suggest_policy_for_controllers,
     suggest_policy_rules,
 )
+from kubeproof.conformance.systems.kubernetes.logs.readers.clients import ClientReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
+from kubeproof.conformance.systems.kubernetes.logs.readers.watches import WatchReader
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import TOLERATED, UNFENCED
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import rank_finding
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 ONLY_EVENTS = "Events name new leaders, but not when former ones stop: add the audit log, or the logs of the components"
 WITHOUT_WATCH = "without a recorded watch, invariants are checked only for the objects that the logs have"
+FOR_ONLY_CLIENT = (
+    "if these are all requests of the cluster's only client, --whole-cluster also checks what controllers do and omit"
+)
+NO_COMMON_COUNTER = "resourceVersions are not from one counter, which only --whole-cluster does without"
+_READ_METADATA = ("metadata_never_goes_back", "generation_counts_changes", "finalizers_delay_removal")
+_READ_CONTENT = {
+    "leases": ("release_only_own", "lease_takeover_after_expiry", "lease_transitions_counted", ONE_LEADER, "no_evict_healthy"),
+    "pods": ("bind_once", "bind_to_existing_node", "bind_within_capacity", "quota_never_exceeded"),
+    "services": ("unique_cluster_ip", "quota_never_exceeded"),
+    "nodes": ("bind_within_capacity", "no_evict_healthy"),
+    "resourcequotas": ("quota_never_exceeded",),
+    "persistentvolumeclaims": ("quota_never_exceeded",),
+}
+"""The properties that read the views of facts/objects.py: that of any object, and those of some resources."""
 
 
 def build_log_result(checker: LogChecker, files: Sources, components: ComponentLogs, invariants: Sequence[str]) -> CheckedTrace:
@@ -65,11 +82,14 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     account.gaps += map(_describe_doubt, unconfirmed)
     for id_, (place, problem) in checker.controllers.invalid.items():
         account.gaps.append(cite_invalid(id_, place, problem, files))
+    account.gaps += _list_mistyped(checker, files, account.checked)
     overflowed = [id_ for id_ in checker.findings.overflowed if not checker.findings.is_violated(id_)]
     account.gaps += [
         Gap(GapKind.LIMIT, f"too many lines seem to violate {id_} to examine all", (id_,), limit=Limit.SIZE) for id_ in overflowed
     ]
     result = CheckedTrace(files.events, account, remarks=[*files.remarks, *_describe_limits(checker, files)])
+    if _could_be_whole(checker, files):
+        result = result._replace(remarks=[*result.remarks, FOR_ONLY_CLIENT])
     if components.paths:
         from kubeproof.conformance.systems.kubernetes.logs.ordinary import add_ordinary_logs  # Other logs need not wait for it.
 
@@ -140,15 +160,24 @@ def list_findings(checker: LogChecker, files: Sources, invariants: Sequence[str]
     provider = _recognize_provider(checker)
     findings = []
     for property_ in _list_properties(checker):
-        if _lacks_order(property_, checker):
+        if _explain_disorder(property_, checker):
             continue
         guard = FailedGuard(*property_.guard) if property_.guard else None
-        for finding in found[property_.id]:
+        for finding in found[property_.id][: 1 if checker.history.has_several_counters else None]:
             located = _locate(finding, files)._replace(guard=guard)
             findings.append(located if finding.code in TOLERATED else add_advice(located, provider))
     if checker.context.audited.is_test:
         findings.sort(key=rank_finding)
     return findings + [_locate(finding, files) for name in invariants for finding in found[name]]
+
+
+def _could_be_whole(checker: LogChecker, files: Sources) -> bool:
+    """Whether the input has watches of pods and a client's requests, and no audit log tells which writes are the controllers'."""
+    return (
+        {WatchReader, ClientReader} <= files.readers
+        and not checker.context.audited.has_controllers
+        and bool(checker.history.latest.get("pods"))
+    )
 
 
 def _list_resources(checker: LogChecker) -> list[str]:
@@ -176,11 +205,21 @@ def _list_of_tests(checker: LogChecker) -> Sequence[Property]:
 
 def _list_properties(checker: LogChecker) -> list[Property]:
     of_controllers = [Property(rule.id, rule.sentence, "") for rule in checker.controllers.rules]
-    return [*PROPERTIES, *_list_of_tests(checker), *of_controllers]
+    causes = [UNIQUE_UIDS] if checker.findings.found[UNIQUE_UIDS.id] else []
+    return [*causes, *PROPERTIES, *_list_of_tests(checker), *of_controllers]
 
 
-def _lacks_order(property_: Property, checker: LogChecker) -> bool:
-    return property_.needs_order and checker.history.went_back_at is not None
+def _explain_disorder(property_: Property, checker: LogChecker) -> str:
+    """Return why the versions lack the order that a property needs, or "". With several counters, only causes are reported."""
+    if checker.history.has_several_counters:
+        return "" if property_.id in ("revision_unique", UNIQUE_UIDS.id) else NO_COMMON_COUNTER
+    if property_.needs_order and checker.history.went_back_at is not None:
+        return "resourceVersions were given out twice"
+    return ""
+
+
+def _is_disordered(checker: LogChecker) -> bool:
+    return checker.history.went_back_at is not None or checker.history.has_several_counters
 
 
 def _account_for_properties(checker: LogChecker, files: Sources) -> Account:
@@ -212,7 +251,7 @@ def _account_for_invariants(findings: Findings, names: Sequence[str]) -> Account
 
 def _list_unconfirmed(checker: LogChecker, files: Sources) -> list[PropertyViolation]:
     """Return the first writes that break each rule unless the logs lack something, which their evidence names."""
-    if checker.history.went_back_at is not None:
+    if _is_disordered(checker):
         return []
     of_servers = [
         PropertyViolation(finding.property, finding.message, [*_locate(finding, files).evidence])
@@ -231,6 +270,13 @@ def cite_invalid(id_: str, place: int, problem: str, files: Sources) -> Gap:
     return Gap(GapKind.UNREAD, f"{file}:{line}: {shortened(problem)}", (id_,), (file, line))
 
 
+def _list_mistyped(checker: LogChecker, files: Sources, checked: Sequence[str]) -> Iterator[Gap]:
+    """Yield a gap for each resource with a version that the rules of the logs could not decode."""
+    for resource, (place, problem) in checker.mistyped.items():
+        readers = (*_READ_METADATA, *_READ_CONTENT.get(resource, ()))
+        yield cite_invalid("", place, problem, files)._replace(properties=tuple(id_ for id_ in readers if id_ in checked))
+
+
 def _describe_doubt(write: PropertyViolation) -> Gap:
     [line] = write.evidence
     return Gap(GapKind.UNSETTLED, f"{line.file}:{line.line} may violate {write.property}: {write.message}", (write.property,))
@@ -239,8 +285,8 @@ def _describe_doubt(write: PropertyViolation) -> Gap:
 def _explain_unchecked(property_: Property, checker: LogChecker) -> str:
     """Return why a property could not be checked, or "" if it was."""
     findings = checker.findings
-    if _lacks_order(property_, checker):
-        return "resourceVersions were given out twice"
+    if why := _explain_disorder(property_, checker):
+        return why
     if findings.is_violated(property_.id):
         return ""
     if why := findings.obstacles.get(property_.id):
@@ -255,7 +301,7 @@ def _explain_unchecked(property_: Property, checker: LogChecker) -> str:
 def _describe_limits(checker: LogChecker, files: Sources) -> Iterator[str]:
     """Yield a remark on each thing that has weakened the checks."""
     obstacles = [why for id_, why in checker.findings.obstacles.items() if not checker.findings.is_violated(id_)]
-    if checker.history.went_back_at is None:
+    if not _is_disordered(checker):
         yield from obstacles
         for found in checker.findings.found.values():
             excused = [(each, each.excuse) for each in found if each.excuse and each.code != UNFENCED]

@@ -45,7 +45,7 @@ def find_type_problem(value: Any, api_version: str, kind: str) -> str:
     """Return a field whose value has the wrong type, with what is expected, or "". Any field may be absent, as in a patch."""
     if not isinstance(value, dict):
         return "expected an object"
-    if _is_deeper(value, DEEPEST):
+    if is_too_deep(value):
         return f"expected at most {DEEPEST} levels of nesting"
     try:
         decode(value, api_version, kind)
@@ -75,7 +75,7 @@ def find_body_problem(method: str, plural: str, subresource: str, body: Any) -> 
     if not isinstance(body, list):
         return find_type_problem(body, *type_) or ("expected no null in a list" if _has_null_item(body) else "")
     are_operations = all(isinstance(at(step, field), str) for step in body for field in ("op", "path"))
-    return "" if are_operations and not _is_deeper(body, DEEPEST) else "expected the operations of a JSON patch"
+    return "" if are_operations and not is_too_deep(body) else "expected the operations of a JSON patch"
 
 
 def list_rejections(value: Object, api_version: str, kind: str) -> list[Cause]:
@@ -140,6 +140,11 @@ def _list_omissions(path: str, value: Any, normal: Any) -> Iterator[str]:
         # Older releases show a null for the creation of a template.
         for field in sorted((value.keys() | normal.keys()) - {"creationTimestamp"}):
             yield from _list_omissions(f"{path}.{field}".removeprefix("."), value.get(field), normal.get(field, ""))
+
+
+def is_too_deep(value: Any) -> bool:
+    """Whether a value is nested more deeply than any built-in type."""
+    return _is_deeper(value, DEEPEST)
 
 
 def _is_deeper(value: Any, levels: int) -> bool:

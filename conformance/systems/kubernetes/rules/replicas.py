@@ -47,6 +47,8 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
 
 REPLICA_CONTROLLERS = {actor: WORKLOADS[actor] for actor in ("replicaset-controller", "replication-controller")}
 DEPLOYMENT_CONTROLLER = "deployment-controller"
+OTHER_NAMESPACE = "other_namespace"
+"""The code of an adoption across namespaces. No object changes its namespace, so no other write can justify one."""
 SET_PAGE = "concepts/workloads/controllers/replicaset/"
 PAGE = "concepts/workloads/controllers/deployment/"
 on_replicas = partial(
@@ -139,17 +141,21 @@ def released_pods_stay(write: Write, history: History) -> Check:
 
 @on_replicas(when=UPDATES, source=SET_PAGE + "#non-template-pod-acquisitions")
 def only_orphans_are_adopted(write: Write, history: History) -> Check:
-    """A ReplicaSet that is not being deleted adopts a pod that has no controller, and that its selector matches. Otherwise
-    it takes the pods of other workloads, or they are deleted with it."""
+    """A ReplicaSet that is not being deleted adopts a pod of its namespace that has no controller, and that its selector
+    matches. Otherwise it takes the pods of other workloads, or they are deleted with it."""
     kind = REPLICA_CONTROLLERS[write.actor]
     owner = controller(write.new)
     if owner in ("", controller(write.old)):
         return None
     if controller(write.old):
         return Mismatch("an orphan", f"a pod of {controller(write.old)}")
+    versions = history.list_cached_versions(kind, owner)
+    if versions and namespace(versions[-1]) != namespace(write.value):
+        expected = f"a pod of its own namespace {namespace(versions[-1])}"
+        return Mismatch(expected, f"one of {namespace(write.value)}", versions[-1], code=OTHER_NAMESPACE)
     if all(is_deleted(state.get_by_uid(kind, owner)) for state in history.iter_fresh_states(kind)):
         return Mismatch("an owner that is not deleted", f"the deleted {owner}")
-    selectors = [version["spec"]["selector"] for version in history.list_cached_versions(kind, owner)]
+    selectors = [version["spec"]["selector"] for version in versions]
     if kind != "replicasets":
         selectors = [{"matchLabels": selector} for selector in selectors]
     pods = history.list_cached_versions("pods", uid(write.value))

@@ -3,6 +3,7 @@
 A write that the test has not sent is the cluster's. When the cluster is at rest, no cache is stale, and nothing is left to do.
 
 - trace.py collects the lines of one test, and completion.py adds the fields that an implementation omits.
+- mistypings.py collects the fields of a wrong type, and sharing.py tells objects apart that have the same uid.
 - periods.py cuts the trace at its rests, and orders the writes between them.
 - actors.py says who may have made each write, and store.py which kinds a rule may read.
 - reference.py compares writes and converged states with the syncs of the reference (syncs.py).

@@ -95,7 +95,7 @@ class Fields:
         self._paths.setdefault(kind, set()).update(_list_paths((), served))
         if kind == "pods" and not all(at(served, "spec", field) for field in ("dnsPolicy", "restartPolicy", "schedulerName")):
             self.is_partial = True
-        if kind in OBSERVING and not at(served, "metadata", "generation"):
+        if not at(served, "metadata", "uid") or (kind in OBSERVING and not at(served, "metadata", "generation")):
             self.is_partial = True
 
     def lacks(self, kind: str, *path: str) -> bool:
@@ -142,5 +142,5 @@ def _list_paths(path: Path, value: Any) -> Iterator[Path]:
             yield from _list_paths(path, item)
     elif isinstance(value, dict):
         for field, member in value.items():
-            if field != "managedFields":
+            if field != "managedFields" and (field, member) != ("uid", ""):
                 yield from _list_paths((*path, field), member)

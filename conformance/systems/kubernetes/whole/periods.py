@@ -70,7 +70,10 @@ def has_global_versions(trace: Trace) -> bool:
     listed_at = max(trace.listed_at.values(), default=0)
     if any(number <= latest for change, number in events if change.time > listed_at + SKEW_S):
         return False
-    created = {change.new["metadata"]["uid"]: number for change, number in events if change.new and not change.old}
+    # A uid that several objects share stands for the first of them.
+    creations = [(change.new["metadata"]["uid"], number) for change, number in events if change.new and not change.old]
+    created = dict(sorted(creations, reverse=True))
+    created |= {change.new["metadata"]["uid"]: 0 for change in trace.start if change.new}
     return all(
         created.get(owner["uid"], 0) < number
         for change, number in events

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Mapping
 from copy import copy
 
-from kubeproof.conformance.systems.kubernetes.objects.states import Key, Store, Unrecorded
+from kubeproof.conformance.systems.kubernetes.objects.partial import CONDITIONS, DELETION, LABELS, NODE_NAME, OWNERS, PHASE
+from kubeproof.conformance.systems.kubernetes.objects.states import OF, ON, Key, Store, Unrecorded
 from kubeproof.conformance.systems.kubernetes.whole.trace import Trace
 
 OPTIONAL = frozenset(
@@ -20,6 +22,13 @@ OPTIONAL = frozenset(
     }
 )
 """Rules about other kinds look for these, of which a cluster has none until a client creates some."""
+_INDEXED = {
+    OF: ((*OWNERS, "uid"), (*OWNERS, "controller"), DELETION, PHASE, (*CONDITIONS, "type"), (*CONDITIONS, "status")),
+    ON: (NODE_NAME,),
+}
+"""By index, the fields by which a store finds or counts objects without reading them again."""
+_PRESELECTED = LABELS, NODE_NAME, *[("spec", field) for field in ("affinity", "scaleTargetRef", "selector", "volumes")]
+"""The same for a query `among` some objects."""
 
 
 class WatchedStore(Store):
@@ -28,6 +37,7 @@ class WatchedStore(Store):
     def __init__(self, trace: Trace) -> None:
         super().__init__()
         self.spared: Collection[str] = ()
+        self._mistypings = trace.mistypings
         self._watched = {*trace.listed_at}
         if trace.fields.lacks("controllerrevisions"):  # A generic store may serve a kind that no controller uses.
             self._watched.discard("controllerrevisions")
@@ -36,6 +46,7 @@ class WatchedStore(Store):
             self._watched.add("namespaces")  # Those that objects name are presumed.
 
     def require(self, kind: str, index: str = "", value: str = "", among: Mapping[Key, object] | None = None) -> None:  # noqa: ARG002
+        self._mistypings.note_search(kind, _INDEXED.get(index, ()) if among is None else _PRESELECTED)
         is_empty = (kind in OPTIONAL or kind in self.spared) and kind not in self._written
         if kind not in self._watched and not is_empty:
             raise Unrecorded(kind)
@@ -51,4 +62,15 @@ def spare_kinds(store: Store, kinds: Collection[str]) -> Store:
     assert isinstance(store, WatchedStore)
     view = copy(store)
     view.spared = kinds
+    return view
+
+
+def isolate_object(store: Store, kind: str, key: Key) -> Store:
+    """Return a view of a store in which an object is the only one of its kind."""
+    view = copy(store)
+    view.latest = defaultdict(dict, store.latest | {kind: {key: store.latest[kind][key]}})
+    view.index = {}
+    for entry, keys in store.index.items():
+        is_of_kind = isinstance(entry, tuple) and entry[0] == kind
+        view.index[entry] = dict.fromkeys(keys.keys() & {key}) if is_of_kind else keys
     return view

@@ -19,15 +19,19 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import qualify_
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import is_dry_run
 from kubeproof.conformance.systems.kubernetes.logs.readers.clients import parse_target
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, uid
+from kubeproof.conformance.systems.kubernetes.objects.mistyped import Mistyped, list_mistyped, remove_mistyped
 from kubeproof.conformance.systems.kubernetes.objects.states import Key, make_object_key
-from kubeproof.conformance.systems.kubernetes.objects.validity import find_type, find_type_problem
+from kubeproof.conformance.systems.kubernetes.objects.validity import find_type, find_type_problem, is_too_deep
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET
 from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER
 from kubeproof.conformance.systems.kubernetes.whole.completion import Fields, complete, identify
+from kubeproof.conformance.systems.kubernetes.whole.mistypings import Mistypings
 
 TEST = "the test"
 IGNORED_KINDS = ("leases", "events")
 POD_SPECS = (("spec",), ("spec", "template", "spec"), ("spec", "jobTemplate", "spec", "template", "spec"))
+ESSENTIAL = (("metadata",), ("metadata", "name"), ("metadata", "namespace"), ("spec",))
+"""If one of these has a wrong type, a line has no object."""
 BRIEF_S = 0.5
 """No timeout ends a watch so soon."""
 
@@ -108,9 +112,10 @@ class _Requested(Struct, rename="camel"):
     path: str
     code: int | None = None
     name: str | None = None
-    uid: str | None = None
-    resource_version: str | None = None
-    generation: int | None = None
+    # These three repeat the response, so they may have any type that the cluster has served.
+    uid: Any = None
+    resource_version: Any = None
+    generation: Any = None
     role: str | None = msgspec.field(default=None, name="as")
 
 
@@ -147,6 +152,7 @@ class Trace:
         """The components that do not run."""
         self.reported: list[tuple[Reported, Line]] = []
         self.fields = Fields()
+        self.mistypings = Mistypings()
         self.listed_at: dict[str, float] = {}
         """When each watched kind was first listed."""
         self.end = -inf
@@ -201,9 +207,9 @@ class Trace:
             began=request.t0.timestamp(),
             ended=request.t1.timestamp(),
             is_acknowledged=200 <= code < 300,
-            uid=request.uid or "",
-            version=request.resource_version or "",
-            generation=request.generation or 0,
+            uid=request.uid if isinstance(request.uid, str) else "",
+            version=request.resource_version if isinstance(request.resource_version, str) else "",
+            generation=request.generation if isinstance(request.generation, int) else 0,
             line=line,
         )
         self.requests.append(sent)
@@ -250,17 +256,16 @@ class Trace:
         self.listed_at.setdefault(kind, time)
 
     def _read_object(self, kind: str, served: Object, time: float, line: Line) -> Object:
-        if problem := find_type_problem(served, *find_type(kind, served)):
-            raise reject_line(line, f"expected an object of {kind}: {problem}")
+        mistyped = _list_tolerated(kind, served, line)
         if not at(served, "metadata", "name"):
             raise reject_line(line, "metadata.name: expected a name")
         self.fields.note(kind, served)
-        value = complete(kind, served)
+        value = complete(kind, remove_mistyped(served, mistyped))
         for path in POD_SPECS:  # The rules, the specifications and the reference then take it for the scheduler to check.
             if at(value, *path, "schedulerName") == self._scheduler:
                 at(value, *path)["schedulerName"] = DEFAULT_SCHEDULER
         identify(value, self._objects.get(kind, {}).get(make_object_key(value)), time)
-        return value
+        return self.mistypings.guard(kind, value, mistyped, line)
 
     def _store(self, change: Change) -> None:
         """Append a change with the state before it, unless it repeats that state."""
@@ -278,6 +283,18 @@ class Trace:
         changes = self.changes if change.kind in self.listed_at else self.start
         changes.append(change)
         self.by_name[change.kind, change.key].append(change)
+
+
+def _list_tolerated(kind: str, served: Object, line: Line) -> list[Mistyped]:
+    """Return the fields of an object that have a wrong type. Raises InvalidInput if nothing of it can be checked."""
+    type_ = find_type(kind, served)
+    problem = find_type_problem(served, *type_)
+    if not problem:
+        return []
+    mistyped = [] if is_too_deep(served) else list_mistyped(served, *type_)
+    if not mistyped or any(wrong.field in ESSENTIAL for wrong in mistyped):
+        raise reject_line(line, f"expected an object of {kind}: {problem}")
+    return mistyped
 
 
 def reject_line(line: Line, problem: str) -> InvalidInput:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import lru_cache
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import msgspec
 from msgspec import Raw, Struct
@@ -129,8 +129,10 @@ class Metadata(Fields, frozen=True, omit_defaults=True):
 
 
 class DocumentMetadata(Metadata, frozen=True):
-    """Metadata that also identifies a version, or a page of a list."""
+    """Metadata that also identifies a version, or a page of a list. The fields that readers do not need may have any type."""
 
+    generation: Any = 0
+    creation_timestamp: Any = None
     name: str = ""
     namespace: str = ""
     uid: str = ""
@@ -273,9 +275,10 @@ class Quota(Object, frozen=True):
     status: QuotaStatus = QuotaStatus()
 
 
-decode_document = msgspec.json.Decoder(Document).decode
-decode_object = msgspec.json.Decoder(Object).decode
-decode_lease = msgspec.json.Decoder(Lease).decode
+# Without `strict`, a number in quotes is read as that number, which is unambiguous.
+decode_document = msgspec.json.Decoder(Document, strict=False).decode
+decode_object = msgspec.json.Decoder(Object, strict=False).decode
+decode_lease = msgspec.json.Decoder(Lease, strict=False).decode
 
 _TYPES: dict[str, type[Object]] = {
     "leases": Lease,
@@ -285,7 +288,9 @@ _TYPES: dict[str, type[Object]] = {
     "resourcequotas": Quota,
     "persistentvolumeclaims": VolumeClaim,
 }
-DECODERS: dict[str, Callable[[bytes], Object]] = {name: msgspec.json.Decoder(type_).decode for name, type_ in _TYPES.items()}
+DECODERS: dict[str, Callable[[bytes], Object]] = {
+    name: msgspec.json.Decoder(type_, strict=False).decode for name, type_ in _TYPES.items()
+}
 
 
 def has_dry_runs(plural: str, subresource: str) -> bool:

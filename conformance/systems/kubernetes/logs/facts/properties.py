@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.objects import uids
+
 ONE_LEADER = "one_active_leader"
 """The id of the property that both audit logs and the ordinary logs of components can violate."""
 COORDINATED = "coordinated_election"
@@ -263,6 +265,8 @@ SPARES_OLD_ETCD = Property(
 )
 OF_TESTS = (SUCCEEDS, SPARES_OLD_ETCD)
 """Only the result on a Run of `kubeproof conform apiserver` names these."""
+UNIQUE_UIDS = Property(uids.UNIQUE, uids.UNIQUE_SENTENCE, "two objects with uids", needs_order=False)
+"""Only a result that violates it names it, before all others."""
 EXPLAINED = Property(
     "writes_are_explained",
     "Each write of a built-in controller is one that the reference sends from some recent cache, and none is left out.",

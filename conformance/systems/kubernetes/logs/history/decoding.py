@@ -24,7 +24,7 @@ class _Metadata(TypedDict, total=False):
 
     resourceVersion: str
     generation: int
-    creationTimestamp: str | None
+    creationTimestamp: Any
     deletionTimestamp: str | None
     deletionGracePeriodSeconds: int | None
     labels: Any
@@ -57,7 +57,7 @@ class Undecodable(Exception):
 
 
 FIELDS = _Object.__optional_keys__
-_decode: Any = msgspec.json.Decoder(_Object).decode
+_decode: Any = msgspec.json.Decoder(_Object, strict=False).decode
 _decode_spec = lru_cache(maxsize=1024)(msgspec.json.Decoder().decode)
 """Most writes leave the spec as it is, so their versions share it."""
 

@@ -149,6 +149,8 @@ class History:
         self.count = self.too_late = 0
         self.lost_at: float | None = None
         self.went_back_at: float | None = None
+        self.has_several_counters = False
+        """Whether each kind or object counts its own versions, so that the order of this history means nothing."""
         self.on_retired: list[Callable[[Life], None]] = []
         self.latest: dict[str, dict[str, Version]] = defaultdict(dict)
         """By resource and name."""
@@ -156,6 +158,8 @@ class History:
         """By resource and namespace, in a dictionary for the sake of a fixed order."""
         self.lives: dict[str, Life] = {}
         """By uid."""
+        self.sharers: dict[str, dict[tuple[str, str], int]] = {}
+        """By each uid that several objects have, their resources and names, each with the place of a line."""
         self.unexplained = Counter[str]()
         """By resource, the changes in watches for which the audit logs of that time have no request (rules/rejections.py)."""
         self._recent: list[Version] = []
@@ -240,7 +244,11 @@ class History:
         if not new.uid:
             return new
         known = self.lives.setdefault(new.uid, new)
-        return known if known is new or (known.resource, known.name) == (new.resource, new.name) else new
+        if known is new or (known.resource, known.name) == (new.resource, new.name):
+            return known
+        places = self.sharers.setdefault(new.uid, {(known.resource, known.name): known.place})
+        places.setdefault((new.resource, new.name), version.place)
+        return new
 
     def retire(self, life: Life) -> None:
         """Note that an object may be deleted. It then uses no resources, and is forgotten after a while."""

@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMB
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Listed, Notice, Renewed, Responded, Vanished
 from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous
 from kubeproof.conformance.systems.kubernetes.logs.history.ports import MAY_BE_FREED, SHARED_PORTS_FREED, HostPorts
-from kubeproof.conformance.systems.kubernetes.logs.history.screening import describe_invalid
+from kubeproof.conformance.systems.kubernetes.logs.history.screening import describe_invalid, find_misread
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, SPARE_WRITES, Timing
 from kubeproof.conformance.systems.kubernetes.logs.history.webhooks import list_webhooks, undo_webhooks
 from kubeproof.conformance.systems.kubernetes.logs.history.writes import Invalid, WriteReconstructor
@@ -63,7 +63,7 @@ ORDERED_MAX = 5
 """Of up to this many writes in flight, every subset is tried as having come later."""
 RECORD = "add a recording made with `kubeproof record kubernetes --all-fields`"
 IN_FLIGHT = "other writes were in flight, and only a watch tells their order"
-NO_SENDER = "no audit log tells who has written, and when"
+NO_SENDER = "no audit log tells who has written, and when: add one, or your requests with --whole-cluster"
 OLDER_CACHE = "the logs lack the versions that a cache may have had before their start"
 MAY_BE_A_CLIENT = "another client may have made this write: add an audit log, or your requests with --whole-cluster"
 SIMULATED = Flags(scheduler_names=("default-scheduler", "second-scheduler"))
@@ -147,6 +147,8 @@ class Suspect(NamedTuple):
     """The kinds that the rule has read besides the write itself."""
     uids: Sequence[str] = ()
     """The objects that it has read."""
+    own_uids: Sequence[str] = ()
+    """The written object and its owners."""
     bound_pods: Sequence[str] = ()
     """Those that a kubelet may have changed, other than the written one."""
     unchanged: Set[str] = frozenset()
@@ -275,13 +277,20 @@ class Tallies:
         if write.kind == "pods":
             self._note_ports(write, place)
             # Any other request only shows a binding that the logs lack.
-            if write.change == BINDS and (write.request is NO_REQUEST or write.request.method == "POST"):
+            if write.change == BINDS and (
+                write.request is NO_REQUEST or write.request.method == "POST" or self._is_edit_of_known(write)
+            ):
                 self._note_binding(write, place)
                 if request := self._timing.get_request():
                     self._binders.setdefault(get_scheduler_name(write.value), set()).add(request.actor)
         if write.actor and not self._audited.has_controllers:
             self._check_other_controller(write, place)
         self._changed[write.kind, namespace(write.value)] = self._cluster.now
+
+    def _is_edit_of_known(self, write: Write) -> bool:
+        """Whether a write is an update or a patch of the object itself, and no version is missing before it."""
+        is_edit = write.request.method in ("PUT", "PATCH") and write.request.path == "/"
+        return is_edit and self._store.is_known_since(write.kind, make_object_key(write.value), self._cluster.count - 1)
 
     def _note_binding(self, binding: Write, place: int) -> None:
         """Hold a scheduler of any name to the filters that every scheduler has. Beside kube-scheduler, a user may overrule it."""
@@ -368,6 +377,16 @@ class Tallies:
         if reason:
             self._tallies[rule.id].skipped[reason] += 1
         return bool(reason)
+
+    def _skip_misread(self, rule: Rule, write: Write, place: int) -> bool:
+        """Note a gap if a field of a wrong type may have misled the rule that a write breaks, and return whether one may."""
+        own = self._store.latest[write.kind][make_object_key(write.value)]
+        read = [own, *self._store.list_read(self._store.reading)]
+        versions = {version.number: version for latest in read for version in iter_version_chain(latest)}
+        problem = find_misread(versions.values(), lambda: rule.holds(own.write._replace(actor=write.actor), self._cluster))
+        if problem:
+            self._invalid.setdefault(rule.id, Invalid(place, problem))
+        return bool(problem)
 
     def _run_rule(self, rule: Rule, write: Write, place: int, known_actor: str) -> None:
         """Run one rule on a write, and count it as checked, as skipped for a reason, or as a suspect."""
@@ -519,7 +538,7 @@ class Tallies:
         # One binding stands for all of its profile, so that these displace no other suspect.
         if profile and any((other.profile, other.sender) == (profile, sender) for other in suspects):
             return
-        if len(suspects) >= MAX_SUSPECTED or self._skip_masked(rule, write):
+        if len(suspects) >= MAX_SUSPECTED or self._skip_masked(rule, write) or self._skip_misread(rule, write, place):
             return
         reading = self._store.reading
         read = self._store.list_read(reading)
@@ -547,6 +566,7 @@ class Tallies:
             webhooks=webhooks,
             queried=sorted({kind for kind, _ in reading.queries}),
             uids=[uid(version.write.value) for version in read],
+            own_uids=[uid(write.value), *[owner["uid"] for owner in owners(write.value)]],
             bound_pods=[
                 uid(each.write.value) for each in read if _is_bound_pod(each.write) and each.write.value is not write.value
             ],

@@ -490,7 +490,7 @@ class WriteReconstructor:
             if request.options:
                 sent = Request(sent.method, sent.path, body=request.options)
             write = Write(request.sender, kind, old, new, sent, revision, history.now, is_acknowledged)
-            if self._profiles and request.verb == "create" and self._find_profile(write) in self._profiles:
+            if self._profiles and self._find_profile(write) in self._profiles and self._has_bound(request, write):
                 write = write._replace(actor=SCHEDULER)
             if request.is_new and not self._begin:
                 self._begin = revision
@@ -513,6 +513,11 @@ class WriteReconstructor:
             self._check(added.write, place)
         if new is None:
             self._remove_companions(kind, key)
+
+    def _has_bound(self, request: facts.Request, write: Write) -> bool:
+        """Whether a request has itself given a pod its node, and does not just show a binding that the logs lack."""
+        follows_known = self._store.is_known_since(write.kind, make_object_key(write.value), self._history.count)
+        return request.verb == "create" or (follows_known and not request.subresource)
 
     def _may_lack_reactions(self, kind: str, request: facts.Request | None) -> bool:
         return request is not None and self._edges.may_lack_reactions(kind, request.began, request.ended)
@@ -630,7 +635,10 @@ def _is_explained(version: Changed, request: facts.Request | None, old: Object, 
     if request.verb == "delete" or new is None:
         return version.node_and_phase in (None, (node_of(old), at(old, "status", "phase") or ""))
     steps: int = new["metadata"].get("generation", 0) - old["metadata"].get("generation", 0)
-    is_same = is_deleted(old) == is_deleted(new) and (version.node_and_phase is None or node_of(old) == node_of(new))
+    # Kubernetes changes a nodeName only by a binding, but the scheduler of another implementation may edit the pod instead.
+    may_bind = (request.sender == SCHEDULER or version.is_direct) and not request.subresource and not node_of(old)
+    has_same_node = version.node_and_phase is None or node_of(old) == node_of(new)
+    is_same = is_deleted(old) == is_deleted(new) and (has_same_node or may_bind)
     # The request may raise the generation by one unless it writes the status, and so may an inferred write before it.
     allowed_steps = 0 if request.subresource == "status" else 1
     if is_inferred:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from itertools import chain
 from typing import Any, NamedTuple
 
@@ -20,6 +21,7 @@ from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import Unwrap, list_unwrappings
 from kubeproof.conformance.run.ndjson import align_to_lines, count_newlines
+from kubeproof.conformance.run.skipped_lines import NOT_JSON, UnreadLine, get_skipped_lines
 from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact
@@ -30,8 +32,9 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.clients import Client
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.readers.etcd import EtcdReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.exports import Export, is_export
-from kubeproof.conformance.systems.kubernetes.logs.readers.lines import Lines, is_logger_record
+from kubeproof.conformance.systems.kubernetes.logs.readers.lines import KeepingSieve, Lines, Lost, is_logger_record
 from kubeproof.conformance.systems.kubernetes.logs.readers.runs import RunReader, is_header
+from kubeproof.conformance.systems.kubernetes.logs.readers.unread_requests import could_explain
 from kubeproof.conformance.systems.kubernetes.logs.readers.watches import (
     ListReader,
     StreamReader,
@@ -59,6 +62,8 @@ KINDS: dict[type[Any], tuple[frozenset[str], ...]] = {
     StreamReader: (frozenset({"type", "object"}), frozenset({"apiVersion", "kind", "metadata"})),
 }
 """The fields that identify the lines for each reader. Files are read in this order: a write says most about a version."""
+_OF_REQUESTS = (AuditReader, ClientReader, RunReader)
+_RESTORE = "it is incomplete, so restore it from the original log, or delete it if its event does not matter"
 _NEAR_MISSES = (
     ("an audit event", KINDS[AuditReader][0], b'"verb"'),
     ("a client's request", KINDS[ClientReader][0], b'"/api'),
@@ -129,16 +134,16 @@ def open_source(path: str, chunks: Iterator[bytes], components: ComponentLogs, l
         return Source(path, export.generate_blocks(), AuditReader, export)
     if _has_indented_objects(first):
         blocks = join_indented_objects(blocks)
-    found: list[tuple[type[Any], Unwrap, bytes]] = []
+    found: list[tuple[type[Any], Unwrap | None, bytes]] = []
     components.read(path, _take_ordinary(path, blocks, found))
     if not found:
         return None
     reader, unwrap, start = found[0]
     blocks = chain((start,), blocks)
-    # `iter` stands for lines that need no unwrapping.
-    if unwrap is not iter:
-        blocks = _sift(path, blocks, b"auditID" if reader is AuditReader else b"{", components)
-    return Source(path, unwrap(blocks), reader, is_verbatim=unwrap is iter)
+    if unwrap is None:
+        return Source(path, blocks, reader, is_verbatim=True)
+    blocks = _sift(path, blocks, b"auditID" if reader is AuditReader else b"{", components)
+    return Source(path, KeepingSieve(path, reader.signature).sift(unwrap(blocks)), reader)
 
 
 def _has_indented_objects(start: bytes) -> bool:
@@ -148,7 +153,7 @@ def _has_indented_objects(start: bytes) -> bool:
     return bool(_OF_KUBECTL.match(start) or find_reader(next(join_indented_objects(iter((start,))))))
 
 
-def _take_ordinary(path: str, blocks: Iterator[bytes], found: list[tuple[type[Any], Unwrap, bytes]]) -> Iterator[bytes]:
+def _take_ordinary(path: str, blocks: Iterator[bytes], found: list[tuple[type[Any], Unwrap | None, bytes]]) -> Iterator[bytes]:
     """Yield the blocks before the first that a reader understands. That one is added to `found`, with its reader."""
     passed = 0
     has_lost_events = False
@@ -195,8 +200,8 @@ def find_audit_event(block: bytes) -> int:
     return stage if stage >= 0 and re.search(rb"(?i)auditid|audit: id=", block) else -1
 
 
-def find_reader(block: bytes) -> tuple[type[Any], Unwrap] | None:
-    """Return the reader of the first line that one understands, and how to take such lines out of the text around them."""
+def find_reader(block: bytes) -> tuple[type[Any], Unwrap | None] | None:
+    """Return the reader of the first line that one understands, and how to unwrap such lines, unless they are bare."""
     lines = block.lstrip(b"\r\n").split(b"\n")
     for number, line in enumerate(lines):
         for text, unwrap in list_unwrappings(line):
@@ -204,7 +209,7 @@ def find_reader(block: bytes) -> tuple[type[Any], Unwrap] | None:
             if reader is StreamReader and not is_watched(text, is_quoted=number > 0 and text != line):
                 continue
             if reader:
-                return reader, iter if text == line else unwrap
+                return reader, None if text == line else unwrap
     return None
 
 
@@ -227,6 +232,8 @@ class Sources:
         self._sources = sorted(sources, key=lambda source: order.index(source.reader))
         self.events = 0
         self.remarks: list[str] = []
+        self._lost: dict[int, Lost] = {}
+        """The events that cannot be read in the current file."""
 
     @property
     def paths(self) -> list[str]:
@@ -235,6 +242,11 @@ class Sources:
     @property
     def are_several(self) -> bool:
         return len(self._sources) > 1
+
+    @property
+    def readers(self) -> set[object]:
+        """The readers of the files."""
+        return {source.reader for source in self._sources}
 
     @property
     def have_audit_log(self) -> bool:
@@ -267,6 +279,8 @@ class Sources:
         source = self._sources[number]
         if source.is_verbatim:  # The others were read with their prefixes or envelopes.
             self._components.read_line(source.path, line_number, line)
+        if line.strip() and place not in self._lost:
+            get_skipped_lines().note_text(*self.locate(place), Sources)
 
     @contextmanager
     def _open_lines(self, number: int, context: Context) -> Iterator[Lines]:
@@ -276,15 +290,27 @@ class Sources:
         context.audited.provider = context.audited.provider or source.provider
         lines = Lines(source.reader(context), context.streams, number * LINES_PER_FILE + 1, self._read_ordinary)
         lines.screen = Screen(source.reader, self.locate).take
+        self._lost = lines.lost
         try:
             yield lines
         except Incomplete:
-            lines.cut.append(lines.place)
-            lines.place += 1
+            lines.lost[lines.place] = Lost(b"", is_truncated=True, ends_file=True)
         finally:
             self.events += lines.events
-        if lines.cut:
-            self.remarks.append(f"{source.path}: {_describe_skipped(lines)}")
+            for place, lost in lines.lost.items():
+                self._report_lost(source, place, lost)
+
+    def _report_lost(self, source: Source, place: int, lost: Lost) -> None:
+        """Report an event that cannot be read. If a rotation has cut it, the log merely starts later or ends earlier."""
+        if lost.ends_file:
+            self.remarks.append(f"{source.path}: the last line is truncated and was skipped")
+        elif lost.is_truncated and place % LINES_PER_FILE == 1 and not lost.start.startswith(b"{"):
+            self.remarks.append(f"{source.path}: line 1 is incomplete and skipped")
+        else:
+            advice = _RESTORE if lost.is_truncated else NOT_JSON
+            # The lack of an event of a watch explains nothing, since the checker forgets what the watch has delivered.
+            explains = partial(could_explain, lost.start) if source.reader in _OF_REQUESTS else lambda _: False
+            get_skipped_lines().note_unread(UnreadLine(*self.locate(place), advice, explains))
 
 
 def _read_in_parallel(source: Source, lines: Lines, context: Context, facts: SortedFacts, jobs: int, limits: Limits) -> None:
@@ -298,11 +324,3 @@ def _read_in_parallel(source: Source, lines: Lines, context: Context, facts: Sor
         reader.read_file(source.path, source.blocks)
     else:
         reader.read_stream(source.blocks)
-
-
-def _describe_skipped(lines: Lines) -> str:
-    if lines.cut == [lines.place - 1]:
-        return "the last line is truncated and was skipped"
-    first = lines.cut[0] % LINES_PER_FILE
-    where = f"line {first} is" if len(lines.cut) == 1 else f"{len(lines.cut)} lines from line {first} on are"
-    return f"{where} incomplete and skipped"

@@ -3,7 +3,7 @@
 Each is a class with hooks that judge.py calls; start with rule.py. Unlike the shared rules of kubernetes/rules/, they are made
 for logs with gaps: they report only what the given lines prove. facts/properties.py lists their properties.
 
-- The store: revisions.py, succession.py, existence.py, removals.py, effects.py, patches.py and rejections.py.
+- The store: revisions.py, succession.py, identities.py, existence.py, removals.py, effects.py, patches.py and rejections.py.
   definitions.py helps with custom resources, and heartbeats.py is a fast path.
 - Lists and watches: lists.py, starts.py, events.py and completeness.py.
 - Scheduling and admission: pools.py and assignments.py choose the versions about which the shared rules decide, and plain.py
@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.elections import Electi
 from kubeproof.conformance.systems.kubernetes.logs.rules.events import WatchEvents
 from kubeproof.conformance.systems.kubernetes.logs.rules.evictions import Evictions
 from kubeproof.conformance.systems.kubernetes.logs.rules.existence import Existence
+from kubeproof.conformance.systems.kubernetes.logs.rules.identities import Identities
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import Leaders
 from kubeproof.conformance.systems.kubernetes.logs.rules.lists import Lists
 from kubeproof.conformance.systems.kubernetes.logs.rules.patches import Patches
@@ -38,6 +39,7 @@ RULES: tuple[type[Rule], ...] = (
     WatchEvents,
     Revisions,
     Succession,
+    Identities,
     Completeness,
     Progress,
     Existence,

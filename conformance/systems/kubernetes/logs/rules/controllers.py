@@ -53,13 +53,15 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import (
     match_former_leader,
     match_hazards,
 )
+from kubeproof.conformance.systems.kubernetes.logs.rules.identities import find_shared_uids
 from kubeproof.conformance.systems.kubernetes.objects.edges import AT_END, Edges
 from kubeproof.conformance.systems.kubernetes.objects.filters import NO_KUBELETS, Filter
-from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SCHEDULER
+from kubeproof.conformance.systems.kubernetes.objects.uids import MAY_CONFUSE, find_ambiguous_kinds
+from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SCHEDULER, WORKLOADS
 from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_with, state_breach
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.rules.nodes import SUCCESSOR_EVICTED
-from kubeproof.conformance.systems.kubernetes.rules.ownership import SUCCESSOR_LOSES_TOKEN
+from kubeproof.conformance.systems.kubernetes.rules.ownership import COLLECTOR, SUCCESSOR_LOSES_TOKEN
 from kubeproof.conformance.systems.kubernetes.rules.placement import (
     FILTERS,
     OTHER_PROFILE,
@@ -67,6 +69,7 @@ from kubeproof.conformance.systems.kubernetes.rules.placement import (
     only_own_pods_are_bound,
     taints_are_tolerated,
 )
+from kubeproof.conformance.systems.kubernetes.rules.replicas import OTHER_NAMESPACE
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, FORBIDDEN, RESPONSE, Rule
 from kubeproof.conformance.workers.pipeline import Consumer, fork_consumer
 
@@ -74,9 +77,12 @@ RENEW_DEADLINE_S = 10.0
 """A leader remains active for this long after its renewal has failed (--leader-elect-renew-deadline)."""
 COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
 NEAR_HANDOVER = "a former leader may still have been active, and may have made this write or confused its sender"
-MAY_BE_STALE = "only an audit log tells whether a stale cache or another client explains it"
+MAY_BE_STALE = (
+    "only an audit log, or your requests with --whole-cluster, can tell whether a stale cache or another client explains it"
+)
 NOT_STALE = "a stale cache cannot explain this write"
 UNORDERED = "GKE does not log when a request began, so concurrent writes have no order: add a recorded watch"
+WITHOUT_UIDS = "objects have no uids, by which their owners find them; --whole-cluster follows names instead"
 LOST_WRITES = "the store has lost writes"
 CODED_HAZARDS = ZONE_LABEL_IGNORED, SUCCESSOR_EVICTED, SUCCESSOR_LOSES_TOKEN, SHARED_PORTS_FREED
 """The code of a suspect says whether one of these has caused it."""
@@ -269,6 +275,9 @@ class Controllers(of_logs.Rule):
     def _report(self, rule: Rule, tally: Tally, suspect: Suspect) -> None:
         if not self.history.has_lost_nothing():
             return
+        if why := self._find_confusion(rule, suspect):
+            tally.skipped[why] += 1
+            return
         former_leaders = self._list_former_leaders(suspect)
         finding = self._find_excuse(rule.id, suspect, former_leaders)
         if finding.excuse:
@@ -297,6 +306,21 @@ class Controllers(of_logs.Rule):
             cause = "; ".join(filter(None, (suspect.contrast, f'the rule is "{rule.sentence}"')))
             self.findings.add(finding._replace(sentence=state_breach(suspect.act), cause=cause, variant=suspect.code))
 
+    @cached_property
+    def shared_uids(self) -> Mapping[str, Set[str]]:
+        """By each uid of several objects, the kinds of which more than one has it. It may be used only after the last fact."""
+        return {uid: find_ambiguous_kinds(holders) for uid, holders in find_shared_uids(self.history).items()}
+
+    def _find_confusion(self, rule: Rule, suspect: Suspect) -> str:
+        """Return why the uids may have misled the sender of a suspect or its rule (objects/uids.py), or ""."""
+        if suspect.actor not in (COLLECTOR, *WORKLOADS):
+            return ""
+        involved = {*suspect.uids, *suspect.own_uids}
+        if "" in involved:
+            return WITHOUT_UIDS
+        shared = [self.shared_uids[uid] for uid in involved & self.shared_uids.keys()]
+        return MAY_CONFUSE if any(shared) or (shared and rule.actors == (COLLECTOR,)) else ""
+
     def _find_excuse(self, id_: str, suspect: Suspect, former_leaders: Mapping[str, Citation]) -> LogFinding:
         """Return the finding of a suspect, with an excuse if a former leader, a webhook or a known flaw has caused it."""
         involved = {self.processes.actors[actor].process for actor in (suspect.sender, *suspect.writers)}
@@ -310,6 +334,8 @@ class Controllers(of_logs.Rule):
 
     def _find_doubt(self, suspect: Suspect, former_leaders: Mapping[str, Citation]) -> str:
         """Return why the logs do not prove that a suspect is wrong, or ""."""
+        if suspect.code == OTHER_NAMESPACE:
+            return ""
         kinds = {kind for kind in suspect.kinds if not self.history.coverage.has_outlasted(kind, suspect.first, suspect.last)}
         if doubt := suspect.doubt or self._find_incomplete(
             kinds - suspect.unchanged, suspect.first, suspect.last, suspect.scopes
@@ -405,6 +431,8 @@ class Controllers(of_logs.Rule):
         """Return why a rule cannot be reported as holding, or ""."""
         if not self.history.has_lost_nothing():
             return LOST_WRITES
+        if any(kinds & tally.kinds for kinds in self.shared_uids.values()):
+            return MAY_CONFUSE  # The history takes such objects for one, and so lacks their writes.
         if tally.skipped:
             why = tally.skipped.most_common(1)[0][0]
             count = tally.skipped.total()

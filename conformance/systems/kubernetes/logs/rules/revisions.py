@@ -11,7 +11,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference, compare
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.facts.findings import STORE
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import STORE, make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
@@ -46,6 +46,8 @@ SECOND_SOURCES = {
     facts.ETCD: "another event of etcd",
 }
 """How the second of two lines from the same kind of source is called."""
+SEVERAL_COUNTERS = "the API server counts versions for each kind or object, and Kubernetes has one counter for all"
+USE_ONE_COUNTER = "draw all resourceVersions from one counter, or check the controllers with --whole-cluster, which needs none"
 
 
 class Revisions(Rule):
@@ -123,10 +125,16 @@ class Revisions(Rule):
         other = describe_named_object(sighting.resource, sighting.name)
         # The keys of a lease in etcd expire together.
         may_have_expired = all(event.source == facts.ETCD and event.change == facts.DELETED for event in (first, sighting))
-        if may_have_expired or EVENTS in (first.resource, sighting.resource) or self._is_reused(version, sighting):
+        if may_have_expired or EVENTS in (first.resource, sighting.resource):
             return
         reason = f"{version.what} and {other} both have resourceVersion {sighting.at}"
-        self.violated("revision_unique", version.life, reason, (first.place, version.what), (sighting.place, other))
+        finding = make_finding("revision_unique", version.life, reason, (first.place, version.what), (sighting.place, other))
+        # An empty etcd has the revision 1, so not even a restore gives it to a write. Counters that start there do.
+        if sighting.at == 1:
+            self.history.has_several_counters = True
+            self.findings.add(finding._replace(cause=SEVERAL_COUNTERS, advice=USE_ONE_COUNTER))
+        elif not self._is_reused(version, sighting):
+            self.findings.add(finding)
 
     def overtaken(self, request: Request, later: Request) -> None:
         clock = self.clocks.all[request.clock]

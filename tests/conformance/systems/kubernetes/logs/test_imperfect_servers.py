@@ -1,0 +1,160 @@
+"""Audit logs of an API server that is not Kubernetes': it accepts bindings as edits, and gets uids, versions or types wrong."""
+
+import json
+from copy import deepcopy
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+import kubeproof
+
+SCHEDULER = "system:kube-scheduler"
+CONTROLLER = "system:serviceaccount:kube-system:replicaset-controller"
+COLLECTOR = "system:serviceaccount:kube-system:generic-garbage-collector"
+START = datetime(2026, 1, 1, tzinfo=UTC)
+POD_SPEC = {"containers": [{"name": "app", "image": "app:1"}]}
+
+
+class Server:
+    """Writes an audit log that starts with its cluster. Its versions have gaps, as those of a busy one do."""
+
+    def __init__(self, make_uid=lambda kind, name: f"{kind}-{name}"):
+        self.events = []
+        self._make_uid = make_uid
+        self.create("Namespace", "kube-system")
+        self.create("Namespace", "default")
+
+    def create(self, kind, name, namespace="", metadata=None, **parts):
+        own = {
+            "name": name,
+            "namespace": namespace,
+            "uid": self._make_uid(kind, name),
+            "creationTimestamp": "2026-01-01T00:00:00Z",
+        }
+        api_version = "apps/v1" if kind == "ReplicaSet" else "v1"
+        value = {"apiVersion": api_version, "kind": kind, "metadata": own | (metadata or {}), "spec": {}, "status": {}} | parts
+        return self.log("admin", "create", value, value)
+
+    def edit(self, user, verb, old, part, **fields):
+        new = old | {part: old[part] | fields}
+        unconditional = new | {"metadata": new["metadata"] | {"resourceVersion": ""}}
+        return self.log(user, verb, {part: fields} if verb == "patch" else unconditional, new)
+
+    def log(self, user, verb, sent, stored):
+        number = len(self.events) + 1
+        stored = deepcopy(stored)
+        metadata = stored["metadata"]
+        metadata["resourceVersion"] = str(10 * number)
+        time = (START + timedelta(seconds=30 * number)).isoformat()
+        reference = {"resource": f"{stored['kind'].lower()}s", "namespace": metadata["namespace"], "name": metadata["name"]}
+        event = {"kind": "Event", "apiVersion": "audit.k8s.io/v1", "level": "RequestResponse", "stage": "ResponseComplete"}
+        event |= {"auditID": str(number), "verb": verb, "user": {"username": user}, "objectRef": reference}
+        event |= {"requestURI": f"/{reference['resource']}", "responseStatus": {"code": 201 if verb == "create" else 200}}
+        event |= {"requestObject": sent, "responseObject": stored, "requestReceivedTimestamp": time, "stageTimestamp": time}
+        self.events.append(event)
+        return stored
+
+    def check(self, folder):
+        path = folder / "audit.log"
+        path.write_text("".join(json.dumps(event) + "\n" for event in self.events))
+        return kubeproof.check(path)
+
+
+def list_violated(result):
+    return {id_ for id_, verdict in result.properties.items() if verdict == "violated"}
+
+
+def bind(server, verb="patch", *, unschedulable=True, **parts):
+    server.create("Node", "node", spec={"unschedulable": unschedulable})
+    pod = server.create("Pod", "web", "default", **{"spec": POD_SPEC} | parts)
+    server.edit(SCHEDULER, verb, pod, "spec", nodeName="node")
+    return server
+
+
+def create_owner(server):
+    template = {"metadata": {"labels": {"app": "web"}}, "spec": POD_SPEC}
+    owner = server.create(
+        "ReplicaSet", "web", "default", spec={"replicas": 1, "selector": {"matchLabels": {"app": "web"}}, "template": template}
+    )
+    return {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": owner["metadata"]["uid"], "controller": True}
+
+
+@pytest.mark.parametrize("verb", ["update", "patch"])
+@pytest.mark.parametrize("is_cordoned", [False, True])
+def test_a_binding_may_be_an_edit_of_the_pod(tmp_path, verb, is_cordoned):
+    result = bind(Server(), verb, unschedulable=is_cordoned).check(tmp_path)
+    assert result.properties["taints_are_tolerated"] == ("violated" if is_cordoned else "holds")
+
+
+@pytest.mark.parametrize("verb", ["update", "patch"])
+@pytest.mark.parametrize(("namespace", "verdict"), [("default", "holds"), ("kube-system", "violated")])
+def test_a_replica_set_adopts_only_in_its_namespace(tmp_path, verb, namespace, verdict):
+    server = Server()
+    reference = create_owner(server)
+    pod = server.create("Pod", "stray", namespace, {"labels": {"app": "web"}}, spec=POD_SPEC)
+    server.edit(CONTROLLER, verb, pod, "metadata", ownerReferences=[reference])
+    assert server.check(tmp_path).properties["only_orphans_are_adopted"] == verdict
+
+
+def test_an_unread_key_comes_after_a_possible_violation(tmp_path):
+    server = Server()
+    server.create("Node", "node", spec={"unschedulable": True})
+    pod = server.create("Pod", "web", "default", spec=POD_SPEC, status={"podIp": "10.0.0.1"})
+    server.edit(SCHEDULER, "patch", pod | {"metadata": pod["metadata"] | {"generation": 5}}, "spec", nodeName="node")
+    result = server.check(tmp_path)
+    assert result.verdict == "unknown"
+    for text in result.message, result.text:
+        assert text.index("kube-scheduler binds") < text.index("podIp")
+
+
+@pytest.mark.parametrize(("uid", "violated"), [("other", "references_stay"), ("ReplicaSet-web", "uids_are_unique")])
+def test_a_shared_uid_is_reported_instead_of_the_collector(tmp_path, uid, violated):
+    server = Server()
+    reference = create_owner(server)
+    server.create("Node", "node", metadata={"uid": uid})
+    pod = server.create("Pod", "web", "default", {"ownerReferences": [reference]}, spec=POD_SPEC)
+    server.edit(COLLECTOR, "update", pod, "metadata", ownerReferences=[])
+    assert list_violated(server.check(tmp_path)) - {"writes_are_explained"} == {violated}
+
+
+def test_a_shared_uid_does_not_excuse_the_scheduler(tmp_path):
+    server = bind(Server(lambda _kind, _name: "shared"))
+    assert list_violated(server.check(tmp_path)) == {"taints_are_tolerated", "uids_are_unique"}
+
+
+def test_the_placeholder_of_a_log_shipper_is_no_shared_uid(tmp_path):
+    server = bind(Server(lambda _kind, _name: "[REDACTED]"), unschedulable=False)
+    assert not list_violated(server.check(tmp_path))
+
+
+def test_versions_that_each_object_counts_are_one_finding(tmp_path):
+    server = bind(Server())
+    for event in server.events:
+        event["responseObject"]["metadata"]["resourceVersion"] = "1" if event["verb"] == "create" else "2"
+    result = server.check(tmp_path)
+    assert result.properties == {"revision_unique": "violated"}
+    assert result.text.count("VIOLATED") == 1
+    assert "--whole-cluster" in result.text
+
+
+@pytest.mark.parametrize(
+    "parts",
+    [
+        {"status": {"hostIP": 1}},
+        {"spec": POD_SPEC | {"priorityClassName": 1}},
+        {"metadata": {"creationTimestamp": 1}},
+        {"metadata": {"generation": "1"}},
+        {"spec": POD_SPEC | {"activeDeadlineSeconds": "soon"}},
+    ],
+    ids=str,
+)
+def test_a_wrong_type_is_named_and_hides_no_wrong_binding(tmp_path, parts):
+    result = bind(Server(), **parts).check(tmp_path)
+    assert list_violated(result) == {"taints_are_tolerated"}
+    assert "has a wrong type" in result.text
+
+
+def test_a_wrong_type_that_a_rule_reads_is_no_violation(tmp_path):
+    result = bind(Server(), unschedulable="false").check(tmp_path)
+    assert result.properties["taints_are_tolerated"] == "unknown"
+    assert "spec.unschedulable: expected true or false" in result.message
