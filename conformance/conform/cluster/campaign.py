@@ -28,6 +28,7 @@ from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET
 from kubeproof.impl.control_plane.names import SCHEDULER
 
 T = TypeVar("T")
@@ -35,7 +36,7 @@ T = TypeVar("T")
 QUICK_S = 0.3
 CAREFUL_S = 1.5
 """Some controllers batch their changes for a second."""
-FAILOVER_PLANS = ("deployment-lifetime", "statefulset-update", "job")
+FAILOVER_PLANS = ("deployment-lifetime", "statefulset-update", "job", "readiness")
 
 
 class Agenda(NamedTuple):
@@ -143,7 +144,8 @@ class Campaign:
         return survey
 
     def _keep_survey(self, survey: Survey) -> None:
-        self._survey = survey
+        # The user says that the cluster has kubelets. If they start no pod, the image may be at fault.
+        self._survey = survey._replace(present=survey.present | {KUBELET}) if self._bed.image else survey
         self.hindered |= survey.hindered
         self.strays += survey.strays
 
@@ -236,10 +238,13 @@ class Campaign:
         cases = [case._replace(plan=case.plan._replace(invariants=())) for case in load_cases(FAILOVER_PLANS)]
         if lack := self._find_lack(cases[0]):
             raise InvalidInput("--failover", None, f"expected a cluster that runs Deployments, but it lacks {lack}")
-        slots = [(case, step) for case in cases if not self._find_lack(case) for step in range(len(case.plan.steps))]
+        cases = [case for case in cases if not self._find_lack(case)]
         previous = ""
         for number, (turn, (index, name)) in enumerate(product(range(agenda.rounds), enumerate(agenda.failovers)), 1):
-            case, step = slots[(agenda.seed + number + number // len(slots)) % len(slots)]
+            # The plans take turns. Each starts with its second step, since the first has no workload to disturb yet.
+            visits, position = divmod(agenda.seed + number - 1, len(cases))
+            case = cases[position]
+            step = (1 + visits + visits // len(case.plan.steps)) % len(case.plan.steps)
             failover = Failover(name, agenda.failovers[name], step, is_during=(turn + index) % 2 == 0, previous=previous)
             previous = name
             yield partial(self._test_failover, case._replace(name=f"{case.name}-failover-{number}"), failover)

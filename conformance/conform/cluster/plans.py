@@ -23,6 +23,7 @@ from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import message_of
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type_problem
+from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET
 from kubeproof.impl.control_plane.names import SCHEDULER
 from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.node import images, stand_in
@@ -54,6 +55,8 @@ SIMULATED_FIELDS = (
     "runtimeClassName",
     f"{stand_in.PREFIX}behavior",
 )
+KUBELET_PLANS = {path.stem: path for path in sorted(Path(__file__).with_name("kubelet_plans").glob("*.yaml"))}
+"""These test the cluster's own kubelets. They count only on containers that keep running, and start their pods in the setup."""
 
 
 class Case(NamedTuple):
@@ -83,18 +86,29 @@ class Case(NamedTuple):
         return {step.value["kind"] for step in self.steps if "kind" in step.value}
 
     @property
+    def is_about_kubelets(self) -> bool:
+        """Whether it tests the cluster's own kubelets."""
+        return self.name in KUBELET_PLANS
+
+    @property
     def needs(self) -> set[str]:
         """The components that its objects need."""
+        if self.is_about_kubelets:
+            return {SCHEDULER}
         return {component for kind in self.kinds for component in CONTROLLERS.get(kind, ())}
 
     @property
     def features(self) -> list[str]:
         """The components that it tests."""
+        if self.is_about_kubelets:
+            return [KUBELET]
         return [name for name in self.plan.replaces if name in load_probes()] or sorted(self.needs) or [SCHEDULER]
 
     @property
     def needs_own_nodes(self) -> bool:
         """Whether it changes nodes, or decides how containers behave."""
+        if self.is_about_kubelets:
+            return False
         is_about_nodes = not {SCHEDULER, *OF_NODES}.isdisjoint(self.plan.replaces)
         # The setup of each generated plan labels nodes, which its steps need not use.
         steps = self.plan.steps if self.generated else self.steps
@@ -139,7 +153,7 @@ def load_written() -> list[Case]:
 
 def load_cases(names: Sequence[str]) -> list[Case]:
     """Return the plans with these names or files. Raises InvalidInput."""
-    shipped = find_shipped()
+    shipped = find_shipped() | KUBELET_PLANS
     require_known("PLAN", [name for name in names if not (os.path.isfile(name) or Path(name).suffix)], shipped)
     cases = [Case(name, read_plan(str(shipped.get(name, name)))) for name in dict.fromkeys(names)]
     for case in cases:

@@ -38,6 +38,7 @@ from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     condition,
+    has,
     is_active,
     is_deleted,
     is_healthy,
@@ -151,6 +152,11 @@ def play(bed: Testbed, survey: Survey, case: Case, pace: Pace, failover: Failove
     )
 
 
+def _has_started(pod: Object) -> bool:
+    """Whether a pod is as ready as its kubelet alone can make it."""
+    return has(pod, "ContainersReady") if pod["spec"].get("readinessGates") else is_healthy(pod)
+
+
 class _Player:
     def __init__(self, sandbox: Sandbox, survey: Survey, case: Case, pace: Pace) -> None:
         self.account = Account()
@@ -228,7 +234,7 @@ class _Player:
         sandbox = self._sandbox
         own = Sandbox(self._bed, assigns_nodes=not self._survey.confines_pods)
         with closing(own), ThreadPoolExecutor(1) as thread:
-            canary = Canary(own, failover)
+            canary = Canary(own, failover, self._survey.present)
             if failover.is_during:
                 self._take(step, self._limit_s)
             self._note_fault(failover.name)
@@ -265,7 +271,7 @@ class _Player:
         self.outage = outage = measuring.result()
         self.account.checked.append(RECOVERS)
         if outage.lost_writes:
-            message = f"the failover {outage.name} has lost {outage.lost_writes:,} of the acknowledged patches of a ReplicaSet"
+            message = f"the failover {outage.name} has lost {outage.lost_writes:,} of the acknowledged patches of workloads"
             self._report(DURABLE, "failover", message)
         if outage.stuck:
             message = f"{self._limit_s:g} s after the failover {outage.name}, there is no reaction of the {outage.stuck}"
@@ -353,17 +359,20 @@ class _Player:
 
     def _list_starting(self) -> list[Object]:
         """Return the pods that the cluster's own kubelets still have to start or to stop."""
-        if not self._bed.image:
+        # After the setup of a plan about kubelets, its assertions say what they have to do.
+        if not self._bed.image or (self._case.is_about_kubelets and self._number):
             return []
-        bound = [pod for pod in self._sandbox.list_own("Pod") if node_of(pod) and not pod["spec"].get("readinessGates")]
+        bound = [pod for pod in self._sandbox.list_own("Pod") if node_of(pod)]
         stopping = [pod for pod in bound if is_deleted(pod) and pod["metadata"].get("deletionGracePeriodSeconds")]
-        return stopping + [pod for pod in bound if is_active(pod) and not is_healthy(pod)]
+        return stopping + [pod for pod in bound if is_active(pod) and not _has_started(pod)]
 
     def _check_invariants(self) -> Iterator[AnyFinding]:
         """Yield the plan's expressions that are false. They count on its images, and on all that it `replaces`."""
         if self._sandbox.strays:  # The test has deleted pods on which they count.
             return
-        if not self._number or self._bed.image or not self._survey.present.issuperset(self._case.features):
+        if self._bed.image and not self._case.is_about_kubelets:
+            return
+        if not self._number or not self._survey.present.issuperset(self._case.features):
             return
         for invariant in self._case.plan.invariants:
             if invariant.step in (None, self._number) and all(kind.name in self._bed.kinds for kind in invariant.kinds):

@@ -239,8 +239,8 @@ def compare_ports(kind: str, service: Object, history: History, release: Release
     published = [value for value in history.objects.all(kind, namespace(service)) if _publishes(kind, value, service)]
     view = StateView(release, history.objects.exclude(kind, published))
     intended = list_intended(PUBLISHERS[kind], view, service, history.now)
-    wanted = _collect_ports(write.value for write in intended if write.creates)
-    got = _collect_ports(published)
+    wanted = collect_ports(write.value for write in intended if write.creates)
+    got = collect_ports(published)
     shared = sorted(wanted.keys() & got.keys())
     for address in shared:
         if wanted[address] != got[address]:
@@ -255,7 +255,7 @@ def _publishes(kind: str, value: Object, service: Object) -> bool:
     return controller(value) == uid(service) and labels(value).get("kubernetes.io/service-name") == name(service)
 
 
-def _collect_ports(published: Iterable[Object]) -> dict[str, set[str]]:
+def collect_ports(published: Iterable[Object]) -> dict[str, set[str]]:
     """Return the ports of each address in some EndpointSlices or Endpoints."""
     found: dict[str, set[str]] = {}
     for value in published:
