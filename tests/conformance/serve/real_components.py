@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.conform.real.control_plane import make_server_flags
 from kubeproof.conformance.record.etcd.server import find_free_ports
 from kubeproof.conformance.serve.credentials import generate_certificate, write_kubeconfig
 from tests.timing import TIMEOUT_S
@@ -43,24 +44,16 @@ def api_server(folder: Path, etcd: str) -> Iterator[Path]:
     """Run an API server on a store. Returns the kubeconfig."""
     (port,) = find_free_ports(1)
     identity = generate_certificate("127.0.0.1", datetime.now(UTC))
-    for name, content in (
-        ("tls.crt", identity.certificate),
-        ("tls.key", identity.key),
-        ("tokens", b"token,admin,1,system:masters\n"),
-    ):
-        (folder / name).write_bytes(content)
+    certificate = folder / "tls.crt"
+    certificate.write_bytes(identity.certificate)
+    key = folder / "tls.key"
+    key.write_bytes(identity.key)
     options = {
+        **make_server_flags(port, (), certificate, key, "token"),
         "etcd-servers": etcd,
-        "bind-address": "127.0.0.1",
-        "secure-port": port,
-        "tls-cert-file": folder / "tls.crt",
-        "tls-private-key-file": folder / "tls.key",
-        "token-auth-file": folder / "tokens",
         "authorization-mode": "AlwaysAllow",
         "service-cluster-ip-range": "10.96.0.0/16",
         "service-account-issuer": "https://kubernetes.default.svc",
-        "service-account-key-file": folder / "tls.crt",
-        "service-account-signing-key-file": folder / "tls.key",
         "endpoint-reconciler-type": "none",
     }
     kubeconfig = folder / "kubeconfig"
