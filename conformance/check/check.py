@@ -22,11 +22,18 @@ from msgspec import UNSET, structs
 from kubeproof.conformance.catalogue import load_formats
 from kubeproof.conformance.check.grouping import find_history_format
 from kubeproof.conformance.check.skipped import list_skipped_files
+from kubeproof.conformance.check.unread_lines import (
+    add_unread_lines,
+    describe_skipped_lines,
+    explain_error,
+    omit_after_unread_line,
+)
 from kubeproof.conformance.run.acceptance import is_accepting, make_key, omit_accepted, try_accept
 from kubeproof.conformance.run.archives import OPEN_ARCHIVES, get_archive
 from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
+from kubeproof.conformance.run.event_lines import extract_events
 from kubeproof.conformance.run.folders import find_root, is_folder
 from kubeproof.conformance.run.format import (
     AnyFormat,
@@ -63,6 +70,7 @@ from kubeproof.conformance.run.ndjson import (
     read_chunks,
 )
 from kubeproof.conformance.run.run import Event, RunReader
+from kubeproof.conformance.run.skipped_lines import SkippedLines, get_skipped_lines
 from kubeproof.conformance.run.unread import UnreadKeys
 from kubeproof.conformance.run.verdict import InvalidInput, Result, shortened
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
@@ -277,8 +285,10 @@ def check_input(
 ) -> Result:
     """Check one input. `detect` returns its format and how to open it, and is called here so that its errors get a verdict."""
     unread = UnreadKeys()
-    with unread.collect():
+    skipped = SkippedLines()
+    with unread.collect(), skipped.collect():
         result = _reach_verdict(subject, format_, detect, limits, all_violations=all_violations)
+    result = replace(result, details=result.details | describe_skipped_lines(skipped))
     if unread.partly_screened:
         result = replace(result, details=result.details | CheckDetails(partly_screened=sorted(unread.partly_screened)))
     if warnings := unread.list_warnings():
@@ -299,12 +309,15 @@ def _reach_verdict(
         trace = open_()
         if isinstance(trace, OpenedTrace):
             trace = _check_stream(subject, trace, limits, details, all_violations=all_violations or is_accepting())
+            trace = add_unread_lines(subject, trace, get_skipped_lines().unread)
         else:
             _require_content(subject, trace, details.format)
             trace.account.findings = [finding._replace(message=shortened(finding.message)) for finding in trace.findings]
             omit_accepted(trace.account, _identify)
+            trace = add_unread_lines(subject, trace, get_skipped_lines().unread)
             details |= _describe_whole(subject, trace)
-    except InvalidInput as error:
+    except InvalidInput as raised:
+        error = explain_error(raised, get_skipped_lines().unread)
         details.line = error.line
         result = error.make_result(subject, "check", details, seconds=time.perf_counter() - started)
         return replace(result, message="; ".join([shortened(str(error)), *getattr(error, "__notes__", ())]))
@@ -432,6 +445,7 @@ def _check_stream(
         remarks += conclusion.remarks
     if is_accepting():
         rejections = [each for each in rejections if not _is_accepted(each, account)]
+    rejections = omit_after_unread_line(subject, rejections, get_skipped_lines().unread)
     account.findings += [each.make_finding() for each in rejections]
     if rejections:
         if rejections[-1].is_last or not all_violations:
@@ -556,7 +570,7 @@ def _recognise(path: str, format_: str | None, limits: Limits, chunks: Iterator[
                     if row.recognises(text):
                         if _EVENT_IN_ARRAY.match(first):
                             raise InvalidInput(path, 1, NOT_AN_ARRAY)
-                        return row, text, unwrap(chain((b"\n" * lines_read + block,), blocks))
+                        return row, text, extract_events(path, unwrap(rewind()), row.signature)
         if fallback is None:
             fallback = next((each for each in whole if each.accepts(block)), None)
             fallback_at = len(buffered) - len(block)

@@ -14,6 +14,7 @@ from kubeproof.conformance.check.check import Open, check_input, detect_format
 from kubeproof.conformance.check.translated import RealTraces, RecognisedInputs, open_real_traces, recognise_inputs, refuse_format
 from kubeproof.conformance.check.vocabularies import check_in_own_vocabulary
 from kubeproof.conformance.proofs.custom_file import DesignFile, import_declaration, import_specification, is_file_name
+from kubeproof.conformance.run.event_lines import extract_whole_events
 from kubeproof.conformance.run.folders import is_folder
 from kubeproof.conformance.run.format import CheckedTrace, LogOptions
 from kubeproof.conformance.run.limits import Limits
@@ -27,6 +28,7 @@ from kubeproof.conformance.run.ndjson import (
     read_ahead,
     read_chunks,
 )
+from kubeproof.conformance.run.signatures import Signature
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.validation.conditional import check_as_released
 from kubeproof.conformance.validation.events import Event, Header, Log
@@ -39,6 +41,9 @@ from kubeproof.models.logic.specification import Mutant, Specification
 
 FORMAT = "specification"
 BYTES_TO_RECOGNISE = 256
+_SIGNATURE = Signature(
+    *[(name,) for name in (*EVENT_FIELDS, *HEADER_FIELDS, "meta")], ("action", "args"), ("action", "state"), ("action", "changed")
+)
 _FIRST_FIELD = re.compile(rb'\s*\{\s*"(%s)"' % "|".join([*EVENT_FIELDS, *HEADER_FIELDS, "meta"]).encode())
 _RECORDED_ANSWERS = re.compile(rb'\s*\{\s*"meta"\s*:\s*\{[^{}\n]*"server"[^{}\n]*\}\s*\}\s*(\Z|\{\s*"i")')
 """Recorded answers of etcd begin with `meta`, too. No step has the field `i`."""
@@ -171,4 +176,4 @@ def _read_log(spec: Specification, text: _Text, limits: Limits) -> Iterator[Head
     if text.is_itf:
         yield from read_itf(spec, path, join_chunks(path, chunks))
     else:
-        yield from read_ndjson(path, align_to_lines(chunks, path, limits))
+        yield from read_ndjson(path, extract_whole_events(path, align_to_lines(chunks, path, limits), _SIGNATURE))

@@ -17,7 +17,7 @@ from kubeproof.conformance.histories.model import Model, format_edn
 from kubeproof.conformance.histories.origins import find_lookalike, find_unwritten, find_writer
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation, WrongResponse
-from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.details.evidence import Citation, Evidence
 from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
@@ -48,6 +48,7 @@ def check_history_file(file: HistoryFile, model: Model, history: History, limits
     details = CheckDetails(contents=describe_operations(len(history), {operation.process for operation in history}))
     if explanation := found.explanation:
         account.findings[0], details.wrong_response = _explain_finding(account.findings[0], file, model, history, explanation)
+        details.citation = Citation.INVOCATIONS
         details.legal_prefix = [describe_operation(model, operation) for operation in explanation.prefix]
         details.core = [_report_operation(model, operation) for operation in explanation.core]
     elif account.checked and not is_contradictable(model, found.orders):

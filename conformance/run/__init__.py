@@ -1,8 +1,8 @@
 """The lowest layer of the harness: what every engine needs to read input and to report a verdict. It knows no system.
 
-- Traces: run.py reads and writes a Run, kubeproof's own trace file. ndjson.py, packed.py and log_lines.py read JSON Lines, also
-  compressed or inside other logs. format.py is the interface of trace checkers. simulation.py and difference.py serve
-  simulations and their replay.
+- Traces: run.py reads and writes a Run, kubeproof's own trace file. ndjson.py and packed.py read JSON Lines, also compressed.
+  event_lines.py finds events inside other logs (log_lines.py) by their signatures.py, and notes the rest in skipped_lines.py.
+  format.py is the interface of trace checkers. simulation.py and difference.py serve simulations and their replay.
 - Results: engines report findings.py and gaps.py, from which decision.py derives the Result of verdict.py, with its details/ and
   properties.py. names.py and configuration.py word mistakes in the input, and internal_errors.py our own.
   renaming.py puts the user's names into steps and pictures.

@@ -21,6 +21,7 @@ from kubeproof.conformance.run.features import Feature
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.signatures import Signature
 from kubeproof.impl.release import Release
 
 
@@ -121,6 +122,8 @@ class Format(NamedTuple):
     """Opens a file, or checks it right away. All formats are loaded for every file, so this imports the checker itself."""
     begins: str
     """Describes a recognised line, for error messages."""
+    signature: Signature
+    """The keys by which its events are found among other lines."""
     system: str | None = None
     """Distinguishes the formats named `run`, of which each system has one."""
     merge: Callable[[Sequence[Recording], Limits], OpenedTrace | CheckedTrace] | None = None

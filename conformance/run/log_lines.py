@@ -1,11 +1,11 @@
-"""Extracts the JSON events of a trace from the logs of terminals, CI systems and container runtimes.
+"""Undoes what terminals, CI systems, container runtimes and loggers do to the lines that a process prints.
 
-A process that prints its trace rarely leaves a clean file. Lines get colours and prefixes, are mixed with other text, are split
-by the runtime (CRI), or are quoted in a field of another object (Docker, journald). This module undoes that, so that `kubeproof
-check` can read such a log as it is.
+A process that prints its trace rarely leaves a clean file. Lines get colours and prefixes, are split by the runtime (CRI), or are
+quoted in a field of another record (Docker, journald, a structured logger). This module knows these forms, and no format of
+trace. event_lines.py uses it to find the events of a format.
 
-Lines keep their numbers: text without an object becomes an empty line. An incomplete object is left as it is, so that its
-reader rejects it: without the damaged event, the others would describe another run.
+An incomplete object is left as it is, so that its reader rejects it: without the damaged event, the others would describe
+another run.
 """
 
 from __future__ import annotations
@@ -13,72 +13,49 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Hashable, Iterator
 from functools import partial
-from itertools import pairwise
 from json import JSONDecoder
 from typing import Any, NamedTuple
 
 from msgspec import json
 
-from kubeproof.conformance.run.format import Incomplete
-from kubeproof.conformance.run.ndjson import MAX_LINE_BYTES, count_newlines
+from kubeproof.conformance.run.ndjson import MAX_LINE_BYTES
 
 Unwrap = Callable[[Iterator[bytes]], Iterator[bytes]]
-"""Converts blocks of a log to blocks of a program's own lines."""
+"""Converts blocks of a log to blocks of a program's own lines, which keep their numbers."""
 
 
 def list_unwrappings(line: bytes) -> Iterator[tuple[bytes, Unwrap]]:
-    """Yield each way to read an event from a log line, with the function that reads all lines in that way."""
+    """Yield each object that a log line may have, with the function that joins the lines which its runtime has split."""
     if b"{" not in line:
         return
-    line = _COLOUR.sub(b"", line)
+    line = strip_colours(line)
     if (piece := _parse_cri_piece(line)) is not None:
-        yield _extract_object(piece.text), partial(_unwrap_pieces, _parse_cri_piece)
-    yield _extract_object(line), _extract_objects
-    record = _try_decode(line)
-    if not isinstance(record, dict):
-        return
-    for field in _FIELDS:
-        if isinstance(text := record.get(field), str) and "{" in text:
+        yield extract_object(piece.text), partial(_join_pieces, _parse_cri_piece)
+    yield extract_object(line), iter
+    record = decode_object(line) or {}
+    for field in _MESSAGE_FIELDS:
+        if isinstance(text := record.get(field), str) and "{" in text and (field in _RUNTIME_FIELDS or text.endswith("\n")):
             read = partial(_parse_json_piece, field, "\n" if text.endswith("\n") else "")
-            yield _extract_object(text.encode()), partial(_unwrap_pieces, read)
+            for inner in (text.encode(), *list_messages(text.encode())):
+                yield extract_object(inner), partial(_join_pieces, read)
+    for message in list_messages(line):
+        yield extract_object(message), iter
 
 
 # ---- lines with something before or around the object
 
-_BETWEEN_OBJECTS = re.compile(rb'\}\n\{"')
 _BEGIN = re.compile(rb'\{\s*"')
 _COLOUR = re.compile(rb"\x1b\[[0-9;]*[A-Za-z]")
 # An object after one of these is part of another object.
 _INSIDE = (b'":', b",", b"[", b"{")
 
 
-def _extract_objects(blocks: Iterator[bytes]) -> Iterator[bytes]:
-    for block in blocks:
-        if not block.endswith(b"\n"):
-            yield from _clean_last_block(block)
-        else:
-            yield block if _is_clean(block) else _clean_block(block)
+def strip_colours(text: bytes) -> bytes:
+    """Return a text without the escape sequences of terminals."""
+    return _COLOUR.sub(b"", text)
 
 
-def _is_clean(block: bytes) -> bool:
-    """Whether every line is one object from { to }, as in unmodified files, or all lines are blank."""
-    objects = (
-        block.startswith(b'{"') and len(_BETWEEN_OBJECTS.findall(block)) == count_newlines(block) - 1 and b"\x1b" not in block
-    )
-    return objects or block.isspace()
-
-
-def _clean_block(block: bytes) -> bytes:
-    lines = _COLOUR.sub(b"", block).split(b"\n")
-    own = [*map(_extract_object, lines)]
-    for at, (line, following) in enumerate(pairwise(lines)):
-        # A { alone may also begin an object that is printed on many lines, but then no other object begins below it.
-        if line.endswith(b"{") and line.find(b"{") == following.find(b'{"'):
-            own[at] = line
-    return b"\n".join(own)
-
-
-def _extract_object(line: bytes) -> bytes:
+def extract_object(line: bytes) -> bytes:
     """Return the line from the start of its object on: empty if it is only text, and whole if it has an incomplete object."""
     if b"\0" in line:  # written by a machine that crashed
         return line
@@ -98,23 +75,8 @@ def _count_open_brackets(line: bytes) -> int:
     return line.count(b"{") + line.count(b"[") - line.count(b"}") - line.count(b"]")
 
 
-def _clean_last_block(block: bytes) -> Iterator[bytes]:
-    """Yield the end of a file whose last line has no newline.
-
-    If that line is a truncated event, as when the writer was killed, it is omitted, and Incomplete is raised after the other
-    lines.
-    """
-    whole, end, last = block.rpartition(b"\n")
-    is_cut = last.rstrip().endswith(b"{") or not _has_whole_values(_extract_object(_COLOUR.sub(b"", last)))
-    if not is_cut:
-        yield _clean_block(block)
-        return
-    if whole:
-        yield _clean_block(whole + end)
-    raise Incomplete("the last line is truncated and was skipped")
-
-
-def _has_whole_values(line: bytes) -> bool:
+def has_whole_values(line: bytes) -> bool:
+    """Return whether a line is blank, or has nothing but complete JSON values."""
     try:
         json.Decoder().decode_lines(line)
     except (ValueError, RecursionError):
@@ -132,15 +94,45 @@ def parse_leading_object(line: bytes) -> tuple[dict[str, object] | None, bytes]:
     return (record, text[:end].encode()) if isinstance(record, dict) else (None, line)
 
 
-def _try_decode(line: bytes) -> Any:
-    """Return the JSON value, or None if the line is not valid JSON."""
+def decode_object(text: bytes) -> dict[str, Any] | None:
+    """Return the JSON object that a text is, if it is one."""
     try:
-        return json.decode(line)
+        return _decode_object(text)
     except (ValueError, RecursionError):
         return None
 
 
-# ---- logs that split lines, or wrap them in other objects
+_decode_object = json.Decoder(dict[str, Any]).decode
+
+
+# ---- records of loggers, which have a line as their message
+
+# The names of the text in Docker's json-file, journald and go test -json.
+_RUNTIME_FIELDS = ("log", "MESSAGE", "Output")
+# The others are of log forwarders and structured loggers. Rust's tracing and Google's Logging nest the message once more.
+_MESSAGE_FIELDS = (*_RUNTIME_FIELDS, "message", "textPayload", "line", "msg", "@message", "fields", "jsonPayload")
+_LOGFMT_MESSAGE = re.compile(rb'(?:^|\s)(?:msg|message)=("(?:[^"\\]|\\.)*")')
+_MOST_WRAPPERS = 3
+"""A forwarder may wrap a runtime's record, which wraps that of a logger."""
+
+
+def list_messages(line: bytes, depth: int = _MOST_WRAPPERS) -> Iterator[bytes]:
+    """Yield the messages of a record in JSON or logfmt, and the messages within them."""
+    record = decode_object(extract_object(line))
+    if record is None:
+        quoted = _LOGFMT_MESSAGE.search(line)
+        record = (quoted and decode_object(b'{"msg":%s}' % quoted[1])) or {}
+    for field in _MESSAGE_FIELDS:
+        value = record.get(field)
+        if isinstance(value, str | dict):
+            message = strip_colours(value.strip().replace("\n", " ").encode() if isinstance(value, str) else json.encode(value))
+            if b"{" in message:
+                yield message
+                if depth > 1:
+                    yield from list_messages(message, depth - 1)
+
+
+# ---- runtimes that split lines
 
 
 class _Piece(NamedTuple):
@@ -151,12 +143,8 @@ class _Piece(NamedTuple):
     ends: bool
 
 
-def _unwrap_pieces(read: Callable[[bytes], _Piece | None], blocks: Iterator[bytes]) -> Iterator[bytes]:
-    """Join the pieces of each line, which is placed where its last piece was."""
-    return _extract_objects(_join_pieces(read, blocks))
-
-
 def _join_pieces(read: Callable[[bytes], _Piece | None], blocks: Iterator[bytes]) -> Iterator[bytes]:
+    """Join the pieces of each line, which is placed where its last piece was."""
     unfinished: dict[Hashable, bytes] = {}
     for block in blocks:
         lines = block.split(b"\n")
@@ -184,18 +172,14 @@ def _parse_cri_piece(line: bytes) -> _Piece | None:
     return None if found is None else _Piece(found[1], found[3], found[2] == b"F")
 
 
-# The names of the text field in Docker's json-file, journald, go test -json, log forwarders, and structured loggers.
-_FIELDS = ("log", "MESSAGE", "Output", "message", "textPayload", "line", "msg", "@message")
-
-
 def _parse_json_piece(field: str, line_end: str, line: bytes) -> _Piece | None:
     """Return the text in a field of a JSON object. If this log keeps newlines there, text without one is part of a line."""
-    record = _try_decode(line)
-    if not isinstance(record, dict):
+    record = decode_object(line)
+    if record is None or field not in record:
         return None
-    if field not in record:
-        return _Piece(None, b"", True)
     text = record[field]
+    if isinstance(text, dict):
+        return None
     if not isinstance(text, str):
         return _Piece(None, b'{"', True)  # journalctl omits a long message, which may be part of an event
     stream = (record.get("stream"), record.get("Package"), record.get("Test"))

@@ -17,10 +17,12 @@ from kubeproof.conformance.run.duplicate_keys import require_single_keys
 from kubeproof.conformance.run.format import CheckedTrace, Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks, split_first_line
+from kubeproof.conformance.run.signatures import Signature
 from kubeproof.conformance.run.verdict import InvalidInput
 
 SPECIFICATION = "specification"
 """The system in the header of a counterexample of `kubeproof prove`."""
+RUN_SIGNATURE = Signature(("action", "actor"), ("kubeproof", "version"), others=("time_ms", "state", "args", "message"))
 
 
 class Header(Struct, forbid_unknown_fields=True, kw_only=True):
@@ -203,4 +205,4 @@ def make_run_format(
         except (ValueError, RecursionError):
             return False
 
-    return Format("run", recognises, open_, f'"kubeproof":"run" (the header of a Run of {system})', system)
+    return Format("run", recognises, open_, f'"kubeproof":"run" (the header of a Run of {system})', RUN_SIGNATURE, system)

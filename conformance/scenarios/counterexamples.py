@@ -13,6 +13,7 @@ from msgspec import structs
 from kubeproof.conformance.nodes.catalogue import is_program
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Citation
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -52,6 +53,7 @@ def check_counterexample(path: str, header: Header, limits: Limits, model: str |
     details.sentences = replayed.sentences
     if violation := replayed.reproduced:
         account.findings.append(Finding(violation.property, violation.message))
+        details.citation = Citation.STEPS
         details.violations = [structs.replace(violation, evidence=replayed.evidence or [], advice=violation.advice or ADVICE)]
     elif result.verdict is Verdict.HOLDS:  # It was saved by hand, and each of its states keeps the invariants.
         account.checked.append(REPLAY)

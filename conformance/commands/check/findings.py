@@ -7,14 +7,13 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from msgspec import structs
 
 from kubeproof.conformance.commands.check.advice import advise_on_missing_data
+from kubeproof.conformance.commands.check.citations import lay_out
 from kubeproof.conformance.commands.check.writes import format_write_diff, index_unexplained
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.problems import list_steps, make_fixes
-from kubeproof.conformance.report.screen import PLACES_MAX
+from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Place, PropertyViolation
-from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.properties import list_unchecked
@@ -29,35 +28,15 @@ TO_SETTLE = "add what the logs lack, if you have it, and check them again"
 def describe_finding(heading: Heading, violation: PropertyViolation, result: Result) -> Problem:
     """Return the problem of one finding. Its first place is the line that completes it."""
     details = result.get_details(CheckDetails)
-    sentence = violation.sentence or violation.message
-    cited = [item for item in violation.evidence if item.file]
-    steps = list_steps(item for item in violation.evidence if not item.file)
-    advice = [violation.advice or ""]
-    if details.wrong_response:
-        cited = details.wrong_response.evidence
-        advice = details.wrong_response.advice
-    elif details.format == "run" and not any(item.line for item in cited):  # These are the steps of a counterexample.
-        steps = tuple(details.sentences or [item.what for item in violation.evidence])
-        cited = []
-    elif details.rules:  # The checkers of Raft cite their lines in the order of the trace.
-        cited = [*cited[-1:], *cited[:-1]]
-    elif details.format == "run" and len(cited) > PLACES_MAX:  # These lines tell a story, as in the test of an elector.
-        steps = (*[f"line {item.line}: {item.what}" if item.line else item.what for item in cited[1:]], *steps)
-        cited = cited[:1]
-    places = [Place(item.what, item.file or "", item.line) for item in cited]
-    if places and places[0].what in violation.message:
-        places[0] = structs.replace(places[0], what="")
-    if isinstance(violation, ManifestViolation):
-        places = violation.places
-        steps = (*filter(None, [violation.start.sentence]), *[step.sentence for step in violation.steps], *violation.ending)
+    layout = lay_out(violation, details)
     return Problem(
         heading,
-        sentence,
+        violation.sentence or violation.message,
         ids=(violation.property,),
-        places=tuple(places) or (Place("", result.subject, details.line or None),),
+        places=tuple(layout.places) or (Place("", result.subject, details.line or None),),
         why=(violation.cause,) if violation.cause else (),
-        steps=steps,
-        fixes=make_fixes(*advice),
+        steps=layout.steps,
+        fixes=make_fixes(*layout.advice),
     )
 
 

@@ -86,7 +86,10 @@ class CheckPresenter(Presenter[CheckDetails]):
         # A Run of manifests may name any file as its source.
         if not self.details.format or any(isinstance(violation, ManifestViolation) for violation in self.violations):
             return diagnosis
-        places = [place for problem in diagnosis.problems for place in problem.places]
+        # What is confidential in a line can only be told if the line can be read.
+        unread = {(item.file, item.line) for item in self.details.unread_lines or ()}
+        unread |= {(item.file, item.line) for doubt in self.details.unconfirmed or () if unread for item in doubt.evidence}
+        places = [place for problem in diagnosis.problems for place in problem.places if (place.file, place.line) not in unread]
         quotes = quote_lines(places, self.details.format, self._resume_limits())
 
         def quote(place: Place) -> Place:
@@ -207,6 +210,8 @@ class CheckPresenter(Presenter[CheckDetails]):
             from kubeproof.conformance.validation.checking import list_actions
 
             yield list_actions(details.actions)
+        if details.skipped_lines:
+            yield f"lines without an event that were skipped: {details.skipped_lines:,}"
         if details.skipped_files and len(details.skipped_files) > JOINED:
             yield f"all skipped files: {', '.join(details.skipped_files)}"
 

@@ -241,6 +241,10 @@ class CheckDetails(RejectionDetails):
     """In a history of Jepsen or porcupine, the completions of the violation. `line` and `evidence` have the invocations."""
     partly_screened: list[str] | UnsetType = UNSET
     """The long inputs of which only the start was searched for misspelt keys."""
+    skipped_lines: int | UnsetType = UNSET
+    """The number of lines without a readable event, apart from blank ones."""
+    unread_lines: list[Evidence] | UnsetType = UNSET
+    """The first 20 of those lines that look like events, each with what to do about it. They keep the result from holding."""
     skipped_files: list[str] | UnsetType = UNSET
     """The files, subfolders and sections of a bundle in which nothing was recognised."""
     core: list[ClientOperation] | UnsetType = UNSET
@@ -262,7 +266,7 @@ class CheckDetails(RejectionDetails):
     has_watch: bool | UnsetType = UNSET
     """Whether a recorded watch supplements the logs of such a cluster."""
     unconfirmed: list[PropertyViolation] | UnsetType = UNSET
-    """Writes that break a rule unless the logs lack something, which their evidence names. They make the rule `unknown`."""
+    """Events that break a rule unless the input lacks something, which their evidence names. They make the rule `unknown`."""
     former_leaders: list[PropertyViolation] | UnsetType = UNSET
     """Writes of former leaders that break a rule. Kubernetes allows them, so they are no violations."""
     writes: dict[str, WriteCounts] | UnsetType = UNSET

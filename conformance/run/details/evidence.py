@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from enum import StrEnum
+
 from msgspec import UNSET, Struct, UnsetType
 
 from kubeproof.conformance.run.place import Place as Place
@@ -17,6 +19,17 @@ class Evidence(Struct, frozen=True, order=True):
     """The line, counted from 1; null for a step of a counterexample, and in multi-line JSON."""
     what: str
     """What happened there."""
+
+
+class Citation(StrEnum):
+    """What the evidence of a checker is, unless it is lines of which the first completes the violation."""
+
+    TRACE_ORDER = "trace-order"
+    """Lines in the order of the trace, so that the last completes the violation."""
+    INVOCATIONS = "invocations"
+    """The invocations in a client history. Their completions are in `wrong_response`."""
+    STEPS = "steps"
+    """The steps of a counterexample."""
 
 
 class Edit(Struct, frozen=True, order=True):
@@ -80,6 +93,8 @@ class EvidenceDetails(Details, kw_only=True):
 class RejectionDetails(EvidenceDetails, kw_only=True):
     """The fields that describe the first event that a trace checker has rejected."""
 
+    citation: Citation | UnsetType = UNSET
+    """What `evidence` has: lines in `trace-order`, `invocations` of clients, or `steps`. Otherwise its first line is at fault."""
     request: str | UnsetType = UNSET
     """In a trace of an API server, the request whose response differs from the reference's."""
     step: int | UnsetType = UNSET

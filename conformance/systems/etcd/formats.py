@@ -12,10 +12,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from kubeproof.conformance.run.collector import pause_collector
+from kubeproof.conformance.run.event_lines import extract_whole_events, find_wrapped_event
 from kubeproof.conformance.run.folders import find_paths
 from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, WholeFormat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import make_run_format
+from kubeproof.conformance.run.signatures import Signature
 from kubeproof.conformance.run.verdict import InvalidInput
 
 
@@ -44,7 +46,13 @@ def _check_run(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTra
     return judged
 
 
+_RESPONSE = Signature(("header", "revision"), ("Header", "revision"), ("result", "header", "revision"))
+
+
 def _is_response(line: bytes) -> bool:
+    if b"cluster_id" not in line:
+        return False
+    line = find_wrapped_event(line, _RESPONSE) or line
     # etcdctl writes "Header" in the responses of watches, and "header" in all others.
     return b'"cluster_id"' in line and b'eader":{' in line.replace(b" ", b"")
 
@@ -53,7 +61,7 @@ def _check_responses(path: str, blocks: Iterator[bytes], limits: Limits) -> Chec
     from kubeproof.conformance.systems.etcd.histories.etcdctl import read_etcdctl_output
     from kubeproof.conformance.systems.etcd.histories.judge import judge
 
-    return judge(read_etcdctl_output(path, blocks), limits)
+    return judge(read_etcdctl_output(path, extract_whole_events(path, blocks, _RESPONSE)), limits)
 
 
 _ENDPOINT = re.compile(rb'[\s\[{]*"Endpoint"\s*:|\[\{.{0,200}"(Status|HashKV)": ?\{"header"')

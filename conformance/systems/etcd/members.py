@@ -18,10 +18,12 @@ from msgspec import Struct, field
 
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.event_lines import skip_line
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
 from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.ndjson import explain_validation_error
+from kubeproof.conformance.run.signatures import Signature
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 
 SAME_REVISION = "same_revision"
@@ -32,6 +34,7 @@ LACKING = {
 }
 _VALUE = re.compile(r"(?:^|(?<=[\]}]))[ \t]*(?=[\[{])", re.MULTILINE)
 """Where a JSON value starts. Other lines are etcdctl's complaints about unreachable members."""
+_SIGNATURE = Signature(("Endpoint", "header"))
 
 
 class _Header(Struct):
@@ -139,19 +142,29 @@ def _parse_items(path: str, text: str) -> Iterator[tuple[int, _Item]]:
     at = 0
     line = 1
     while found := _VALUE.search(text, at):
+        _skip_text(path, line, text[at : found.end()])
         line += text.count("\n", at, found.end())
         try:
             value, at = decode(text, found.end())
             if isinstance(value, dict) and "level" in value:
                 value = []  # This is a line of etcdctl's own log.
+                _skip_text(path, line, text[found.end() : at])
             items: list[Any] = value if isinstance(value, list) else [value]
             KeyScanner(_SCHEMA).scan_records(path, [(line, item) for item in items])
             for item in items:
                 yield line, msgspec.convert(item, _Item, strict=False)
         except json.JSONDecodeError as error:
-            raise InvalidInput(path, error.lineno, f"expected the JSON of etcdctl endpoint: {error.msg}") from error
+            # The decoder notices a truncated line only at the start of the next.
+            last_read = text[: error.pos].rstrip().count("\n") + 1
+            raise InvalidInput(path, last_read, f"expected the JSON of etcdctl endpoint: {error.msg}") from error
         except msgspec.ValidationError as error:
             raise InvalidInput(path, line, explain_validation_error(str(error), _Item)) from error
         except (ValueError, RecursionError) as error:
             raise InvalidInput(path, line, f"expected the JSON of etcdctl endpoint: {error}") from error
         line += text.count("\n", found.end(), at)
+    _skip_text(path, line, text[at:])
+
+
+def _skip_text(path: str, first: int, text: str) -> None:
+    for number, line in enumerate(text.encode().split(b"\n"), first):
+        skip_line(path, number, line, _SIGNATURE)

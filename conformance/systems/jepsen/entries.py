@@ -17,6 +17,8 @@ from kubeproof.conformance.histories import mutex
 from kubeproof.conformance.histories.history import NEVER, UNKNOWN, History, Operation
 from kubeproof.conformance.histories.known import MODELS, infer_model
 from kubeproof.conformance.histories.model import Model, format_edn
+from kubeproof.conformance.run.log_lines import strip_colours
+from kubeproof.conformance.run.skipped_lines import UnreadLine, get_skipped_lines
 from kubeproof.conformance.run.unread import get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.jepsen.edn import Keyword, Map, NotEdn, read
@@ -47,15 +49,23 @@ class Entry(NamedTuple):
 
 _ENTRY_START = re.compile(r"(?:jepsen\.util\W+\d+\s+:|^\d+\s+:(?:invoke|ok|fail|info)\b)")
 _LOGGED = re.compile(r"(?:jepsen\.util\W+|^)(\d+)\s+:(\w+)\s+:(\S+)\s+(.+)")
+_LOOKS_LOGGED = re.compile(r"(?:^\W*|\d(?:\s|\\+t)+):(?:invoke|ok|fail|info)(?:\s|\\+t)+:\w|^\w*\t:\w+\t")
+"""Finds an entry of a client behind an unknown prefix, in a quoted message, or without its start."""
+_AS_JEPSEN_LOGS = "write each entry as Jepsen logs it, with its process at the start of the line or after `jepsen.util -`"
 
 
 def read_log_entries(path: str, text: str) -> Iterator[Entry]:
     """Yield the entries in Jepsen's text log, or in history.txt, which has them without a prefix. Other lines are skipped."""
-    for number, line in enumerate(text.split("\n"), 1):
+    skipped = get_skipped_lines()
+    for number, line in enumerate(strip_colours(text.encode()).decode().split("\n"), 1):
         found = _LOGGED.search(line)
         if found is None:
             if _ENTRY_START.search(line):
                 raise InvalidInput(path, number, f"expected process, type, function and value, got {shortened(line)!r}")
+            if _LOOKS_LOGGED.search(line):
+                skipped.note_unread(UnreadLine(path, number, _AS_JEPSEN_LOGS))
+            elif line.strip():
+                skipped.note_text(path, number)
             continue
         process, type_, function, value = found.groups()
         if type_ not in TYPES:

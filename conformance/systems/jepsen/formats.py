@@ -14,13 +14,19 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from kubeproof.conformance.run.event_lines import extract_whole_events
 from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, WholeFormat
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.log_lines import decode_object, list_unwrappings
+from kubeproof.conformance.run.signatures import Signature
 from kubeproof.conformance.systems.jepsen.store import find_histories
 
 if TYPE_CHECKING:
     from kubeproof.conformance.histories import Model
     from kubeproof.conformance.systems.jepsen.entries import Entry
+
+_JSON_ENTRY = Signature(("process", "type"), ("type", "f", "value"))
+_ARRAY_OR_INDENTED = re.compile(r"\s*(?:\[\s*[{\]]|\{[^\n]*(?<![}\s])\s*\n\s)")
 
 
 def _check_file(
@@ -66,6 +72,9 @@ def _read_edn(path: str, text: str) -> Iterator[Entry]:
 def _read_json(path: str, text: str) -> Iterator[Entry]:
     from kubeproof.conformance.systems.jepsen.json_entries import read_json_entries
 
+    # In an array, or with entries on many lines, there is no room for other text.
+    if not _ARRAY_OR_INDENTED.match(text):
+        text = b"".join(extract_whole_events(path, [text.encode()], _JSON_ENTRY)).decode()
     return read_json_entries(path, text)
 
 
@@ -79,6 +88,11 @@ def _is_edn(line: bytes) -> bool:
 
 def _is_indented_edn(block: bytes) -> bool:
     return b":process" in block and b":invoke" in block and bool(re.match(rb"[\s\[(]*(#[\w.]+\s*)?\{\s*:", block))
+
+
+def _has_json_entry(line: bytes) -> bool:
+    """Return whether a line is one whole entry, apart from what a logger has added."""
+    return b"process" in line and any(_is_json(text) and decode_object(text) for text, _ in list_unwrappings(line))
 
 
 def _is_json(start: bytes) -> bool:
@@ -96,6 +110,12 @@ FORMATS = (
     _make_format("porcupine-etcd", _is_logged, _read_log, "jepsen.util and :invoke (the log of a Jepsen test)"),
     _make_format("porcupine-kv", lambda line: _is_edn(line) and b":key" in line, _read_edn, "{:process (a history in EDN)"),
     _make_format("jepsen-edn", _is_edn, _read_edn, "{:process (a history in EDN)", accepts=_is_indented_edn),
-    _make_format("jepsen-json", _is_json, _read_json, '"process" (a history in JSON)', recognises_start=_is_json),
+    _make_format(
+        "jepsen-json",
+        lambda line: _is_json(line) or _has_json_entry(line),
+        _read_json,
+        '"process" (a history in JSON)',
+        recognises_start=_is_json,
+    ),
     _make_store_format(None),
 )

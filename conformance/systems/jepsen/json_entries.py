@@ -38,7 +38,9 @@ def _read(text: str) -> Iterator[tuple[int, Any]]:
         except RecursionError as error:
             raise NotEdn(f"expected at most {MOST_NESTED} nested collections", at) from error
         except ValueError as error:
-            raise NotEdn(f"expected JSON: {getattr(error, 'msg', error)}", getattr(error, "pos", at)) from error
+            # The decoder notices a truncated line only at the start of the next.
+            last_read = max(at, len(text[: getattr(error, "pos", at)].rstrip()))
+            raise NotEdn(f"expected JSON: {getattr(error, 'msg', error)}", last_read) from error
         if isinstance(value, Map):
             names = [name for name in ("type", "f") if isinstance(value.get(name), str)]
             if value.get("process") == "nemesis":

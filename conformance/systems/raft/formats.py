@@ -15,15 +15,22 @@ from typing import Any, Literal
 
 import msgspec
 
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Citation
 from kubeproof.conformance.run.format import CheckedTrace, Checker, Format, OpenedTrace, Reader, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import parse_leading_object
 from kubeproof.conformance.run.run import RunReader, make_run_format
+from kubeproof.conformance.run.signatures import Signature
 from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
 
 RULES = ("raft", "etcd")
 """The rule sets for a Run: only the Raft paper and thesis, or also the particular behaviour of etcd-io/raft."""
+FACT_SIGNATURE = Signature(
+    ("fact", "node"), ("kubeproof", "version"), others=("term", "vote", "role", "index", "entries", "voters", "write")
+)
+ETCD_RAFT_SIGNATURE = Signature(("event", "tag", "nid"), ("tag", "event", "nid"))
 _OPTIONS = Shape("'options'", {"rules": Literal["raft", "etcd"], "disable_conf_change_validation": None})
 
 
@@ -74,7 +81,8 @@ def _check_facts(
 ) -> CheckedTrace:
     from kubeproof.conformance.systems.raft.facts.judge import judge
 
-    return judge(recordings, limits, merges=merges, clock_skew=clock_skew)
+    trace = judge(recordings, limits, merges=merges, clock_skew=clock_skew)
+    return trace._replace(details=trace.details | CheckDetails(citation=Citation.TRACE_ORDER)) if trace.findings else trace
 
 
 def _open_facts(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTrace:
@@ -91,12 +99,20 @@ def is_raft_facts_line(line: bytes) -> bool:
 
 FORMATS = (
     make_run_format("raft", open_run)._replace(open_by_rules={name: partial(open_run, rules=name) for name in RULES}),
-    Format("etcd-raft", _is_etcd_trace_line, _open_trace, '"tag":"trace" (a trace of etcd-io/raft)', merge=_merge_traces),
+    Format(
+        "etcd-raft",
+        _is_etcd_trace_line,
+        _open_trace,
+        '"tag":"trace" (a trace of etcd-io/raft)',
+        ETCD_RAFT_SIGNATURE,
+        merge=_merge_traces,
+    ),
     Format(
         "raft-facts",
         is_raft_facts_line,
         _open_facts,
         '"node" and "fact" (a fact of a Raft node)',
+        FACT_SIGNATURE,
         merge=_check_facts,
         merge_with_skew=_check_facts,
     ),

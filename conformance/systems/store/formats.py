@@ -12,6 +12,7 @@ import msgspec
 
 from kubeproof.conformance.run.format import Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.signatures import Signature
 
 
 def _open_answers(path: str, blocks: Iterator[bytes], limits: Limits) -> tuple[Reader, Checker]:
@@ -36,4 +37,5 @@ def _is_first(line: bytes) -> bool:
     return bool(first.meta or first.case)
 
 
-FORMATS = (Format("etcd-answers", _is_first, _open_answers, '"meta" or "case" (recorded answers of etcd)'),)
+_SIGNATURE = Signature(("i", "op"), ("i", "do"), ("case", "steps"), ("meta", "server"), others=("req", "resp"))
+FORMATS = (Format("etcd-answers", _is_first, _open_answers, '"meta" or "case" (recorded answers of etcd)', _SIGNATURE),)

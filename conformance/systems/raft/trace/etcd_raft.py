@@ -16,9 +16,11 @@ from typing import Any, Literal
 
 from msgspec import Struct
 
+from kubeproof.conformance.run.event_lines import skip_line
 from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.ndjson import LineDecoder
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.raft.formats import ETCD_RAFT_SIGNATURE
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.raft_events import Natural
 from kubeproof.conformance.systems.raft.trace.times import Times
@@ -193,13 +195,20 @@ def _find_optional_parts(records: list[Record | None]) -> list[int]:
 class _RecordDecoder(LineDecoder[Record]):
     """A decoder that skips other log records, in which the same field names may have any type."""
 
+    def _decode_whole(self, block: bytes, count: int) -> list[Record | None] | None:
+        records = super()._decode_whole(block, count)
+        return None if records and any(record and record.tag != "trace" for record in records) else records
+
     def decode_line(self, line: bytes, number: int) -> Record | None:
         try:
-            return super().decode_line(line, number)
+            record = super().decode_line(line, number)
         except InvalidInput:
-            if _is_other_record(line):
-                return None
-            raise
+            if not _is_other_record(line):
+                raise
+            record = Record()
+        if record and record.tag != "trace":
+            skip_line(self.name, number, line, ETCD_RAFT_SIGNATURE)
+        return record
 
 
 def _is_other_record(line: bytes) -> bool:

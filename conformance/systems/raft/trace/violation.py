@@ -131,6 +131,7 @@ class WrongEvent(Rejected):
         """Return the violation as details of a result. `path` is the file of the trace."""
         evidence = [*self.evidence, Evidence(self.line, shortened(self.happened) or self._describe_difference())]
         return reported.RejectionDetails(
+            citation=reported.Citation.TRACE_ORDER,
             line=self.line,
             event=self.event,
             accepted=self.event - 1,

@@ -17,11 +17,18 @@ import msgspec
 from kubeproof.conformance.run.format import Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import make_run_format
+from kubeproof.conformance.run.signatures import Signature
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 NAME = "kubernetes-answers"
 BEGINS = '"format":"kubernetes-answers" (recorded answers of Kubernetes)'
+_SIGNATURE = Signature(
+    *[("i", key) for key in ("method", "path", "answer")],
+    *[("step", key) for key in ("request", "do", "write", "answer", "at_rest", "by")],
+    ("case", "pod"),
+    ("format", "of"),
+)
 
 
 class _Header(msgspec.Struct):
@@ -74,6 +81,7 @@ def make_answers_format(
         make_header_matcher(part),
         open_recording,
         BEGINS,
+        _SIGNATURE,
         remark=partial(describe_version_mismatch, release=release),
         with_release=partial(make_answers_format, part, open_),
     )
@@ -102,6 +110,6 @@ def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits, cache_lag_s: 
 
 FORMATS = (
     make_run_format("apiserver", _open_run)._replace(open_with_lag=_open_run),
-    Format(NAME, make_header_matcher("storage"), _open_storage, BEGINS),
+    Format(NAME, make_header_matcher("storage"), _open_storage, BEGINS, _SIGNATURE),
     make_answers_format("api", _open_api),
 )

@@ -18,6 +18,7 @@ from zlib import crc32
 import msgspec
 from msgspec import Raw, field
 
+from kubeproof.conformance.run.signatures import Signature
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import (
     NO_BODY,
@@ -135,6 +136,7 @@ class AuditReader:
     """Reads the log of one API server, or those of several, one after the other or mixed."""
 
     type = AuditEvent
+    signature = Signature(("auditID", "stage"), ("requestURI", "verb", "stage"))
     decode = msgspec.json.Decoder(AuditEvent).decode
     is_skipped = IRRELEVANT.match
 

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from kubeproof.conformance.run.signatures import Signature
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import Preconditions
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Outcome, Request, Sighting
@@ -61,6 +62,7 @@ class ClientReader:
     """Reads the log of clients on one machine."""
 
     type = ClientLine
+    signature = Signature(("t0", "method", "path"))
     decode = msgspec.json.Decoder(ClientLine).decode
 
     def __init__(self, context: Context) -> None:

@@ -11,10 +11,12 @@ from collections.abc import Sequence
 import msgspec
 from msgspec import Struct
 
+from kubeproof.conformance.run.signatures import Signature
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Malformed, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import EVERYTHING
+from kubeproof.conformance.systems.kubernetes.logs.readers.lines import lacks_marks
 
 PUT = (0, "PUT")
 DELETE = (1, "DELETE")
@@ -44,11 +46,21 @@ class EtcdLine(Struct):
     events: tuple[_Event, ...] | None = None
 
 
+_SIGNATURE = Signature(("Header", "mod_revision"), ("kind", "mod_revision"), ("kind", "from_revision"))
+_decode_line = msgspec.json.Decoder(EtcdLine).decode
+
+
+def _decode_unless_logged(text: bytes) -> EtcdLine | None:
+    line = _decode_line(text)
+    return None if not (line.events or line.Events or line.from_revision) and lacks_marks(text, _SIGNATURE) else line
+
+
 class EtcdReader:
     """Reads changes of Kubernetes' keys, /registry/RESOURCE/NAMESPACE/NAME."""
 
     type = EtcdLine
-    decode = msgspec.json.Decoder(EtcdLine).decode
+    signature = _SIGNATURE
+    decode = staticmethod(_decode_unless_logged)
 
     def __init__(self, context: Context) -> None:
         self._stream = context.streams.open(facts.ETCD, EVERYTHING, shows_all=False)

@@ -23,8 +23,8 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.gke import convert_gk
 
 CONTAINERS = frozenset({"events", "logEvents", "records", "items", "entries", "results", "value"})
 """The fields with arrays of records: of CloudWatch, its subscriptions, Azure's Event Hubs, webhooks and Google's Logging API."""
-WRAPPERS = ("message", "@message", "properties", "log", "log_s", "value")
-"""The fields of a record that have its event, as text or in a further record."""
+WRAPPERS = ("message", "@message", "properties", "log", "log_s", "value", "fields", "jsonPayload")
+"""The fields of a record that have its event in a further record. As text, it may be in any field."""
 EVENTS_PER_BLOCK = 200
 """A block is yielded when it has this many events."""
 NO_EVENT = "expected a record with an audit event"
@@ -232,7 +232,7 @@ class Export:
 def _extract_events(record: Any) -> Iterator[bytes]:
     """Yield the audit events in a record, as JSON. Exports also have the lines of other logs, which are omitted."""
     if isinstance(record, str):
-        if '"auditID"' in record:
+        if '"auditID"' in record or ("auditID" in record and "stage" in record):  # The reader names an event in another notation.
             yield record.strip().replace("\n", " ").encode(errors="replace")
     elif isinstance(record, list):
         for item in record:
@@ -246,5 +246,5 @@ def _extract_events(record: Any) -> Iterator[bytes]:
             yield _encode(event)
     else:
         for name, value in record.items():
-            if name in WRAPPERS or name in CONTAINERS:
+            if name in WRAPPERS or name in CONTAINERS or (isinstance(value, str) and "auditID" in value):
                 yield from _extract_events(value)

@@ -27,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Streams
 from kubeproof.conformance.systems.kubernetes.logs.readers import pieces
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.exports import Boundary, Export
-from kubeproof.conformance.systems.kubernetes.logs.readers.lines import Lines
+from kubeproof.conformance.systems.kubernetes.logs.readers.lines import Lines, Lost
 from kubeproof.conformance.systems.kubernetes.logs.readers.pieces import Piece
 from kubeproof.conformance.systems.kubernetes.logs.readers.servers import Journal
 from kubeproof.conformance.workers.processes import map_in_order
@@ -41,7 +41,7 @@ class _Summary(NamedTuple):
 
     lines: int
     events: int
-    cut: list[int]
+    lost: dict[int, Lost]
     others: dict[int, bytes]
     """The lines without an event, by their places."""
     journal: Journal
@@ -145,8 +145,8 @@ class ParallelReader:
         self._facts.timed.adopt(summary.timed, read)
         self._facts.renewals.adopt(summary.renewals, read)
         self._context.exchanges.adopt(summary.exchanges, read)
-        for place in summary.cut:
-            lines.note_cut(lines.place + place)
+        for place, lost in summary.lost.items():
+            lines.note_lost(lines.place + place, lost)
         for place, line in summary.others.items():
             lines.pass_on(lines.place + place, line)
         lines.place += summary.lines
@@ -179,7 +179,7 @@ def _summarise(spill: Spill, blocks: Iterable[bytes]) -> _Summary | None:
     return _Summary(
         lines.place,
         lines.events,
-        lines.cut,
+        lines.lost,
         others,
         journal,
         context.processes,

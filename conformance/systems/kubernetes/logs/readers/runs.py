@@ -13,10 +13,12 @@ from typing import Any
 import msgspec
 from msgspec import Raw, Struct
 
+from kubeproof.conformance.run.run import RUN_SIGNATURE
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.clients import ClientReader
+from kubeproof.conformance.systems.kubernetes.logs.readers.lines import lacks_marks
 from kubeproof.conformance.systems.kubernetes.logs.readers.servers import SingleClock
 from kubeproof.conformance.systems.kubernetes.logs.readers.trials import TrialReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.watches import WatchReader
@@ -49,11 +51,20 @@ class RunLine(Struct):
     args: Raw = Raw(b"{}")
 
 
+_decode_line = msgspec.json.Decoder(RunLine).decode
+
+
+def _decode_unless_logged(text: bytes) -> RunLine | None:
+    line = _decode_line(text)
+    return None if not line.action and lacks_marks(text, RUN_SIGNATURE) else line
+
+
 class RunReader:
     """Reads the events of each actor as its log."""
 
     type = RunLine
-    decode = msgspec.json.Decoder(RunLine).decode
+    signature = RUN_SIGNATURE
+    decode = staticmethod(_decode_unless_logged)
 
     def __init__(self, context: Context) -> None:
         self._context = context

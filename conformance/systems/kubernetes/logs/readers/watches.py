@@ -18,7 +18,9 @@ from typing import Any, Literal
 import msgspec
 from msgspec import Raw, field
 
+from kubeproof.conformance.run.event_lines import find_wrapped_event
 from kubeproof.conformance.run.format import Incomplete
+from kubeproof.conformance.run.signatures import Signature
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import NO_BODY
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Listing, Malformed, Request, Scope, Sighting, Start
@@ -78,6 +80,7 @@ class WatchReader:
     """Reads a recording, whose lines belong to several streams. Their order is checked immediately."""
 
     type = WatchLine
+    signature = Signature(("stream", "kind", "t"))
     decode = msgspec.json.Decoder(WatchLine).decode
 
     def __init__(self, context: Context, test_clock: int | None = None) -> None:
@@ -244,6 +247,7 @@ class ListReader:
     """Reads lists of several resources in one line, by resource."""
 
     type = dict[str, ListLine]
+    signature = Signature(("items", "resourceVersion"))
     decode = msgspec.json.Decoder(dict[str, ListLine]).decode
 
     def __init__(self, context: Context) -> None:
@@ -279,6 +283,8 @@ def is_watched(line: bytes, *, is_quoted: bool) -> bool:
     return b'"metadata"' in line or bytes(fields["type"]).strip(b'"').decode(errors="replace") in (*CHANGES, BOOKMARK)
 
 
+_OF_STREAM = Signature(("object", "metadata", "resourceVersion"), ("metadata", "resourceVersion"))
+_USUAL_STARTS = (b'{"type":"ADDED"', b'{"type":"MODIFIED"', b'{"type":"DELETED"', b'{"apiVersion"', b'{"kind"')
 _decode_raw: Callable[[bytes], Raw] = msgspec.json.Decoder(Raw).decode
 _decode_fields = msgspec.json.Decoder(dict[str, Raw]).decode
 
@@ -286,15 +292,17 @@ _decode_fields = msgspec.json.Decoder(dict[str, Raw]).decode
 def _decode_unless_logged(line: bytes) -> Raw | None:
     """Return the JSON of a line, or None if it is of an ordinary log, which may have printed an object."""
     raw = _decode_raw(line)
-    if line.startswith(b"{") and b'"resourceVersion"' not in line and is_logger_record(_decode_fields(line)):
-        return None
-    return raw
+    if not line.startswith(b"{") or line.startswith(_USUAL_STARTS):
+        return raw
+    is_logged = b'"resourceVersion"' not in line and is_logger_record(_decode_fields(line))
+    return None if is_logged or find_wrapped_event(line, _OF_STREAM) else raw
 
 
 class StreamReader:
     """Reads one watch, which may have a selector: events as a server sends them, or objects as kubectl prints them."""
 
     type = Raw
+    signature = _OF_STREAM
     decode = staticmethod(_decode_unless_logged)
     _decode_line = msgspec.json.Decoder(_StreamLine).decode
 

@@ -72,8 +72,8 @@ def test_files_are_merged(tmp_path: Path) -> None:
         (lambda text: text[200:], Verdict.HOLDS, "audit.log: line 1 is incomplete and skipped"),
         (
             lambda text: text.replace("\n", "\n" + text[:300] + "\n", 2),
-            Verdict.HOLDS,
-            "2 lines from line 2 on are incomplete and skipped",
+            Verdict.UNKNOWN,
+            "2 lines look like events, but were not read, first line 2 of",
         ),
         (lambda text: text.replace('"uid": "uid-pods', '"uid": 7, "x": "', 1), Verdict.INVALID, "responseObject.metadata.uid"),
         (lambda text: "kube-apiserver " + text.replace("\n", "\nsome text\n"), Verdict.HOLDS, ""),
@@ -87,7 +87,7 @@ def test_damaged_logs(tmp_path: Path, change: Any, verdict: Verdict, message: st
     assert message in result.message
 
 
-@pytest.mark.parametrize(("cut", "verdict"), [(lambda line: line[:-50], Verdict.HOLDS), (lambda _: "", Verdict.VIOLATED)])
+@pytest.mark.parametrize(("cut", "verdict"), [(lambda line: line[:-50], Verdict.UNKNOWN), (lambda _: "", Verdict.VIOLATED)])
 def test_a_watch_that_lacks_an_event(tmp_path: Path, cut: Any, verdict: Verdict) -> None:
     """Nobody knows of which stream an incomplete line was. If there is none, the watch has not shown the change."""
     path = story().save(tmp_path) / "watches.ndjson"

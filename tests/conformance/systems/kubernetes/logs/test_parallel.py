@@ -99,7 +99,7 @@ DAMAGES = {
     "blank lines": (with_line("\n\n"), "one_active_leader"),
     "other text": (with_line("I0101 other\n"), "one_active_leader"),
     "line about leaders": (with_line("leaderelection.go:1] successfully acquired lease a/b\n"), "1 line could not be used"),
-    "cut line": (with_line(LINES[0][:90] + "\n"), f"line {LATE + 1} is incomplete"),
+    "cut line": (with_line(LINES[0][:90] + "\n"), f"line {LATE + 1} of "),
     "cut end": (TEXT[:-40], "the last line is truncated"),
     "wrong field": (with_line(WRONG_FIELD), f":{LATE + 1}: verb"),
     "two errors": (with_line(WRONG_BODY + WRONG_FIELD), f":{LATE + 1}: responseObject.metadata"),

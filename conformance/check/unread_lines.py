@@ -1,0 +1,83 @@
+"""Works out what the lines that look like events, but were not read, mean for the result of `kubeproof check`.
+
+Such a line may have any event, so no property holds. Its lack may also make a right trace look wrong: without one vote, the next
+leader seems to have no quorum. So a finding that it could explain is only a possible violation, and an error that it could
+explain is replaced by one about the line. A violation that is complete before the line stands.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec import UNSET
+
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
+from kubeproof.conformance.run.format import CheckedTrace, Rejected, TraceFinding
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.skipped_lines import SkippedLines, UnreadLine
+from kubeproof.conformance.run.verdict import InvalidInput
+
+LISTED_MAX = 20
+
+
+def describe_skipped_lines(skipped: SkippedLines) -> CheckDetails:
+    """Return the number of skipped lines, and the first unread ones."""
+    listed = [Evidence(unread.file, unread.line, unread.advice) for unread in skipped.unread[:LISTED_MAX]]
+    return CheckDetails(skipped_lines=skipped.count or UNSET, unread_lines=listed or UNSET)
+
+
+def explain_error(error: InvalidInput, unread: Sequence[UnreadLine]) -> InvalidInput:
+    """Return the error to report: that of the first unread line, unless its reader continues soundly without it."""
+    first = next((each for each in unread if each.could_explain is None), None)
+    if first is None or (first.file, first.line) == error.args[:2]:
+        return error
+    return InvalidInput(first.file, first.line, "this line looks like an event, but cannot be read", advice=first.advice)
+
+
+def omit_after_unread_line(subject: str, rejections: list[Rejected], unread: Sequence[UnreadLine]) -> list[Rejected]:
+    """Return the rejected events before the first unread line. If there is none, return all, of which none will be confirmed."""
+    if not unread:
+        return rejections
+    return [each for each in rejections if (each.details(subject).line or 0) < unread[0].line] or rejections
+
+
+def add_unread_lines(subject: str, trace: CheckedTrace, unread: Sequence[UnreadLine]) -> CheckedTrace:
+    """Return the trace with a gap for its unread lines, and without the violations that one of them could explain."""
+    if not unread:
+        return trace
+    account = trace.account
+    account.gaps.insert(0, _make_gap(unread))
+    doubted = []
+    for finding in trace.violations:
+        if cause := next((each for each in unread if _could_explain(each, finding, subject, trace)), None):
+            account.findings.remove(finding)
+            account.gaps.append(Gap(GapKind.UNSETTLED, _describe_doubt(cause), (finding.property,)))
+            evidence = [Evidence(cause.file, cause.line, _describe_doubt(cause))]
+            doubted.append(PropertyViolation(finding.property, finding.sentence or finding.message, evidence))
+    if not doubted:
+        return trace
+    # The details of a single violation describe it, whereas those of logs describe a whole incident.
+    details = trace.details if trace.details.incident else CheckDetails(contents=trace.details.contents)
+    return trace._replace(details=details | CheckDetails(unconfirmed=[*doubted, *(trace.details.unconfirmed or ())]))
+
+
+def _could_explain(unread: UnreadLine, finding: TraceFinding, subject: str, trace: CheckedTrace) -> bool:
+    if unread.could_explain:
+        return unread.could_explain(finding)
+    # Only a checker that takes the events of one file in order names the line at which it has stopped.
+    stopped_at = trace.details.line
+    return not (unread.file == subject and stopped_at and stopped_at < unread.line)
+
+
+def _make_gap(unread: Sequence[UnreadLine]) -> Gap:
+    first = unread[0]
+    if len(unread) == 1:
+        what = f"line {first.line} of {first.file} looks like an event, but was not read"
+    else:
+        what = f"{len(unread):,} lines look like events, but were not read, first line {first.line} of {first.file}"
+    return Gap(GapKind.UNREAD, f"{what}: {first.advice}", place=(first.file, first.line))
+
+
+def _describe_doubt(cause: UnreadLine) -> str:
+    return f"the event on line {cause.line}, which was not read, may explain this"

@@ -1,0 +1,142 @@
+"""Finds the events among the lines of a log, for every format with one JSON object on each line.
+
+Each line becomes one of three things, and keeps its number:
+
+- An event loses what a logger has put around it: colours, a prefix, or the record in whose message it stands.
+- Any other line of a log becomes empty, and is noted in skipped_lines.py. It is unread if it looks like an event.
+- An object that is damaged, or that is no record of a logger, is left to the format's reader, which can say what is wrong.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from difflib import get_close_matches
+from functools import lru_cache
+
+from kubeproof.conformance.run.format import Incomplete
+from kubeproof.conformance.run.log_lines import (
+    decode_object,
+    extract_object,
+    has_whole_values,
+    list_messages,
+    parse_leading_object,
+    strip_colours,
+)
+from kubeproof.conformance.run.ndjson import count_newlines
+from kubeproof.conformance.run.signatures import Signature
+from kubeproof.conformance.run.skipped_lines import UnreadLine, get_skipped_lines
+from kubeproof.conformance.run.unread import LOGGER_KEYS
+
+_OF_LOGGERS = LOGGER_KEYS | {"log", "output", "textpayload"}
+_OF_GO_TEST = frozenset({"Time", "Action"})
+
+
+def extract_events(path: str, blocks: Iterable[bytes], signature: Signature) -> Iterator[bytes]:
+    """Yield the same lines with only their events.
+
+    If the last line is a truncated event, as when the writer was killed, it is omitted, and Incomplete is raised at the end.
+    """
+    return Sieve(path, signature).sift(blocks)
+
+
+def extract_whole_events(path: str, blocks: Iterable[bytes], signature: Signature) -> Iterator[bytes]:
+    """Do what `extract_events` does, but leave a truncated last line to the reader like any other."""
+    return extract_events(path, (block if block.endswith(b"\n") else block + b"\n" for block in blocks), signature)
+
+
+def skip_line(path: str, number: int, line: bytes, signature: Signature) -> None:
+    """Note a line that `extract_events` has left to a reader, and that this reader passes over. Blank lines do not count."""
+    if signature.resembles(line):
+        get_skipped_lines().note_unread(UnreadLine(path, number))
+    elif line.strip():
+        get_skipped_lines().note_text(path, number, skip_line)
+
+
+def find_wrapped_event(line: bytes, signature: Signature) -> bytes | None:
+    """Return the whole event with which the message of a logger ends, if the line has one."""
+    if signature.has_mark(line):
+        for text in map(extract_object, list_messages(line)):
+            if not signature.marks.isdisjoint(decode_object(text) or ()) and signature.resembles(text):
+                return text
+    return None
+
+
+class Sieve:
+    """Separates the events of one file from its other lines."""
+
+    def __init__(self, path: str, signature: Signature) -> None:
+        self._path = path
+        self.signature = signature
+        self._skipped = get_skipped_lines()
+        # An object has the usual mark before any inner object. Only the speed needs the first two alternatives.
+        event = rb"\{(?:%(mark)s|[^,{]*, ?%(mark)s|[^{]*%(mark)s)" % {b"mark": b'"%s":' % signature.usual_mark.encode()}
+        self._match_event = re.compile(event).match
+        self._find_other_line = re.compile(rb"\n(?!%s|\Z)" % event).search
+
+    def sift(self, blocks: Iterable[bytes]) -> Iterator[bytes]:
+        """Yield the blocks as `extract_events` does."""
+        first = 1
+        for block in blocks:
+            if b"\x1b" in block:
+                block = strip_colours(block)
+            if not block.endswith(b"\n"):
+                yield from self._sift_last_block(first, block)
+            elif self._match_event(block) and not self._find_other_line(block):
+                yield block
+            else:
+                yield self._sift_block(first, block)
+            first += count_newlines(block)
+
+    def skip(self, number: int, line: bytes) -> bytes:
+        """Note a line without a readable event, and return what replaces it."""
+        if self.signature.resembles(line):
+            self._skipped.note_unread(UnreadLine(self._path, number))
+        else:
+            self._skipped.note_text(self._path, number)
+        return b""
+
+    def _sift_last_block(self, first: int, block: bytes) -> Iterator[bytes]:
+        whole, end, last = block.rpartition(b"\n")
+        if not last.rstrip().endswith(b"{") and has_whole_values(extract_object(last)):
+            yield self._sift_block(first, block)
+            return
+        if whole:
+            yield self._sift_block(first, whole + end)
+        raise Incomplete("the last line is truncated and was skipped")
+
+    def _sift_block(self, first: int, block: bytes) -> bytes:
+        lines = block.split(b"\n")
+        match_event = self._match_event
+        for at, line in enumerate(lines):
+            if not line or match_event(line):
+                continue
+            # A { alone may also begin an object that is printed on many lines, but then no other object begins below it.
+            if line.endswith(b"{") and at + 1 < len(lines) and line.find(b"{") == lines[at + 1].find(b'{"'):
+                continue
+            text = extract_object(line)
+            lines[at] = text if match_event(text) else self._sift_line(first + at, line, text)
+        return b"\n".join(lines)
+
+    def _sift_line(self, number: int, line: bytes, text: bytes) -> bytes:
+        """Return what the reader gets of a line that is not plainly an event. `text` is its object, if it has one."""
+        if line.isspace():
+            return b""
+        if event := find_wrapped_event(line, self.signature):
+            return event
+        if not text:
+            return self.skip(number, line)
+        keys = decode_object(text) or parse_leading_object(text)[0]
+        if not keys or not self.signature.marks.isdisjoint(keys):
+            return text
+        is_ordinary = _is_ordinary(tuple(keys), self.signature, has_prefix=text != line.lstrip())
+        return self.skip(number, line) if is_ordinary else text
+
+
+@lru_cache(maxsize=1000)
+def _is_ordinary(keys: tuple[str, ...], signature: Signature, *, has_prefix: bool) -> bool:
+    """Whether an object without a mark is a logger's record or is printed in a sentence, and is no event with a misspelt mark."""
+    if not _OF_GO_TEST.issubset(keys) and any(get_close_matches(key.lower(), signature.marks, cutoff=0.8) for key in keys):
+        return False
+    is_logged = any(key.lower().lstrip("@") in _OF_LOGGERS - signature.keys for key in keys)
+    return is_logged or (has_prefix and signature.keys.isdisjoint(keys))
