@@ -22,7 +22,7 @@ setup(
         **{f"kubeproof.{name}": ["*.html"] for name in folders if name.startswith("conformance.commands.")},
         "kubeproof.conformance.commands.verify": ["quick.tsv", "seeds.json"],
         "kubeproof.conformance.conform": ["plans/*/*.yaml"],
-        "kubeproof.conformance.conform.cluster": ["survey.yaml"],
+        "kubeproof.conformance.conform.cluster": ["survey.yaml", "kubelet_plans/*.yaml"],
         "kubeproof.conformance.conform.generated": ["families/*.yaml"],
         "kubeproof.conformance.failover.inputs": ["procedures.yaml"],
         "kubeproof.conformance.systems.kubernetes.inputs": ["kinds.toml"],

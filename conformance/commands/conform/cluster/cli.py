@@ -95,10 +95,10 @@ def cluster(is_listing: bool, failovers: dict[str, str], rounds: int, report: Re
 
 def _list_plans(*, as_json: bool) -> None:
     require_extra("server", "kubeproof conform cluster")
-    from kubeproof.conformance.conform.cluster.plans import load_shipped
+    from kubeproof.conformance.conform.cluster.plans import KUBELET_PLANS, load_cases, load_shipped
 
     rows = []
-    for case in load_shipped():
+    for case in (*load_shipped(), *load_cases([*KUBELET_PLANS])):
         title = Path(case.plan.file).read_text(encoding="utf-8").partition("\n")[0].removeprefix("# ")
         rows.append({"plan": case.name, "description": title})
     print_listing(rows, as_json=as_json)

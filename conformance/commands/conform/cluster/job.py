@@ -25,7 +25,7 @@ def make_jobs(
     require_extra("server", "kubeproof conform cluster")
     from kubeproof.conformance.conform.cluster.campaign import Agenda
     from kubeproof.conformance.conform.cluster.generating import list_families
-    from kubeproof.conformance.conform.cluster.plans import load_cases, load_shipped
+    from kubeproof.conformance.conform.cluster.plans import KUBELET_PLANS, load_cases, load_shipped
     from kubeproof.conformance.conform.cluster.result import KIND, Target, check_cluster
 
     options.require_valid()
@@ -34,8 +34,14 @@ def make_jobs(
     if options.families:
         require_known("--family", options.families, list_families())
     is_default = not (options.plans or options.generate or failovers)
+    cases = load_shipped() if is_default else load_cases(options.plans)
+    if is_default and options.cluster_nodes:
+        cases += load_cases([*KUBELET_PLANS])
+    for case in cases:
+        if case.is_about_kubelets and not options.cluster_nodes:
+            raise InvalidInput(case.name, None, "expected --cluster-nodes, since this plan tests the cluster's own kubelets")
     agenda = Agenda(
-        cases=load_shipped() if is_default else load_cases(options.plans),
+        cases=cases,
         generate=GENERATED if is_default else options.generate or 0,
         seed=options.seed,
         families=options.families,
