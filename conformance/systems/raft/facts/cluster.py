@@ -76,6 +76,7 @@ class FactServer(Server):
     __slots__ = (
         "base",
         "changed_through",
+        "ended_writes",
         "first_members",
         "held",
         "held_in_time",
@@ -108,6 +109,7 @@ class FactServer(Server):
         self.unstored_logs: deque[tuple[int, Log]] = deque()
         self.unstored_snapshots: dict[int, Log] = {}
         self.stored_write = -1
+        self.ended_writes: tuple[int, ...] = ()
         # By a term that it has left: its last index when the first append of that term came too late, and that line.
         self.stale_appends: dict[int, tuple[int, Evidence]] = {}
         # The terms in which it has a vote for an unknown node.
@@ -119,6 +121,8 @@ class FactServer(Server):
             raise CannotBeJudged(
                 f"write: expected a number above {self.stored_write}, which is stored: the lines are out of order"
             )
+        if write in self.ended_writes:
+            raise CannotBeJudged(f"write: expected a new number, got {write}, which is stored: the lines may be out of order")
         return write or 0
 
     def note_held(self, log: Log, term: int) -> None:
@@ -168,6 +172,7 @@ class FactCluster(PaperCluster):
         self.election_sizes = {size.voters: size.election for size in sizes}
         self.commit_sizes = {size.voters: size.commit for size in sizes}
         self.has_real_order = has_real_order
+        self.is_one_ordered_file = clock.follows_lines
         self.nodes: dict[str, FactServer] = {}
         # By the id as it is written in the facts.
         self.running: dict[Id, FactServer] = {}
@@ -181,6 +186,8 @@ class FactCluster(PaperCluster):
         self.highest_term = 0
         # By term and candidate: the end of the log with which it has campaigned.
         self.candidacies: dict[tuple[int, str], Position] = {}
+        # By term: the node that has had enough votes, even if it has then broken a rule by becoming leader.
+        self.winners: dict[int, str] = {}
         # By term and voter. The candidate's next appends may still clear an open doubt.
         self.open_doubts: dict[tuple[int, str], Doubt] = {}
         self.doubts: dict[tuple[int, str], Doubt] = {}

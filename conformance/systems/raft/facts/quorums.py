@@ -223,6 +223,8 @@ def _blame_trace(
     reign = cluster.reigns.get(node.term)
     leader = node.id if reign is None else reign.leader
     lacks_own_write = any(is_quorum({*supporters, leader}, option) for option in options)
+    # All nodes run the same code, and an ordered file has all their lines.
+    hooks_work = cluster.is_one_ordered_file and bool(supporters - {node.id})
 
     def has_stored_nothing(name: str) -> bool:
         """Return whether an expected node has stored nothing. For a node that joins later, that would be normal."""
@@ -233,7 +235,7 @@ def _blame_trace(
         (lambda voter: voter not in cluster.nodes, "has no facts: give the files of all nodes, with --merge"),
         (lambda voter: voter in incomplete, "has no more facts: copy the files after all nodes have stopped, and flush them"),
         (
-            lambda voter: has_stored_nothing(voter) and not lacks_own_write,
+            lambda voter: has_stored_nothing(voter) and not lacks_own_write and not hooks_work,
             "has stored nothing: its hooks for term, vote and append, or for stored, are probably missing; "
             f"if they are connected, the library has a bug: node {node.id} has {action} without a quorum",
         ),

@@ -117,6 +117,7 @@ def _reset_node(cluster: FactCluster, node: FactServer, fact: lines.Start, log: 
     node.base = fact.base
     node.passed = range(0)
     node.stored_write = -1
+    node.ended_writes = ()
     node.unstored.clear()
     node.unstored_logs.clear()
     node.unstored_snapshots.clear()
@@ -195,6 +196,7 @@ def _handle_role(cluster: FactCluster, node: FactServer, fact: lines.Role) -> No
         return
     if not rules.was_elected(cluster, node, term):
         quorums.require_votes(cluster, node, term)
+        cluster.winners[term] = node.id
         memberships.require_voter(cluster, node)
     _enter_term(cluster, node, term)
     rules.make_leader(cluster, node)

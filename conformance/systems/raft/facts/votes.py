@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from kubeproof.conformance.systems.raft.facts import memberships
 from kubeproof.conformance.systems.raft.facts.cluster import Doubt, FactCluster, FactServer, Position
-from kubeproof.conformance.systems.raft.paper import rules
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
 from kubeproof.conformance.systems.raft.trace.properties import LOG_MATCHING, VOTE_UP_TO_DATE
 from kubeproof.conformance.systems.raft.trace.raft_events import Message
@@ -108,7 +107,7 @@ def find_confirmed_doubt(cluster: FactCluster) -> WrongEvent | None:
     doubts = cluster.doubts | cluster.open_doubts
     for (term, voter), doubt in sorted(doubts.items()):
         if doubt.is_append:
-            is_confirmed = rules.was_elected(cluster, cluster.nodes[doubt.candidate], term)
+            is_confirmed = cluster.winners.get(term) == doubt.candidate
         else:
             is_confirmed = (term, voter) in cluster.granted_in_doubt or _was_needed(cluster, term, doubts, doubt)
         if is_confirmed:
@@ -141,7 +140,7 @@ def note_response(cluster: FactCluster, node: FactServer, response: Message) -> 
 
 
 def _has_leader(cluster: FactCluster, term: int) -> bool:
-    return term in cluster.reigns or term in cluster.segments
+    return term in cluster.winners or term in cluster.segments
 
 
 def _locate_end(log: Log) -> Position:

@@ -47,7 +47,7 @@ def start_snapshot(cluster: FactCluster, node: FactServer, write: int | None, co
     elif write is None:
         _store_former_log(cluster, node, covered)
     else:
-        node.unstored_snapshots[write] = covered
+        node.unstored_snapshots[node.validate_write_number(write)] = covered
 
 
 # ---- its end
@@ -60,6 +60,7 @@ def handle_stored(cluster: FactCluster, node: FactServer, fact: lines.Stored) ->
         _end_earlier_writes(cluster, node, fact)
         return
     cluster.lists_writes = True
+    node.ended_writes = fact.writes
     for write in fact.writes:
         _end_write(cluster, node, write)
 

@@ -62,7 +62,7 @@ class _Hooks:
             self.say(node, "commit", index=hard.commit)
 
     def stored(self, loop: Any, _work: object) -> None:
-        self.say(loop._member.id, "stored", write=self._pending[loop._member.id].popleft())
+        self.say(loop._member.id, "stored", writes=[self._pending[loop._member.id].popleft()])
 
     def trace(self, _recorder: Recorder, action: str, raft: Any, subject: Any) -> None:
         if action in ROLES:
@@ -73,6 +73,8 @@ class _Hooks:
     def observe(self, _recorder: Recorder, action: str, node: int, arguments: Mapping[str, Any]) -> None:
         if action == "apply":
             self.say(node, "apply", index=arguments["index"], term=arguments["term"], data=arguments["payload"])
+        elif action in ("read_request", "read_served"):
+            self.say(node, action, **arguments)
         elif action in ("crash", "panic"):
             self.say(node, action)
 

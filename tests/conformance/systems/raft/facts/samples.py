@@ -32,7 +32,7 @@ def by_node(facts: list[Fact]) -> list[list[Fact]]:
 
 
 def outcome(*files: list[Fact], merges: bool = False) -> tuple[str, str]:
-    """`holds`, `invalid` or the violated property, and the explanation."""
+    """`holds`, `unknown`, `invalid` or the violated property, and the explanation."""
     recordings = [Recording(f"file{at}", iter((text(each),))) for at, each in enumerate(files)]
     try:
         judged = judge(recordings, Limits(), merges=merges or len(files) > 1)
@@ -42,4 +42,6 @@ def outcome(*files: list[Fact], merges: bool = False) -> tuple[str, str]:
         return violation.property, "; ".join(
             [violation.message, *(f"line {each.line}: {each.what}" for each in violation.evidence)]
         )
+    for gap in judged.account.gaps:
+        return "unknown", gap.reason
     return "holds", ""

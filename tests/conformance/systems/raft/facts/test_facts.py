@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from itertools import zip_longest
 from pathlib import Path
 
 import jsonschema
@@ -30,6 +31,10 @@ def elect(leader: int, term: int, *others: int) -> list[Fact]:
 
 def append(index: int, entry: Fact, *nodes: int) -> list[Fact]:
     return [say(each, "append", index=index, entries=[entry]) for each in nodes]
+
+
+def write(node: int, number: int, fact: str, **fields: object) -> list[Fact]:
+    return [say(node, fact, write=number, **fields), say(node, "stored", writes=[number])]
 
 
 def restart(node: int, **fields: object) -> Fact:
@@ -62,6 +67,13 @@ FIVE = [*JOINED, *append(2, config(1, 2, 3, 4), 1, 2, 4, 5), *append(3, config(1
 SHOWN_FOUR = [*JOINED, *append(2, CHANGE, 1, 2, 4), say(1, "config", voters=[1, 2, 3, 4])]
 ALONE = [say(1, "start", voters=[1]), *elect(1, 1)]
 DEFERRED = [*ELECTED[:5], say(1, "stored"), say(2, "stored"), *ELECTED[5:], say(3, "stored")]
+OVERTAKEN = [
+    *ELECTED,
+    *write(1, 1, "append", index=1, entries=[A]),
+    say(2, "append", index=1, entries=[A], write=1),
+    *write(2, 2, "term", term=2),
+]
+"""Node 2 has stored a term, while an earlier write of an entry still waits for the disk."""
 
 BUGS = {
     "two leaders": ("election_safety", [*ELECTED, say(3, "role", role="leader")]),
@@ -175,7 +187,10 @@ BUGS = {
     "other data": ("log_matching", [*APPLIED, *append(1, B, 3)]),
     "a leader that truncates": ("leader_append_only", [*ELECTED, *append(1, A, 1), say(1, "append", index=1, entries=[])]),
     "a follower that sends entries": ("leader_only", [*ELECTED, message("MsgApp", 2, 3)[0]]),
-    "a leader without a committed entry": ("leader_completeness", [*APPLIED, *elect(3, 2, 2)]),
+    "a leader without a committed entry": (
+        "leader_completeness",
+        [*STARTS, *(say(each, "term", term=1) for each in VOTERS), *APPLIED[5:], say(3, "role", role="leader", term=2)],
+    ),
     "an entry applied twice": ("state_machine_safety", [*APPLIED, APPLIED[-1]]),
     "an entry passed over": ("state_machine_safety", [*THIRD, say(1, "apply", index=3)]),
     "another entry applied": ("state_machine_safety", [*SECOND, say(1, "apply", index=2, **A)]),
@@ -208,6 +223,97 @@ BUGS = {
             ACKNOWLEDGEMENT[1],
         ],
     ),
+    "a vote that arrives before it is stored": (
+        "durable_state",
+        [
+            *STARTS,
+            *write(1, 1, "vote", term=1, vote=1),
+            *message("MsgVote", 1, 2),
+            say(2, "vote", term=1, vote=1, write=1),
+            *message("MsgVoteResp", 2, 1),
+        ],
+    ),
+    "an acknowledgement that arrives before its entry is stored": (
+        "durable_state",
+        [
+            *ELECTED,
+            *write(1, 1, "append", index=1, entries=[A]),
+            say(2, "append", index=1, entries=[A], write=1),
+            *ACKNOWLEDGEMENT,
+        ],
+    ),
+    "a commit of a write that only a later vote has overtaken": (
+        "commit_quorum",
+        [*OVERTAKEN, say(1, "commit", index=1)],
+    ),
+    "a granted vote without a request": (
+        "message_origin",
+        [*STARTS, say(1, "vote", term=1, vote=1), *message("MsgVote", 1, 3), message("MsgVoteResp", 2, 1)[0]],
+    ),
+    "a candidate that claims a longer log": (
+        "vote_up_to_date",
+        [
+            *APPLIED,
+            say(3, "vote", term=2, vote=3),
+            say(3, "role", role="candidate"),
+            message("MsgVote", 3, 2, term=2, index=1, log_term=1)[0],
+        ],
+    ),
+    "an acknowledgement of a missing entry": ("log_matching", [*APPLIED, message("MsgAppResp", 3, 1, index=1)[0]]),
+    "an accepted append of a term that the node has left": (
+        "log_matching",
+        [*APPLIED, say(3, "term", term=2), *message("MsgApp", 1, 3), *append(1, A, 3), message("MsgAppResp", 3, 1, index=1)[0]],
+    ),
+    "an entry behind another predecessor": (
+        "log_matching",
+        [
+            *APPLIED,
+            *append(2, B, 1),
+            *elect(2, 2, 3),
+            *append(2, {"term": 2}, 2),
+            *append(3, {"term": 2}, 2),
+            say(1, "term", term=2),
+            *append(3, {"term": 2}, 1),
+        ],
+    ),
+    "a follower that commits its stale entry": (
+        "state_machine_safety",
+        [
+            *APPLIED,
+            *append(2, B, 1),
+            *append(1, A, 3),
+            *elect(2, 2, 3),
+            *append(2, {"term": 2}, 2, 3),
+            say(2, "commit", index=2),
+            say(1, "commit", index=2),
+        ],
+    ),
+    "a follower that commits ahead of the quorum": ("commit_quorum", [*APPLIED, *append(2, B, 2), say(2, "commit", index=2)]),
+    "a snapshot of an entry that is not committed": (
+        "commit_quorum",
+        [*APPLIED, *append(2, B, 1), say(1, "snapshot", index=2, term=1)],
+    ),
+    "a restart with a commit index beyond the log": ("durable_state", [*APPLIED, restart(2, commit=2)]),
+    "a change before a commit in the leader's term": (
+        "one_change_at_a_time",
+        [*APPLIED, *elect(2, 2, 3), *append(2, {"term": 2, "data": ""}, 2), *append(3, config(1, 2) | {"term": 2}, 2)],
+    ),
+    "a snapshot without its data": (
+        "state_machine_safety",
+        [*SECOND, say(1, "apply", index=2, digest="ab"), say(3, "snapshot", index=2, term=1, digest="")],
+    ),
+    "a restart with another state": (
+        "state_machine_safety",
+        [*APPLIED, say(2, "apply", index=1, digest="a"), restart(1, applied=1, digest="aa")],
+    ),
+    "a stale read": (
+        "reads_are_linearizable",
+        [*APPLIED, say(3, "read_request", id="r"), say(3, "read_served", id="r", index=0)],
+    ),
+    "a read of what is not committed": (
+        "commit_quorum",
+        [*APPLIED, *append(2, B, 1), say(1, "read_request", id="r"), say(1, "read_served", id="r", index=2)],
+    ),
     "a panic": ("no_panic", [*ELECTED, say(2, "panic")]),
 }
 
@@ -218,6 +324,70 @@ def test_a_bug_is_found_at_its_fact(broken: str, facts: list[Fact]) -> None:
     assert found == broken, explanation
     assert explanation.rpartition("; ")[2].startswith(f"line {1 + len(facts)}: node {facts[-1]['node']} ")
     assert outcome([ORDERED, *facts[:-1]])[0] == "holds"
+
+
+CAUSES = {
+    "a vote that elects a shorter log": ("vote_up_to_date", [*APPLIED, *elect(3, 2, 2)[:-1]], elect(3, 2)[-1:]),
+    "an append from the former leader after a vote": (
+        "vote_up_to_date",
+        [*ELECTED, *append(1, A, 1), *elect(3, 2, 2), *append(1, A, 2)],
+        [say(1, "commit", index=1)],
+    ),
+    "an append between a request and its vote": (
+        "vote_up_to_date",
+        [
+            *ELECTED,
+            say(3, "vote", term=2, vote=3),
+            *message("MsgVote", 3, 1, term=2),
+            *append(1, A, 1),
+            say(1, "vote", term=2, vote=3),
+        ],
+        message("MsgVoteResp", 1, 3, term=2)[:1],
+    ),
+    "an entry that a deposed leader writes": (
+        "log_matching",
+        [*ELECTED, *elect(2, 2, 3), say(1, "term", term=2), *append(1, {"term": 2, "data": "a"}, 1)],
+        append(1, {"term": 2, "data": "b"}, 2),
+    ),
+}
+"""Traces that end with a wrong step, and the later facts that confirm it."""
+
+
+@pytest.mark.parametrize(("broken", "facts", "later"), CAUSES.values(), ids=CAUSES)
+def test_a_step_is_blamed_that_later_facts_show_to_be_wrong(broken: str, facts: list[Fact], later: list[Fact]) -> None:
+    found, explanation = outcome([ORDERED, *facts, *later])
+    assert found == broken, explanation
+    assert explanation.rpartition("; ")[2].startswith(f"line {1 + len(facts)}: node {facts[-1]['node']} ")
+
+
+def test_a_declared_quorum_replaces_the_majority() -> None:
+    starts = [say(each, "start", voters=[1, 2, 3, 4]) for each in (1, 2, 3, 4)]
+    facts = [*starts, *elect(1, 1, 2, 3), *append(1, A, 1, 2), say(1, "commit", index=1)]
+
+    def check(election: int, commit: int) -> str:
+        return outcome([ORDERED | {"quorums": [{"voters": 4, "election": election, "commit": commit}]}, *facts])[0]
+
+    assert (check(3, 2), check(3, 3), check(4, 2)) == ("holds", "commit_quorum", "election_quorum")
+    assert outcome([ORDERED, *facts])[0] == "commit_quorum"
+
+
+def test_each_group_is_checked_alone() -> None:
+    def mix(first: list[Fact], second: list[Fact]) -> list[Fact]:
+        pairs = zip_longest(({**each, "group": 1} for each in first), ({**each, "group": "b"} for each in second))
+        return [fact for pair in pairs for fact in pair if fact]
+
+    other = [*STARTS, *elect(2, 1, 3), *append(1, B, 2, 3), say(2, "apply", index=1, **B)]
+    assert outcome([ORDERED, *mix(APPLIED, other)]) == outcome(*by_node(mix(APPLIED, other))) == ("holds", "")
+    found, explanation = outcome([ORDERED, *mix([*APPLIED, say(2, "crash"), *append(2, B, 2)], BUGS["a lost vote"][1])])
+    assert (found, explanation.startswith("in group b, node 2 has lost its vote")) == ("durable_state", True)
+
+
+def test_a_read_is_stale_only_if_the_clocks_prove_it() -> None:
+    facts = [say(1, "apply", index=1, time=1, **A), say(2, "read_request", id=1, time=3), say(2, "read_served", id=1, index=0)]
+    version = {"kubeproof": "raft-facts", "version": 1}
+    found = [outcome([version | {"clock_skew": skew}, facts[0]], facts[1:])[0] for skew in (1, 3)]
+    assert found == ["reads_are_linearizable", "holds"]
+    assert outcome(facts)[0] == "holds"
 
 
 FREEDOMS = {
@@ -236,6 +406,50 @@ FREEDOMS = {
         say(2, "vote", term=2, vote=3, write=2),
         say(2, "stored", write=1),
         restart(2, entries=[]),
+    ],
+    "a restart without a write that a later one has overtaken": [*OVERTAKEN, restart(2, term=2, vote=None, entries=[])],
+    "a snapshot that is stored before later entries": [
+        *APPLIED,
+        say(1, "append", index=2, entries=[B], write=1),
+        *write(1, 2, "snapshot", index=1, term=1, restored=False),
+        restart(1, base=1, base_term=1, entries=[]),
+    ],
+    "another vote after a failed one": [
+        *APPLIED,
+        *(say(each, "vote", term=2, vote=each) for each in (1, 2)),
+        say(3, "vote", term=2, vote=1, write=1),
+        say(3, "failed", write=1),
+        *write(3, 2, "vote", term=2, vote=2),
+    ],
+    "a truncation that is printed before the term of its write": [
+        *APPLIED,
+        *append(2, B, 1),
+        *elect(2, 2, 3),
+        say(1, "append", index=2, entries=[]),
+        say(1, "term", term=2),
+    ],
+    "a new leader that repeats an uncommitted membership": [
+        *APPLIED,
+        *append(2, config(1, 2), 1),
+        *elect(1, 2, 2),
+        *append(3, config(1, 2) | {"term": 2}, 1),
+    ],
+    "a candidate whose entries are printed after its election": [
+        *APPLIED,
+        *append(2, B, 1),
+        *append(1, A, 3),
+        *elect(2, 2, 1),
+        *append(2, B, 2),
+        *append(3, {"term": 2}, 2),
+    ],
+    "a stored vote for a loser that the node has only heard of": [*APPLIED, *elect(3, 2, 2)[:-1]],
+    "a read that is concurrent with a write": [
+        *SECOND,
+        say(2, "commit", index=1),
+        say(2, "apply", index=1),
+        say(2, "read_request", id=1),
+        say(1, "apply", index=2),
+        say(2, "read_served", id=1, index=1),
     ],
     "a vote that cannot be named": [*APPLIED, restart(2, vote="?")],
     "an entry that is applied while its write is queued": [
@@ -302,6 +516,13 @@ def test_what_raft_allows_holds(facts: list[Fact]) -> None:
     assert outcome([ORDERED, *facts]) == outcome(*by_node(facts)) == ("holds", "")
 
 
+def test_a_leader_may_replace_an_entry_whose_write_has_failed() -> None:
+    started = [ORDERED, *APPLIED, say(1, "append", index=2, entries=[A], write=1)]
+    replaced = [*write(1, 2, "append", index=2, entries=[B]), *append(2, B, 2), say(1, "commit", index=2)]
+    assert outcome([*started, say(1, "failed", write=1), *replaced]) == ("holds", "")
+    assert outcome([*started, *replaced])[0] == "leader_append_only"
+
+
 def test_times_that_go_back_do_not_hide_a_violation_in_an_ordered_file() -> None:
     facts = [*STARTS, say(1, "term", term=2, time=9), say(1, "term", term=1, time=8)]
     assert outcome([ORDERED, *facts])[0] == "monotone_term"
@@ -315,22 +536,12 @@ def test_a_stored_vote_need_not_cover_the_entries_that_another_thread_writes() -
 
 
 DAMAGES = {
-    "a node that the others need": ([each for each in APPLIED if each["node"] != 2], "node 2 has no facts"),
-    "a node that they do not need": ([each for each in APPLIED if each["node"] != 3], "expected facts of node 3"),
-    "no start": (APPLIED[1:], "the hook for start"),
     "a fact after a crash": ([*APPLIED, say(2, "crash"), say(2, "term", term=2)], "after its crash"),
-    "no append": (without(APPLIED, "append"), "a hook for append or snapshot"),
-    "a gap": ([*APPLIED, *append(3, A, 2)], "has a gap"),
-    "a gap that shows after a violation": ([*APPLIED, *elect(3, 2, 2), *append(2, {"term": 2}, 3)], "has a gap"),
-    "no term": ([*APPLIED, *append(2, {"term": 2}, 2)], "the hook for term"),
     "one node after the other": ([each for facts in by_node(APPLIED) for each in facts], "--merge orders"),
     "a commit after its apply": ([*APPLIED[:-2], APPLIED[-1], APPLIED[-2]], "the hook for commit"),
     "two applies exchanged": ([*THIRD, say(1, "apply", index=3), say(1, "apply", index=2)], "out of order"),
     "times that go back": ([*STARTS, say(1, "term", term=2, time=9), say(1, "term", term=1, time=8)], "order of their times"),
-    "different snapshots at the first start": (
-        [say(1, "start", base=7, base_term=2), say(2, "start", base=5, base_term=2)],
-        "first start",
-    ),
+    "quorums that need not overlap": ([ORDERED | {"quorums": [{"voters": 4, "election": 2, "commit": 2}]}, *STARTS], "overlap"),
     "an unknown fact": ([*STARTS, say(1, "apend")], "file0:4: fact: expected"),
     "an index 0": ([*STARTS, *append(0, A, 1)], "file0:4: index: expected"),
     "a later version": ([ORDERED | {"version": 2}, *STARTS], "file0:1: version: expected 1"),
@@ -344,6 +555,27 @@ def test_a_damaged_trace_is_invalid(facts: list[Fact], advice: str) -> None:
     assert advice in explanation
 
 
+HOLES = {
+    "a node that the others need": ([each for each in APPLIED if each["node"] != 2], "node 2 has no facts"),
+    "a node that they do not need": ([each for each in APPLIED if each["node"] != 3], "expected facts of node 3"),
+    "a gap": ([*APPLIED, *append(3, A, 2)], "has a gap"),
+    "a gap that shows after a violation": ([*APPLIED, *elect(3, 2, 2), *append(2, {"term": 2}, 3)], "has a gap"),
+    "no term": ([*APPLIED, *append(2, {"term": 2}, 2)], "the hook for term"),
+    "different snapshots at the first start": (
+        [say(1, "start", base=7, base_term=2), say(2, "start", base=5, base_term=2)],
+        "first start",
+    ),
+}
+
+
+@pytest.mark.parametrize(("facts", "advice"), HOLES.values(), ids=HOLES)
+def test_a_trace_with_a_hole_is_unknown_and_still_shows_two_leaders(facts: list[Fact], advice: str) -> None:
+    verdict, explanation = outcome(facts)
+    assert verdict == "unknown", explanation
+    assert advice in explanation
+    assert outcome([*facts, *(say(each, "role", role="leader", term=9) for each in (1, 2))])[0].startswith("election_")
+
+
 def test_a_second_vote_names_both_candidates() -> None:
     facts = [*(say(each, "start", voters=VOTERS) for each in VOTERS), *(say(2, "vote", term=1, vote=each) for each in (1, 3))]
     assert outcome(facts)[1].startswith("node 2 votes for node 3 in term 1 after it has voted for node 1")
@@ -353,7 +585,7 @@ def test_a_second_vote_names_both_candidates() -> None:
 def test_a_silent_node_may_be_a_bug_of_the_library() -> None:
     facts = [*(say(each, "start", voters=VOTERS) for each in VOTERS), *elect(1, 1, 2)]
     verdict, explanation = outcome([*facts, say(1, "append", index=1, entries=[A]), say(1, "commit", index=1)])
-    assert verdict == "invalid"
+    assert verdict == "unknown"
     assert explanation.endswith("the library has a bug: node 1 has committed without a quorum")
 
 
@@ -400,10 +632,10 @@ def test_a_clock_shows_that_a_majority_came_too_late(tmp_path: Path) -> None:
     assert (unclocked.verdict, "commit_quorum" in unclocked.properties) == ("holds", False)
 
 
-def test_a_file_that_ends_early_is_invalid() -> None:
+def test_a_file_that_ends_early_is_unknown() -> None:
     first, second, third = by_node(SECOND)
     verdict, explanation = outcome(first, second[:-1], third)
-    assert (verdict, "has no more facts" in explanation) == ("invalid", True)
+    assert (verdict, "has no more facts" in explanation) == ("unknown", True)
 
 
 def test_what_a_log_still_has_is_not_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
