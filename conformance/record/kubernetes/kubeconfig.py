@@ -93,6 +93,10 @@ def read_kubeconfig(path: str | None, context: str | None = None, *, needs_choic
         raise InvalidInput("--context" if context else OPTION, None, f"{source}: {explain_unknown_value(name, config.contexts)}")
     with _report_config_errors(source):
         cluster, user = config.resolve(name)
+    if cluster.server and "://" not in cluster.server:  # kubectl does so even if the entry has a certificate authority.
+        cluster = msgspec.structs.replace(cluster, server=f"http://{cluster.server}")
+    if not cluster.server.lower().startswith("https://"):  # Anybody on the way could read credentials.
+        user = User(as_user=user.as_user, as_uid=user.as_uid, as_groups=user.as_groups, as_user_extra=user.as_user_extra)
     return Access(name, source, partial(load_settings, cluster, user))
 
 

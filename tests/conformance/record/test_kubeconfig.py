@@ -28,7 +28,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.record.api_server import api_server, kubeconfig
 from tests.timing import TIMEOUT_S
 
-SERVER = {"server": "http://127.0.0.1:1/base"}
+SERVER = {"server": "https://127.0.0.1:1/base"}
 V1 = "client.authentication.k8s.io/v1"
 
 
@@ -85,7 +85,7 @@ def test_credentials(tmp_path: Path, user: dict[str, Any], credentials: str | No
         ({"tokenFile": "none"}, {}, "none: cannot be read: No such file or directory"),
         ({"as-groups": "x"}, {}, "user u: as-groups: expected `array`, got `str`"),
         ({"token": "a\nb"}, {}, "expected only printable"),
-        ({}, {"server": "localhost"}, "expected the URL of a server, got localhost"),
+        ({}, {"server": "ftp://localhost"}, "expected the URL of a server, got ftp://localhost"),
         ({}, {"proxy-url": "ftp://127.0.0.1"}, "expected the URL of a proxy"),
         ({}, {"server": "https://127.0.0.1", "certificate-authority-data": "x"}, "expected a kubeconfig"),
         ({}, {"server": "https://127.0.0.1", "certificate-authority-data": "AAAA"}, "expected certificates"),
@@ -131,13 +131,14 @@ def test_a_plugin_may_print_yaml_and_the_zero_time(tmp_path):
 
 
 def test_a_plugin_gets_arguments_variables_and_the_cluster(tmp_path):
-    (tmp_path / "ca.crt").write_text("pem")
+    pem, _ = create_certificate()
+    (tmp_path / "ca.crt").write_bytes(pem)
     script = f'printf %s "$KUBERNETES_EXEC_INFO" > "$1/$NAME"; {printing(token="t")}'
     user = plugin(tmp_path, script, args=[str(tmp_path)], env=[{"name": "NAME", "value": "info"}], provideClusterInfo=True)
     user["exec"]["interactiveMode"] = "Never"
     extensions = [{"name": "other", "extension": 1}, {"name": "client.authentication.k8s.io/exec", "extension": {"a": "b"}}]
     read_kubeconfig(kubeconfig(tmp_path, user, a=SERVER | {"certificate-authority": "ca.crt", "extensions": extensions}))
-    cluster = SERVER | {"certificate-authority-data": "cGVt", "config": {"a": "b"}}
+    cluster = SERVER | {"certificate-authority-data": b64encode(pem).decode(), "config": {"a": "b"}}
     info = json.loads((tmp_path / "info").read_text())
     assert info == {"apiVersion": V1, "kind": "ExecCredential", "spec": {"interactive": False, "cluster": cluster}}
 
@@ -195,11 +196,11 @@ def test_the_first_file_wins_and_paths_are_relative_to_their_file(tmp_path: Path
     (tmp_path / ".kube").mkdir()
     (tmp_path / "token").write_text("first")
     first = kubeconfig(tmp_path, {"tokenFile": "token"}, a=SERVER)
-    second = kubeconfig(tmp_path / ".kube", {"token": "second"}, b={"server": "http://127.0.0.1:2"})
+    second = kubeconfig(tmp_path / ".kube", {"token": "second"}, b={"server": "https://127.0.0.1:2"})
     assert read_kubeconfig(None).name == "b"
     monkeypatch.setenv("KUBECONFIG", f"{tmp_path}/none:{first}:{second}")
     assert read_kubeconfig(None).name == "a"
-    assert read_kubeconfig(None, "b").get_settings()[:2] == ("http://127.0.0.1:2", [("Authorization", "Bearer first")])
+    assert read_kubeconfig(None, "b").get_settings()[:2] == ("https://127.0.0.1:2", [("Authorization", "Bearer first")])
     with pytest.raises(InvalidInput, match="--context"):
         read_kubeconfig(None, "c")
 
@@ -215,18 +216,44 @@ def test_a_pod_uses_its_service_account(tmp_path: Path, monkeypatch: pytest.Monk
     assert read_kubeconfig(None).get_settings()[:2] == ("https://[::1]:443", [("Authorization", "Bearer t")])
 
 
-def test_requests_go_through_the_proxy_with_impersonation_and_a_rotated_token(tmp_path: Path) -> None:
+@pytest.mark.parametrize("server", ["http://127.0.0.1:1/base", "127.0.0.1:1/base"])
+def test_plain_requests_go_through_the_proxy_with_impersonation_and_without_a_token(tmp_path: Path, server: str) -> None:
+    user = {"token": "secret", "as": "reader", "as-groups": ["x", "y"], "as-user-extra": {"a/b": ["c"]}}
+    with api_server(lambda it: it.page([], 1)) as proxy:
+        access = read_kubeconfig(kubeconfig(tmp_path, user, a={"server": server, "proxy-url": proxy.url}))
+        with closing(Client(access)) as client:
+            assert client.send("GET", "/pods", {}).code == 200
+    [sent] = proxy.requests
+    assert "Authorization" not in sent.headers
+    assert (sent.path, sent.headers["Impersonate-User"]) == ("http://127.0.0.1:1/base/pods", "reader")
+    assert (sent.headers.get_all("Impersonate-Group"), sent.headers["Impersonate-Extra-a%2Fb"]) == (["x", "y"], "c")
+
+
+def test_a_rotated_token_is_read_again(tmp_path: Path) -> None:
     (tmp_path / "token").write_text("old")
-    user = {"tokenFile": "token", "as": "reader", "as-groups": ["x", "y"], "as-user-extra": {"a/b": ["c"]}}
-    with api_server(lambda it: it.reject(401), lambda it: it.page([], 1)) as proxy:
-        access = read_kubeconfig(kubeconfig(tmp_path, user, a=SERVER | {"proxy-url": proxy.url}))
+    (tmp_path / "both.pem").write_bytes(b"".join(create_certificate()))
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(tmp_path / "both.pem")
+    with api_server(lambda it: it.reject(401), lambda it: it.page([], 1), tls=context) as server:
+        cluster = {"server": server.url, "certificate-authority": "both.pem", "tls-server-name": "api.test"}
+        access = read_kubeconfig(kubeconfig(tmp_path, {"tokenFile": "token"}, a=cluster))
         (tmp_path / "token").write_text("new")
         with closing(Client(access)) as client:
             assert client.send("GET", "/pods", {}).code == 200
-    assert [each.headers["Authorization"] for each in proxy.requests] == ["Bearer old", "Bearer new"]
-    last = proxy.requests[-1]
-    assert (last.path, last.headers["Impersonate-User"]) == ("http://127.0.0.1:1/base/pods", "reader")
-    assert (last.headers.get_all("Impersonate-Group"), last.headers["Impersonate-Extra-a%2Fb"]) == (["x", "y"], "c")
+    assert [each.headers["Authorization"] for each in server.requests] == ["Bearer old", "Bearer new"]
+
+
+@pytest.mark.parametrize(
+    ("follows", "location", "code", "requests"),
+    [(True, "/version", 200, 2), (True, "/pods", 307, 11), (True, "https://127.0.0.1:1/", 307, 1), (False, "/version", 307, 1)],
+)
+def test_a_redirect_is_followed_on_request(tmp_path: Path, follows: bool, location: str, code: int, requests: int) -> None:
+    with api_server() as server:
+        server.then = lambda it: it.respond(307, b"", Location=location)
+        access = read_kubeconfig(kubeconfig(tmp_path, a={"server": server.url}))
+        with closing(Client(access, follows_redirects=follows)) as client:
+            assert client.send("GET", "/pods", {}).code == code
+    assert len(server.requests) == requests
 
 
 @pytest.mark.parametrize(
