@@ -14,11 +14,11 @@ from functools import partial
 from statistics import mode
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.cluster.api import describe_response
+from kubeproof.conformance.conform.cluster.api import OWNERS, describe_response
 from kubeproof.conformance.conform.cluster.failovers import RECOVERY_PATIENCES, Canary, Failover
 from kubeproof.conformance.conform.cluster.isolation import list_fields
 from kubeproof.conformance.conform.cluster.plans import Case
-from kubeproof.conformance.conform.cluster.refusals import find_refused_dependent, is_refusal
+from kubeproof.conformance.conform.cluster.refusals import can_forbid, find_refused_dependent, is_refusal
 from kubeproof.conformance.conform.cluster.retries import UNAVAILABLE
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox, Testbed
 from kubeproof.conformance.conform.cluster.steps import furnish, take_step
@@ -174,6 +174,9 @@ class _Player:
         self._limit_s = RECOVERY_PATIENCES * self._bed.patience_s
         self._outlasted: set[str] = set()
         self._number = 0
+        self._can_forbid = can_forbid(case.steps)
+        self._admitted: list[Object] = []
+        """The specs of the workloads whose dependents the cluster has admitted in a dry run."""
         self._planned_keys = [value for step in case.steps for key, value in list_fields(step.value) if key == "key"]
 
     def run(self, failover: Failover | None) -> None:
@@ -213,7 +216,8 @@ class _Player:
             return
         self._require_undisturbed()
         may_fail = bool(step.is_optional or self._case.generated)
-        if rejection and (rejection.code in (401, *UNAVAILABLE) or is_refusal(rejection, self._case.kinds if may_fail else ())):
+        may_be_planned = may_fail and self._can_forbid
+        if rejection and (rejection.code in (401, *UNAVAILABLE) or is_refusal(rejection, may_be_planned=may_be_planned)):
             raise self._give_up(f"the cluster refuses the step `{describe_step(step)}` with {describe_response(rejection)}")
         # A generated step was drawn for one state. A tie may rightly have led to another, in which it is impossible.
         if may_fail or (self._sandbox.strays and not rejection):
@@ -283,10 +287,8 @@ class _Player:
         if any(finding.property == DURABLE for finding in unmet):  # The watch may only be late.
             self._relist()
             now, unmet = self._converge()
-        # The rules expect no pod beyond a quota, so one that the plan has not created would end its work in silence.
-        has_foreign_quota = self._sandbox.list_own("ResourceQuota") and "ResourceQuota" not in self._case.kinds
-        if (unmet or has_foreign_quota) and (refusal := find_refused_dependent(self._sandbox, self._case.kinds)):
-            raise self._give_up(refusal)
+        if self._bed.environment.has_dry_run:
+            self._require_admission(is_doubtful=bool(unmet))
         for finding in unmet:
             if finding.property == INVARIANTS and (influence := self._find_influence()):
                 reason = f"{finding.message}, but it is written for a bare cluster, and {influence}"
@@ -295,6 +297,16 @@ class _Player:
                 self._report(finding.property, finding.code, finding.message)
         self._sandbox.record("rest", t=micro_timestamp(now))
         self.rests.append((self._number, len(self.commands)))
+
+    def _require_admission(self, *, is_doubtful: bool) -> None:
+        """End the plan if a controller is refused. Its writes would be missing, or the rules would no longer expect any."""
+        # A quota of the cluster admits the same pod only until it is used up.
+        is_doubtful |= bool(self._sandbox.list_own("ResourceQuota")) and "ResourceQuota" not in self._case.kinds
+        for owner in [value for kind in OWNERS for value in self._sandbox.list_own(kind) if not is_deleted(value)]:
+            if is_doubtful or owner.get("spec") not in self._admitted:
+                if refusal := find_refused_dependent(self._bed.api, owner, may_be_planned=self._can_forbid):
+                    raise self._give_up(refusal)
+                self._admitted.append(owner.get("spec") or {})
 
     def _find_influence(self) -> str:
         """Return what may rightly lead to another state than the invariants of the plan describe, or ""."""

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Iterable, Iterator
 from http import HTTPStatus
 
-from kubeproof.conformance.conform.cluster.api import OWNERS, add_type, describe_response, get_resource
-from kubeproof.conformance.conform.cluster.sandbox import Sandbox
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, items, name, namespace
+from kubeproof.conformance.conform.cluster.api import Api, add_type, describe_response, get_resource
+from kubeproof.conformance.conform.cluster.isolation import list_fields
+from kubeproof.conformance.operators.harness.inputs import Step
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items, name, namespace
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import create
 
@@ -16,13 +17,19 @@ POLICIES = re.compile(
     r"admission webhook \"|failed calling webhook|(Validating|Mutating)AdmissionPolicy|violates PodSecurity|cannot \w+ resource"
 )
 """A webhook or a policy may choose any status, so only the words that the API server adds to its message identify it."""
-FORBIDDING = frozenset({"Namespace", "PriorityClass", "ResourceQuota", "ServiceAccount"})
-"""With objects of these kinds, a plan can make its own writes forbidden."""
+FORBIDDING_KINDS = ("Namespace", "ResourceQuota", "ServiceAccount")
+FORBIDDING_FIELDS = ("priorityClassName", "runtimeClassName", "serviceAccountName")
 
 
-def is_refusal(response: Response, planned_kinds: Collection[str] = ()) -> bool:
+def can_forbid(steps: Iterable[Step]) -> bool:
+    """Whether a plan can make its own writes forbidden, as by a quota or by a reference to a missing object."""
+    fields = list_fields([step.value for step in steps])
+    return any(key in FORBIDDING_FIELDS or (key == "kind" and value in FORBIDDING_KINDS) for key, value in fields)
+
+
+def is_refusal(response: Response, *, may_be_planned: bool = False) -> bool:
     """Whether a rejection comes from RBAC or from the cluster's own admission, and not from the objects of a plan."""
-    if response.code == HTTPStatus.FORBIDDEN and FORBIDDING.isdisjoint(planned_kinds):
+    if response.code == HTTPStatus.FORBIDDEN and not may_be_planned:
         return True
     return response.code >= HTTPStatus.BAD_REQUEST and bool(POLICIES.search(str(response.body.get("message"))))
 
@@ -32,16 +39,13 @@ def make_dry_run(value: Object) -> Request:
     return create(get_resource(value["kind"]).path(namespace(value)), value)._replace(query={"dryRun": "All"})
 
 
-def find_refused_dependent(sandbox: Sandbox, planned_kinds: Collection[str]) -> str:
+def find_refused_dependent(api: Api, owner: Object, *, may_be_planned: bool) -> str:
     """Return why a controller cannot create what a workload needs, or "". No watch shows that, so the test tries it itself."""
-    if not sandbox.bed.environment.has_dry_run:
-        return ""
-    for owner in [value for value in sandbox.objects.values() if value["kind"] in OWNERS and not is_deleted(value)]:
-        for kind, template in _list_templates(owner):
-            metadata = (template.get("metadata") or {}) | {"namespace": namespace(owner), "name": f"{name(owner)}-dry-run"}
-            response = sandbox.bed.api.send(make_dry_run(add_type(kind, {"metadata": metadata, "spec": template.get("spec")})))
-            if is_refusal(response, planned_kinds):
-                return f"the cluster refuses a {kind} of the {owner['kind']} {name(owner)} with {describe_response(response)}"
+    for kind, template in _list_templates(owner):
+        metadata = (template.get("metadata") or {}) | {"namespace": namespace(owner), "name": f"{name(owner)}-dry-run"}
+        response = api.send(make_dry_run(add_type(kind, {"metadata": metadata, "spec": template.get("spec")})))
+        if is_refusal(response, may_be_planned=may_be_planned):
+            return f"the cluster refuses a {kind} of the {owner['kind']} {name(owner)} with {describe_response(response)}"
     return ""
 
 

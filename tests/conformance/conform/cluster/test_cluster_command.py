@@ -4,83 +4,32 @@ import json
 import signal
 import subprocess
 import sys
-import threading
 import time
-from contextlib import closing, contextmanager
 from functools import partial
 from pathlib import Path
-from random import Random
-from unittest.mock import patch
 
 import pytest
 
 import kubeproof
 from kubeproof.conformance.conform.cluster import sandbox
-from kubeproof.conformance.conform.cluster.api import Api, get_path
 from kubeproof.conformance.conform.cluster.failovers import Canary, Failover
 from kubeproof.conformance.conform.cluster.features import list_features as tabulate
 from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.cluster.player import Pace, play
 from kubeproof.conformance.conform.cluster.repeating import repeat_plan
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
-from kubeproof.conformance.conform.cluster.watches import Watches
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
-from kubeproof.conformance.serve.background import serve_in_background
-from kubeproof.conformance.serve.components import assemble_control_plane
-from kubeproof.conformance.serve.handler import Handler
-from kubeproof.conformance.serve.server import Options
 from kubeproof.impl.client.requests import PODS, create, get
 from kubeproof.impl.release import DEFAULT_RELEASE
-
-PATIENT_S = 300
-"""The tests outside `slow` never wait for this to pass."""
-SCALING = """
-nodes: 1
-steps:
-- create: {apiVersion: v1, kind: ConfigMap, metadata: {name: unrelated}}
-- create:
-    apiVersion: apps/v1
-    kind: ReplicaSet
-    metadata: {name: web}
-    spec:
-      selector: {matchLabels: {app: web}}
-      template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: "web:1"}]}}
-- patch: {apiVersion: apps/v1, kind: ReplicaSet, metadata: {name: web}, spec: {replicas: 0}}
-"""
-
-
-@pytest.fixture(autouse=True)
-def in_empty_folder(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    Path("scaling.yaml").write_text(SCALING)
-
-
-@contextmanager
-def serving(mistake=lambda request: request, without=()):
-    """Serve a cluster with the kubeconfig `config`. A mistake changes each request before it is handled."""
-    start = Handler._start_operation
-    assemble = partial(assemble_control_plane, 1, Random(0), without=without)
-    with (
-        patch.object(Handler, "_start_operation", lambda handler, request, webhooks: start(handler, mistake(request), webhooks)),
-        serve_in_background(Options(kubeconfig="config", components=assemble), Path("served.ndjson")),
-        closing(Api(read_kubeconfig("config"))) as api,
-    ):
-        yield api
-
-
-def conform(*plans, patience_s=PATIENT_S, **options):
-    return kubeproof.conform_cluster("config", plans, patience_s=patience_s, out="out", **options)
-
-
-def list_features(tested):
-    return {feature["name"]: feature["support"] for feature in tested.features}
-
-
-def list_leftovers(api):
-    paths = [get_path(value) for objects in api.discover().values() for value in objects]
-    for collection in ("/apis/coordination.k8s.io/v1/leases", "/api/v1/events"):
-        paths += [json.dumps(item["metadata"]) for item in api.send(get(collection)).body["items"]]
-    return [path for path in paths if "kubeproof-" in path]
+from tests.conformance.conform.cluster.served import (
+    PATIENT_S,
+    SCALING,
+    conform,
+    list_features,
+    list_leftovers,
+    open_testbed,
+    serving,
+)
 
 
 def change_the_image(request):
@@ -109,14 +58,6 @@ def lose_the_first_mark(request):
     return request._replace(body=request.body.replace(b"write-0", b"other"))
 
 
-@contextmanager
-def open_testbed(mistake):
-    with serving(mistake) as api, closing(Watches(api, kinds := [*api.discover()])) as watches:
-        while watches.polled:
-            time.sleep(0.1)
-        yield sandbox.Testbed(api, watches, kinds, DEFAULT_RELEASE, None, PATIENT_S, threading.Event())
-
-
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("mistake", "steps", "component"),
@@ -136,7 +77,7 @@ def test_what_no_slowness_explains_counts_without_a_second_run(mistake, steps, c
 def test_a_later_write_hides_no_write_that_a_failover_has_lost():
     with open_testbed(make_once(lose_the_first_mark)) as bed:
         failover = Failover("interrupted", "kill -INT $$; touch ended", 0, is_during=True)
-        outages = [Canary(sandbox.Sandbox(bed), failover).measure("plan") for _ in range(2)]
+        outages = [Canary(sandbox.Sandbox(bed), failover, load_probes()).measure("plan") for _ in range(2)]
     assert [(outage.lost_writes, outage.stuck) for outage in outages] == [(1, None), (0, None)]
     assert Path("ended").exists()
 
@@ -151,7 +92,7 @@ def test_a_write_that_a_failover_has_lost_is_in_the_run():
 @pytest.mark.slow
 def test_a_write_that_is_missing_in_one_run_is_unknown():
     def omit_the_first_status(request):
-        if request.path.endswith("-2/replicasets/web/status"):  # The first sandbox is the survey's.
+        if request.path.endswith("-3/replicasets/web/status"):  # The first two sandboxes are those of the survey.
             request = request._replace(query={"dryRun": "All"})
         return request
 
@@ -164,27 +105,13 @@ def test_a_write_that_is_missing_in_one_run_is_unknown():
 @pytest.mark.slow
 def test_a_cluster_that_fails_later_keeps_its_differences():
     def fail_later(request):
-        if request.path.endswith("/nodes") and b"-3-node" in request.body:
+        if request.path.endswith("/nodes") and b"-4-node" in request.body:
             request = request._replace(body=b"{}")
         return change_the_image(request)
 
     with serving(fail_later):
         tested = conform("scaling.yaml", "binding", jobs=1)
     assert list_features(tested) == {"replicaset-controller": "differs", "kube-scheduler": "unknown"}
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("selector", "skipped"), [({"kubernetes.io/os": "linux"}, []), ({}, ["capacity"])])
-def test_the_daemons_of_the_cluster_cause_no_alarm(selector, skipped):
-    container = {"name": "agent", "image": "agent", "resources": {"requests": {"cpu": "900m"}}}
-    pod = {"containers": [container], "nodeSelector": selector, "tolerations": [{"operator": "Exists"}]}
-    spec = {"selector": {"matchLabels": {"app": "agent"}}, "template": {"metadata": {"labels": {"app": "agent"}}, "spec": pod}}
-    with serving() as api:
-        daemons = {"metadata": {"name": "agent"}, "spec": spec}
-        assert api.send(create("/apis/apps/v1/namespaces/kube-system/daemonsets", daemons)).code == 201
-        tested = conform("capacity", "scaling.yaml", patience_s=25)
-    assert tested
-    assert [*tested.skipped_plans] == skipped
 
 
 @pytest.mark.long
@@ -272,6 +199,7 @@ def test_a_scheduler_that_ignores_selectors_fails_no_controller():
         tested = conform("cordon", "scaling.yaml", no_shrink=True, patience_s=10)
     assert tested.properties["nodes_are_selected"] == "violated"
     assert "foreign-node-1" in tested.text
+    assert "the pod fits on the node node-1" in tested.stray_pods
     assert list_features(tested) == {"kube-scheduler": "differs", "replicaset-controller": "conforms"}
 
 

@@ -1,0 +1,91 @@
+"""What a run could not remove is removed by a later one, or by the manual's commands."""
+
+import os
+import shutil
+import subprocess
+import sys
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.conform.cluster import cleanup
+from kubeproof.conformance.conform.cluster.isolation import RUN
+from kubeproof.conformance.conform.cluster.lease import NAMESPACE, RunLease
+from kubeproof.conformance.record.kubernetes.client import Client
+from kubeproof.impl.client.requests import LEASES, get, merge
+from tests.blocks import read_block
+from tests.conformance.conform.cluster.served import conform, list_leftovers, serving
+from tests.timing import TIMEOUT_S, wait_until
+
+
+def list_runs(api):
+    return [lease["metadata"]["name"] for lease in api.send(get(LEASES.path(NAMESPACE))).body["items"]]
+
+
+def expire(api, prefix):
+    assert api.send(merge(LEASES.path(NAMESPACE, prefix), {"spec": {"leaseDurationSeconds": 1}})).code == 200
+
+
+def wait_for_expiry(api, prefix):
+    expire(api, prefix)
+    with closing(RunLease(api, "kubeproof-000000")) as own:
+        wait_until(lambda: prefix in own.list_expired())
+    cleanup.remove_all(api, "kubeproof-000000", [], 0)
+
+
+def kill_a_run(api):
+    """Leave the objects of a survey, some of which have finalizers, and return their prefix."""
+    with subprocess.Popen([sys.executable, "-m", "kubeproof", "conform", "cluster", "binding", "--kubeconfig", "config"]) as run:
+        try:
+            wait_until(lambda: api.list_objects("PersistentVolumeClaim")[1])
+        finally:
+            run.kill()
+    [prefix] = list_runs(api)
+    for kind in ("Namespace", "Node", "PersistentVolume"):
+        own = [value["metadata"] for value in api.list_objects(kind)[1] if value["metadata"]["name"].startswith(prefix)]
+        assert {metadata["labels"][RUN] for metadata in own} == {prefix}
+    return prefix
+
+
+@pytest.mark.long
+def test_a_later_run_removes_what_a_killed_one_has_left_and_spares_a_live_one():
+    with serving() as api:
+        killed = kill_a_run(api)
+        wait_for_expiry(api, killed)
+        with closing(RunLease(api, "kubeproof-abcdef")):
+            assert conform("binding")
+        [live] = list_leftovers(api)
+    assert "kubeproof-abcdef" in live
+
+
+@pytest.mark.slow
+def test_a_later_run_removes_what_one_without_a_connection_has_left(monkeypatch):
+    def cut_off(request):
+        if b'"unrelated"' in request.body:
+            monkeypatch.setattr(Client, "_send_to", refuse)
+        return request
+
+    def refuse(*_):
+        raise ConnectionRefusedError
+
+    send_to = Client._send_to
+    with serving(cut_off) as api:
+        tested = conform("scaling.yaml", patience_s=8)
+        monkeypatch.setattr(Client, "_send_to", send_to)
+        [prefix] = list_runs(api)
+        assert (tested.verdict, tested.leftovers) == ("unknown", [f"{prefix}-*"])
+        wait_for_expiry(api, prefix)
+        assert conform("binding")
+        assert not list_leftovers(api)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("kubectl"), reason="needs kubectl")
+def test_the_commands_of_the_manual_remove_a_killed_run():
+    with serving() as api:
+        script = read_block("docs/reference/cluster-tests.md", "kubeproof.io/run=").replace("kubeproof-1a2b3c", kill_a_run(api))
+        variables = os.environ | {"KUBECONFIG": str(Path("config").resolve()), "HOME": str(Path.cwd())}
+        subprocess.run(["sh", "-c", script], env=variables, check=True, timeout=TIMEOUT_S)
+        wait_until(lambda: not [path for path in list_leftovers(api) if path.startswith("/")], every_s=1)
+        assert not list_runs(api)
