@@ -1,7 +1,7 @@
-"""What the default run of `kubeproof conform cluster` costs: `conform_cluster_speed.py [KUBECONFIG]`.
+"""What the default run of `kubeproof conform cluster` costs: `conform_cluster_speed.py [KUBECONFIG] [--baseline PYTHON]`.
 
-Without a kubeconfig, it starts etcd and Kubernetes from the PATH, with their default rate limits. The time of one short plan,
-with the survey and the cleanup, is an upper bound for the first result. The exit code is 1 if a result does not hold.
+Without a kubeconfig, it starts etcd and Kubernetes from the PATH, with their default rate limits. A run mostly waits for the
+cluster, so the baseline runs afterwards, and the ratios are of times by the clock. The exit code is 1 if a result does not hold.
 """
 
 from __future__ import annotations
@@ -9,15 +9,49 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import subprocess
 import sys
-import time
+from argparse import ArgumentParser
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, nullcontext
+from tempfile import TemporaryDirectory
+from typing import NamedTuple
 
-from kubeproof import conform_cluster
 from kubeproof.conformance.conform.real.control_plane import Process, start_control_plane
+from kubeproof.conformance.conform.real.waiting import wait_for
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
+
+ACCOUNT = "/api/v1/namespaces/kube-public/serviceaccounts/default"
+DRIVER = """
+import json, sys, time
+from kubeproof import conform_cluster
+from kubeproof.conformance.conform.cluster.campaign import Campaign
+
+kept = []
+keep = Campaign._keep
+
+def keep_and_note(campaign, played):
+    if played:
+        kept.append(time.monotonic() - started)
+    keep(campaign, played)
+
+Campaign._keep = keep_and_note
+started = time.monotonic()
+tested = conform_cluster(sys.argv[1], out=sys.argv[2])
+print(json.dumps([len(kept), kept[0], time.monotonic() - started, time.process_time()]) if tested else tested.message)
+sys.exit(not tested)
+"""
+"""No result says when a plan has ended, so this program observes that within the installation."""
+
+
+class Figures(NamedTuple):
+    """What one default run has taken."""
+
+    plans: int
+    first_s: float
+    whole_s: float
+    processor_s: float
 
 
 @contextmanager
@@ -39,25 +73,45 @@ def start_cluster() -> Iterator[str]:
         stack.callback(Process(plane.guard, SCHEDULER, flags).kill)
         flags["flex-volume-plugin-dir"] = plane.guard.folder / "plugins"
         stack.callback(Process(plane.guard, CONTROLLER_MANAGER, flags).kill)
+        # The start of the controller manager is no part of the first result.
+        wait_for(lambda: plane.client.send("GET", ACCOUNT).code == 200, f"{CONTROLLER_MANAGER} to start", Limits())
         yield str(kubeconfig)
 
 
-def main() -> int:
-    """Run one plan and then all, and print their figures."""
-    if not (sys.argv[1:] or all(map(shutil.which, ("etcd", "kube-apiserver", CONTROLLER_MANAGER, SCHEDULER)))):
+def measure(python: str, kubeconfig: str) -> Figures:
+    """Return the figures of the default run in an installation. Exits unless the result holds."""
+    with TemporaryDirectory() as folder:
+        command = [python, "-c", DRIVER, os.path.abspath(kubeconfig), folder]
+        done = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, text=True, check=False)
+    if done.returncode:
+        sys.exit(f"{python}: {done.stdout.strip()}")
+    return Figures(*json.loads(done.stdout))
+
+
+def main() -> None:
+    """Print the figures of this installation, and their ratios to those of a baseline."""
+    parser = ArgumentParser(description=__doc__)
+    parser.add_argument("kubeconfig", nargs="?")
+    parser.add_argument("--baseline", metavar="PYTHON", help="the Python of another installation")
+    arguments = parser.parse_args()
+    if not (arguments.kubeconfig or all(map(shutil.which, ("etcd", "kube-apiserver", CONTROLLER_MANAGER, SCHEDULER)))):
         print("no Kubernetes or no etcd: skipped")
-        return 0
-    with nullcontext(sys.argv[1]) if sys.argv[1:] else start_cluster() as kubeconfig:
-        for title, plans in (("one plan", ["binding"]), ("the default run", [])):
-            started = time.process_time()
-            tested = conform_cluster(kubeconfig, plans)
-            print(f"{title} on {tested.version}: {tested.message}")
-            print(f"  by the clock: {tested.seconds:.0f} s, with a load average of {os.getloadavg()[1]:.1f}")
-            print(f"  processor time of the test: {time.process_time() - started:.0f} s")
-            if not tested:
-                return 1
-    return 0
+        return
+    pythons = [sys.executable, os.path.abspath(arguments.baseline)] if arguments.baseline else [sys.executable]
+    measured = []
+    for python in pythons:
+        # The work of one run, such as the queues of the controllers, must not slow down the next.
+        with nullcontext(arguments.kubeconfig) if arguments.kubeconfig else start_cluster() as kubeconfig:
+            figures = measure(python, kubeconfig)
+        measured.append(figures)
+        print(f"{python}: {figures.plans} plans, with a load average of {os.getloadavg()[1]:.1f}")
+        print(f"  by the clock: {figures.whole_s:.0f} s, and {figures.first_s:.1f} s until the first plan has its result")
+        print(f"  processor time of the test: {figures.processor_s:.0f} s", flush=True)
+    if arguments.baseline:
+        here, baseline = measured
+        print(f"the default run: {here.whole_s / baseline.whole_s:.2f}")
+        print(f"the first result: {here.first_s / baseline.first_s:.2f}")
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()
