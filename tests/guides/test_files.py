@@ -137,21 +137,19 @@ def test_a_stricter_check_blocks_the_removal_of_an_application(terminal):
 
 
 def test_facts_in_a_file_for_each_node(terminal):
-    appended, stored = map(json.loads, read_block("docs/checking-traces.md", "stored").splitlines())
+    writes = [*map(json.loads, read_block("docs/checking-traces.md", "[10]").splitlines())]
     request = json.loads(read_block("docs/checking-traces.md", "MsgVote"))
     start = {"fact": "start", "term": 2, "entries": [{"term": 2, "data": ""}] * 4, "voters": ["a", "b", "c"]}
     vote = {"fact": "vote", "term": 3, "vote": "a"}
     facts = [
         *[start | {"node": node} for node in "abc"],
         vote | {"node": "a"},
-        stored,
         request,
         request | {"node": "b", "fact": "receive"},
         vote | {"node": "b"},
-        stored | {"node": "b"},
         {"node": "a", "fact": "role", "role": "leader", "term": 3},
-        appended,
-        stored,
+        {"node": "b", "fact": "vote", "term": 4, "vote": "b"},
+        *writes,
     ]
     for node in "abc":
         terminal.write(

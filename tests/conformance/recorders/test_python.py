@@ -10,7 +10,7 @@ from random import Random
 import pytest
 
 import kubeproof
-from kubeproof.conformance.recorders.python.raft_recorder import record
+from kubeproof.conformance.recorders.python.raft_recorder import record, record_write
 from kubeproof.impl.raft import Config, ConfState, Entry, MemoryStorage, Message, RawNode, Snapshot, StateType
 
 pytestmark = pytest.mark.fast
@@ -26,6 +26,7 @@ def described(entries: Sequence[Entry]) -> list[dict[str, object]]:
 class Application:
     def __init__(self, node: int, folder: Path, random: Random) -> None:
         self.record = partial(record, str(folder / f"{node}.ndjson"), node)
+        self.record_write = partial(record_write, str(folder / f"{node}.ndjson"), node)
         self.storage = MemoryStorage()
         self.storage.apply_snapshot(Snapshot(index=1, term=1, conf_state=ConfState(voters=IDS)))
         self.storage.set_hard_state(self.storage.initial_state()[0]._replace(term=1, commit=1))
@@ -52,11 +53,11 @@ class Application:
             if ready.soft_state is not None:
                 self.record("role", role=ROLES[ready.soft_state.raft_state], term=self.node.basic_status().hard_state.term)
             if ready.hard_state.term:
-                self.storage.set_hard_state(ready.hard_state)
-                self.record("vote", term=ready.hard_state.term, vote=ready.hard_state.vote)
+                with self.record_write("vote", term=ready.hard_state.term, vote=ready.hard_state.vote):
+                    self.storage.set_hard_state(ready.hard_state)
             if ready.entries:
-                self.storage.append(ready.entries)
-                self.record("append", index=ready.entries[0].index, entries=described(ready.entries))
+                with self.record_write("append", index=ready.entries[0].index, entries=described(ready.entries)):
+                    self.storage.append(ready.entries)
             for entry in ready.committed_entries:
                 self.record("apply", index=entry.index, term=entry.term, data=entry.data)
             messages += ready.messages

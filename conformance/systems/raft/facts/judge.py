@@ -26,7 +26,7 @@ from kubeproof.conformance.systems.raft.facts.order import LINE_BITS, Declaratio
 from kubeproof.conformance.systems.raft.facts.reader import FactReader
 from kubeproof.conformance.systems.raft.facts.sentences import describe_fact
 from kubeproof.conformance.systems.raft.facts.streams import FactStream, split_groups
-from kubeproof.conformance.systems.raft.trace.contents import describe_nodes
+from kubeproof.conformance.systems.raft.trace.contents import describe_nodes, name_nodes
 from kubeproof.conformance.systems.raft.trace.guards import APPLIES_COMMITTED
 from kubeproof.conformance.systems.raft.trace.node import format_voters
 from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE, LOG_MATCHING, STATE_MACHINE_SAFETY
@@ -148,8 +148,7 @@ class _GroupCheck:
             raise InvalidInput(*self._place(failure.number), str(error)) from error
         if error.property == DURABLE_STATE.id and (misnamed := _find_misnamed_state(cluster, failure.fact, self._unread)):
             return self._summarize(cluster, order.count, misnamed.make_gap())
-        # A wrong vote or append is the cause of what follows it.
-        violation = votes.find_confirmed_doubt(cluster) or _locate_violation(cluster, failure, error)
+        violation = votes.find_first_wrong_step(cluster, _locate_violation(cluster, failure, error))
         count = order.count + 1 if self._merges else order.count  # `merge` has not counted the failing fact.
         return self._reject(cluster, count, violation, _explain(cluster, violation), _advise(cluster, violation))
 
@@ -171,7 +170,7 @@ class _GroupCheck:
     def _summarize(self, cluster: FactCluster | PartialCluster, count: int, *gaps: Gap) -> CheckedTrace:
         account = Account([checked.id for checked in cluster.judged()], outside=dict(cluster.not_judged()))
         account.gaps += [*gaps, *self._unread.list_gaps("data", (STATE_MACHINE_SAFETY.id, LOG_MATCHING.id))]
-        details = CheckDetails(rules="raft", contents=describe_nodes(cluster.nodes))
+        details = CheckDetails(rules="raft", contents=_describe_contents(cluster))
         return CheckedTrace(count, account, cluster.assumptions, details=details)
 
     def _reject(
@@ -200,6 +199,13 @@ class _GroupCheck:
 
     def _place(self, number: int) -> tuple[str, int]:
         return self._recordings[number >> LINE_BITS].path, extract_line(number)
+
+
+def _describe_contents(cluster: FactCluster | PartialCluster) -> str:
+    """Return the nodes, and how far they have come if the facts tell that."""
+    if isinstance(cluster, FactCluster) or any(node.term for node in cluster.nodes.values()):
+        return describe_nodes(cluster.nodes)
+    return name_nodes(cluster.nodes)
 
 
 def _locate_violation(cluster: FactCluster | PartialCluster, failure: Failure, violation: WrongEvent) -> WrongEvent:

@@ -12,7 +12,7 @@ from __future__ import annotations
 from kubeproof.conformance.systems.raft.facts import memberships
 from kubeproof.conformance.systems.raft.facts.cluster import Doubt, FactCluster, FactServer, Position
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
-from kubeproof.conformance.systems.raft.trace.properties import LOG_MATCHING, VOTE_UP_TO_DATE
+from kubeproof.conformance.systems.raft.trace.properties import LEADER_COMPLETENESS, LOG_MATCHING, VOTE_UP_TO_DATE
 from kubeproof.conformance.systems.raft.trace.raft_events import Message
 from kubeproof.conformance.systems.raft.trace.violation import Deed, Evidence, WrongEvent
 
@@ -104,7 +104,7 @@ def _raise_doubt(
 
 def find_confirmed_doubt(cluster: FactCluster) -> WrongEvent | None:
     """Return the violation of the earliest term that the facts so far confirm."""
-    doubts = cluster.doubts | cluster.open_doubts
+    doubts = _collect_doubts(cluster)
     for (term, voter), doubt in sorted(doubts.items()):
         if doubt.is_append:
             is_confirmed = cluster.winners.get(term) == doubt.candidate
@@ -113,6 +113,29 @@ def find_confirmed_doubt(cluster: FactCluster) -> WrongEvent | None:
         if is_confirmed:
             return doubt.violation
     return None
+
+
+def find_first_wrong_step(cluster: FactCluster, later: WrongEvent) -> WrongEvent:
+    """Return the confirmed doubt that precedes a violation, or else that violation.
+
+    If the candidate has become a leader without a committed entry, that is the broken property, and the voter is to blame.
+    """
+    cause = find_confirmed_doubt(cluster)
+    if cause is None:
+        return later
+    is_damage = any(doubt.violation is cause and doubt.candidate == later.node for doubt in _collect_doubts(cluster).values())
+    if later.property != LEADER_COMPLETENESS.id or not is_damage:
+        return cause
+    shown = {each.line: each for each in (*later.evidence, *cause.evidence, Evidence(later.line, later.happened))}
+    reason = Deed(f"{cause.reason.removeprefix('it ')}, so {later.reason}")
+    violation = WrongEvent(LEADER_COMPLETENESS, cause.node, reason, later.field, later.expected, later.seen, shown.values())
+    violation.line = cause.line
+    violation.happened = cause.happened
+    return violation
+
+
+def _collect_doubts(cluster: FactCluster) -> dict[tuple[int, str], Doubt]:
+    return cluster.doubts | cluster.open_doubts
 
 
 def _was_needed(cluster: FactCluster, term: int, doubts: dict[tuple[int, str], Doubt], doubt: Doubt) -> bool:

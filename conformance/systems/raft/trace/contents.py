@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Protocol
 
 from kubeproof.conformance.run.names import join_names
@@ -16,10 +16,15 @@ class Progress(Protocol):
     commit: int
 
 
+def name_nodes(nodes: Collection[str]) -> str:
+    """Return the names of some nodes, as in "nodes a and b"."""
+    return f"{'node' if len(nodes) == 1 else 'nodes'} {shortened(join_names(sorted(nodes)))}"
+
+
 def describe_nodes(nodes: Mapping[str, Progress]) -> str:
     """Return the names of some nodes, with their highest term and commit index."""
     term = max((node.term for node in nodes.values()), default=0)
-    text = f"{'node' if len(nodes) == 1 else 'nodes'} {shortened(join_names(sorted(nodes)))}, up to term {term:,}"
+    text = f"{name_nodes(nodes)}, up to term {term:,}"
     if commit := max((node.commit for node in nodes.values()), default=0):
         text += f" and commit index {commit:,}"
     return text

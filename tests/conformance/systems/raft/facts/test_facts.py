@@ -327,11 +327,16 @@ def test_a_bug_is_found_at_its_fact(broken: str, facts: list[Fact]) -> None:
 
 
 CAUSES = {
-    "a vote that elects a shorter log": ("vote_up_to_date", [*APPLIED, *elect(3, 2, 2)[:-1]], elect(3, 2)[-1:]),
+    "a vote that elects a shorter log": (
+        "vote_up_to_date",
+        [*ELECTED, *append(1, A, 1, 2), *elect(3, 2, 2)[:-1]],
+        elect(3, 2)[-1:],
+    ),
+    "a vote that loses a committed entry": ("leader_completeness", [*APPLIED, *elect(3, 2, 2)[:-1]], elect(3, 2)[-1:]),
     "an append from the former leader after a vote": (
         "vote_up_to_date",
         [*ELECTED, *append(1, A, 1), *elect(3, 2, 2), *append(1, A, 2)],
-        [say(1, "commit", index=1)],
+        [],
     ),
     "an append between a request and its vote": (
         "vote_up_to_date",
