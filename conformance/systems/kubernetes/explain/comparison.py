@@ -15,9 +15,10 @@ import msgspec
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
-from kubeproof.conformance.systems.kubernetes.explain.effects import UnknownEffect, apply_patch
+from kubeproof.conformance.systems.kubernetes.explain.effects import apply_patch
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.versions import ANY_REVISION
+from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.masks import may_be_same
 from kubeproof.impl.apiserver.messages import Request

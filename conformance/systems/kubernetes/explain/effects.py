@@ -1,7 +1,7 @@
-"""Computes what a write has made of an object, where the recording lacks the resulting object.
+"""Computes what a call has made of an object, where the recording lacks the resulting object.
 
-The responses to bindings and evictions never have it, that of `scale` has a part, and the audit level `Request` has none.
-versions.py uses this to continue the history of such an object, and comparison.py to compare patches by their effect.
+objects/effects.py has the effects that the rules need, too. This module reads them from a call, and applies patches as the
+reference does. versions.py uses it to continue the history of an object, and comparison.py to compare patches by their effect.
 """
 
 from __future__ import annotations
@@ -11,7 +11,8 @@ from collections.abc import Collection
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
-from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect, bind, scale, start_deletion
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, finalizers, node_of
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.patches.json_patch import json_patched
 from kubeproof.impl.apiserver.patches.merge import merge_patched
@@ -23,7 +24,6 @@ from kubeproof.impl.client.requests import (
     JOBS,
     NAMESPACES,
     NODES,
-    PODS,
     REPLICA_SETS,
     REPLICATION_CONTROLLERS,
     SECRETS,
@@ -39,25 +39,19 @@ REMOVED_FINALIZERS = "$deleteFromPrimitiveList/finalizers"
 FINALIZERS = {"Foreground": "foregroundDeletion", "Orphan": "orphan"}
 
 
-class UnknownEffect(Exception):
-    """The recording does not tell what a write has made of its object."""
-
-
 def apply_call(old: Object, call: Call) -> Object:
     """Return an object after an accepted write. A deletion only marks it. Raises UnknownEffect if the call does not tell."""
     response = call.response or {}
     if response.get("kind") == "PartialObjectMetadata":
         return old | {"metadata": response["metadata"]}
     if response.get("kind") == "Scale":
-        if not isinstance(old.get("spec"), dict):
-            raise UnknownEffect("a custom resource may have its replicas anywhere")
-        return _count_generation(old, old | {"spec": old["spec"] | {"replicas": response["spec"].get("replicas", 0)}})
+        return scale(old, response["spec"].get("replicas", 0))
     if call.subresource == "binding":
         return _bind(old, call)
     if is_deletion(call):
         if call.body is None and not response and call.key.name and call.resource not in (NAMESPACES, CONFIG_MAPS, SECRETS):
             raise UnknownEffect("the options are not recorded, such as the grace period and the propagation policy")
-        return _mark_deleted(old, call)
+        return _delete(old, call)
     if call.body is None:
         raise UnknownEffect("the body is not recorded")
     new = apply_patch(old, call.body) if call.method == "PATCH" else call.body
@@ -129,14 +123,6 @@ def is_deletion(call: Call) -> bool:
     return call.method == "DELETE" or call.subresource == "eviction"
 
 
-def is_final(value: Object) -> bool:
-    """Whether an object is being deleted, and neither a finalizer nor a grace period keeps it."""
-    metadata = value["metadata"]
-    if "deletionTimestamp" not in metadata or metadata.get("deletionGracePeriodSeconds") or metadata.get("finalizers"):
-        return False
-    return value.get("kind") != "Namespace" or not value["spec"].get("finalizers")
-
-
 def _default_ip_modes(status: Object) -> Object:
     ingress = [{"ipMode": "VIP"} | point if "ip" in point else point for point in at(status, "loadBalancer", "ingress") or ()]
     return status | {"loadBalancer": {"ingress": ingress}} if ingress else status
@@ -147,52 +133,30 @@ def _replaces_finalizers(patch: Object) -> bool:
     return "finalizers" in metadata and "resourceVersion" in metadata and "$setElementOrder/finalizers" not in metadata
 
 
-def _count_generation(old: Object, new: Object) -> Object:
-    if new["spec"] == old["spec"]:
-        return new
-    return new | {"metadata": new["metadata"] | {"generation": old["metadata"]["generation"] + 1}}
-
-
 def _bind(pod: Object, call: Call) -> Object:
-    if at(pod, "spec", "nodeName"):
+    if node_of(pod):
         return pod
     if "spec" not in pod or not at(call.body, "target", "name"):
         raise UnknownEffect("the pod or its node is not recorded")
-    others = [condition for condition in pod["status"].get("conditions") or () if condition["type"] != "PodScheduled"]
-    scheduled = {"type": "PodScheduled", "status": "True", "lastTransitionTime": timestamp(call.began)}
-    spec = pod["spec"] | {"nodeName": call.body["target"]["name"]}
-    return pod | {"spec": spec, "status": pod["status"] | {"conditions": [*others, scheduled]}}
-
-
-def _mark_deleted(old: Object, call: Call) -> Object:
-    options = call.body or {}
-    options = options.get("deleteOptions") or options
-    grace_s = 0
-    if call.resource == PODS and old["spec"].get("nodeName") and old["status"].get("phase") not in ("Succeeded", "Failed"):
-        grace_s = options.get("gracePeriodSeconds", old["spec"].get("terminationGracePeriodSeconds", 30))
-    metadata = dict(old["metadata"])
-    if running_s := metadata.get("deletionGracePeriodSeconds"):
-        # Only an explicit grace period shortens one that is running, even if the pod has ended (k8s.io/apiserver, BeforeDelete).
-        grace_s = options.get("gracePeriodSeconds", running_s)
-    if "deletionTimestamp" not in metadata:
-        metadata["deletionTimestamp"] = timestamp(call.began + grace_s)
-        if "generation" in metadata:
-            metadata["generation"] += 1
-    elif (shortening_s := metadata.get("deletionGracePeriodSeconds", 0) - grace_s) > 0:
-        metadata["deletionTimestamp"] = timestamp(seconds(metadata["deletionTimestamp"]) - shortening_s)
-    metadata["deletionGracePeriodSeconds"] = min(grace_s, metadata.get("deletionGracePeriodSeconds", grace_s))
-    default_policy = "Orphan" if call.resource in (JOBS, REPLICATION_CONTROLLERS) else ""
-    finalizer = FINALIZERS.get(options.get("propagationPolicy", default_policy))
-    if finalizer and finalizer not in metadata.get("finalizers", ()):
-        metadata["finalizers"] = [*metadata.get("finalizers", ()), finalizer]
-    if call.resource == NAMESPACES:
-        return old | {"metadata": metadata, "status": old["status"] | {"phase": "Terminating"}}
-    return old | {"metadata": metadata}
+    return _set_condition(bind(pod, call.body["target"]["name"]), {"type": "PodScheduled"}, call)
 
 
 def mark_evicted(pod: Object, call: Call) -> Object:
     """Return a pod with the condition that an eviction writes before it deletes. Failure policies of Jobs read it."""
-    others = [condition for condition in pod["status"].get("conditions") or () if condition["type"] != "DisruptionTarget"]
-    target = {"type": "DisruptionTarget", "status": "True", "reason": "EvictionByEvictionAPI"}
-    target["lastTransitionTime"] = timestamp(call.began)
-    return pod | {"status": pod["status"] | {"conditions": [*others, target]}}
+    return _set_condition(pod, {"type": "DisruptionTarget", "reason": "EvictionByEvictionAPI"}, call)
+
+
+def _set_condition(pod: Object, condition: Object, call: Call) -> Object:
+    others = [other for other in pod["status"].get("conditions") or () if other["type"] != condition["type"]]
+    fulfilled = condition | {"status": "True", "lastTransitionTime": timestamp(call.began)}
+    return pod | {"status": pod["status"] | {"conditions": [*others, fulfilled]}}
+
+
+def _delete(old: Object, call: Call) -> Object:
+    options = at(call.body, "deleteOptions") or call.body or {}
+    new = start_deletion(old, call.resource.plural, call.began, options.get("gracePeriodSeconds"))
+    default_policy = "Orphan" if call.resource in (JOBS, REPLICATION_CONTROLLERS) else ""
+    finalizer = FINALIZERS.get(options.get("propagationPolicy", default_policy))
+    if finalizer is None or finalizer in finalizers(new):
+        return new
+    return new | {"metadata": new["metadata"] | {"finalizers": [*finalizers(new), finalizer]}}

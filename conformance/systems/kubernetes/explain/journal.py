@@ -12,8 +12,8 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.comparison import decode_body
-from kubeproof.conformance.systems.kubernetes.explain.effects import is_final
 from kubeproof.conformance.systems.kubernetes.explain.syncs import parse_path
+from kubeproof.conformance.systems.kubernetes.objects.effects import is_final
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type
 from kubeproof.conformance.systems.kubernetes.objects.writes import Served, Write
 from kubeproof.impl.apiserver.bodies import PROTOBUF, content_type

@@ -13,7 +13,6 @@ from math import inf
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
 from kubeproof.conformance.systems.kubernetes.explain.changes import (
-    GRACE_PERIOD,
     TOPOLOGY,
     list_changed,
     list_overwritten,
@@ -22,7 +21,6 @@ from kubeproof.conformance.systems.kubernetes.explain.changes import (
 from kubeproof.conformance.systems.kubernetes.explain.effects import (
     PARTS,
     REMOVED_FINALIZERS,
-    UnknownEffect,
     apply_call,
     is_deletion,
     undo_call,
@@ -36,6 +34,7 @@ from kubeproof.conformance.systems.kubernetes.explain.versions import (
     Version,
     remove_pod,
 )
+from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.conformance.systems.kubernetes.objects.partial import (
     ANYTHING,
@@ -44,6 +43,7 @@ from kubeproof.conformance.systems.kubernetes.objects.partial import (
     EVERYTHING,
     FINALIZERS,
     GENERATION,
+    GRACE_PERIOD,
     OWNERS,
     REPLICAS,
     SPEC,

@@ -32,7 +32,8 @@ from kubeproof.conformance.systems.kubernetes.explain.versions import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.conformance.systems.kubernetes.objects.partial import LABELS, OWNERS, Field
-from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, SWEEP_PAUSE_S, SWEEPERS
+from kubeproof.conformance.systems.kubernetes.objects.sweeps import Sweeps
+from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
     ENDPOINTS,
@@ -428,17 +429,11 @@ class Store:
 
 
 def _find_sweep_starts(calls: Iterable[Call]) -> dict[Call, float]:
-    """Return, for each write of a pod by one of SWEEPERS, when the first write of its sweep began."""
-    starts: dict[Call, float] = {}
-    latest: dict[str, Call] = {}
-    for call in calls:
-        if call.sender in SWEEPERS and call.resource == PODS and call.method != "GET":
-            starts[call] = call.began
-            previous = latest.get(call.sender)
-            if previous and call.began <= previous.ended + SWEEP_PAUSE_S:
-                starts[call] = min(call.began, starts[previous])
-            latest[call.sender] = call
-    return starts
+    """Return the writes that continue a sweep, each with its start."""
+    sweeps = Sweeps()
+    writes = (call for call in calls if call.method != "GET")
+    starts = ((call, sweeps.date_write(call.sender, call.resource.plural, call.began, call.ended)) for call in writes)
+    return {call: start for call, start in starts if start < call.began}
 
 
 def _is_evicted(version: Version) -> bool:

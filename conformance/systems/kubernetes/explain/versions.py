@@ -17,12 +17,11 @@ from operator import attrgetter
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
 from kubeproof.conformance.systems.kubernetes.explain.effects import (
     PARTS,
-    UnknownEffect,
     apply_call,
     is_deletion,
-    is_final,
     mark_evicted,
 )
+from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect, is_final
 from kubeproof.conformance.systems.kubernetes.objects.partial import ANYTHING, EVERYTHING, Field, Knowledge
 from kubeproof.impl.client.requests import CONFIG_MAPS, PODS, SECRETS, Object, Resource
 from kubeproof.impl.client.times import timestamp

@@ -14,17 +14,13 @@ from datetime import UTC, datetime
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
-    finalizers,
     has_ended,
     is_deleted,
-    items,
     node_of,
     parse_epoch_seconds,
 )
+from kubeproof.conformance.systems.kubernetes.objects.partial import DELETION, GRACE_PERIOD
 
-POLICY_FINALIZERS = {"Foreground": "foregroundDeletion", "Orphan": "orphan"}
-ORPHANING = ("jobs", "replicationcontrollers")
-"""A deletion of these orphans their pods, unless it names another policy."""
 DEFAULT_GRACE_S = 30
 LATEST_TIME = datetime(9999, 1, 1, tzinfo=UTC).timestamp()
 """A grace period may be any 64-bit number, but a timestamp has four digits for its year."""
@@ -34,23 +30,9 @@ class UnknownEffect(Exception):
     """The recording does not tell what a write has made of its object."""
 
 
-def bind(pod: Object, node: str, time: float) -> Object:
-    """Return a pod after its binding."""
-    if node_of(pod):
-        return pod
-    placed = pod | {"spec": pod.get("spec", {}) | {"nodeName": node}}
-    return _set_condition(placed, {"type": "PodScheduled", "status": "True"}, time)
-
-
-def mark_evicted(pod: Object, time: float) -> Object:
-    """Return a pod with the condition that an eviction writes before it deletes. Failure policies of Jobs read it."""
-    return _set_condition(pod, {"type": "DisruptionTarget", "status": "True", "reason": "EvictionByEvictionAPI"}, time)
-
-
-def _set_condition(pod: Object, condition: Object, time: float) -> Object:
-    others = [other for other in items(pod, "status", "conditions") if other["type"] != condition["type"]]
-    conditions = [*others, condition | {"lastTransitionTime": _format_time(time)}]
-    return pod | {"status": (pod.get("status") or {}) | {"conditions": conditions}}
+def bind(pod: Object, node: str) -> Object:
+    """Return a pod with the node of its binding."""
+    return pod if node_of(pod) else pod | {"spec": pod.get("spec", {}) | {"nodeName": node}}
 
 
 def replace_spec(value: Object, spec: Object) -> Object:
@@ -65,37 +47,35 @@ def scale(value: Object, replicas: int) -> Object:
     return replace_spec(value, value["spec"] | {"replicas": replicas})
 
 
-def start_deletion(value: Object, plural: str, body: Object, time: float) -> Object:
-    """Return an object after a deletion or an eviction with a body. If the result `is_final`, it is removed next."""
-    options = body.get("deleteOptions") or body
-    marked = mark_deleted(value, time, _choose_grace_period(value, plural, options.get("gracePeriodSeconds")))
-    if not is_deleted(value):
-        marked = _count_generation(marked)
-        if plural == "namespaces":
-            marked = marked | {"status": (marked.get("status") or {}) | {"phase": "Terminating"}}
-    finalizer = POLICY_FINALIZERS.get(options.get("propagationPolicy", "Orphan" if plural in ORPHANING else ""))
-    if finalizer and finalizer not in finalizers(marked):
-        return _set_metadata(marked, {"finalizers": [*finalizers(marked), finalizer]})
-    return marked
+def start_deletion(value: Object, plural: str, time: float, requested_grace_s: int | None) -> Object:
+    """Return an object after a deletion or an eviction. If the result `is_final`, the same request removes it."""
+    marked = mark_deleted(value, time, _choose_grace_period(value, plural, requested_grace_s))
+    if is_deleted(value):
+        return marked
+    if plural == "namespaces" and "status" in marked:
+        marked = marked | {"status": marked["status"] | {"phase": "Terminating"}}
+    return _count_generation(marked)
 
 
 def _choose_grace_period(value: Object, plural: str, requested_s: int | None) -> int:
     # Only an explicit grace period shortens one that is running, even if the pod has ended (k8s.io/apiserver, BeforeDelete).
-    usual_s = at(value, "metadata", "deletionGracePeriodSeconds")
+    usual_s: int | None = at(value, *GRACE_PERIOD)
     if not usual_s:
         if plural != "pods" or not node_of(value) or has_ended(value):
             return 0
-        usual_s = value["spec"].get("terminationGracePeriodSeconds", DEFAULT_GRACE_S)
-    return usual_s if requested_s is None else requested_s
+        usual_s = at(value, "spec", "terminationGracePeriodSeconds")
+    if requested_s is None:
+        return DEFAULT_GRACE_S if usual_s is None else usual_s
+    return 1 if requested_s < 0 else requested_s
 
 
 def mark_deleted(value: Object, time: float, grace_s: int) -> Object:
     """Return an object that is being deleted since a time. An earlier deletion keeps its start, and may only be shortened."""
-    if is_deleted(value):
-        running_s = at(value, "metadata", "deletionGracePeriodSeconds") or 0
+    running_s = at(value, *GRACE_PERIOD)
+    if is_deleted(value) and running_s is not None:
         if running_s <= grace_s:
             return value
-        time = parse_epoch_seconds(value["metadata"]["deletionTimestamp"]) - running_s
+        time = parse_epoch_seconds(at(value, *DELETION)) - running_s
     return _set_metadata(value, {"deletionTimestamp": _format_time(time + grace_s), "deletionGracePeriodSeconds": grace_s})
 
 

@@ -34,10 +34,6 @@ WORKLOADS = {
 CONTROLLER_ACCOUNTS = "system:serviceaccount:kube-system:"
 """With --use-service-account-credentials each controller writes as such a user, and the Lease is written by another."""
 NO_REQUEST = Request("", "")
-SWEEPERS = ("node-controller", "pod-garbage-collector")
-"""These decide on all pods of a node at once. Their rate limit then spreads the requests of such a sweep over many seconds."""
-SWEEP_PAUSE_S = 5
-"""A longer pause between their writes of pods ends a sweep. An eviction reads its pod first, and 100 reads take this time."""
 
 
 class Write(NamedTuple):

@@ -6,8 +6,9 @@ import json
 from collections.abc import Hashable, Mapping
 from contextlib import suppress
 
-from kubeproof.conformance.systems.kubernetes.explain.effects import UnknownEffect, apply_patch
+from kubeproof.conformance.systems.kubernetes.explain.effects import apply_patch
 from kubeproof.conformance.systems.kubernetes.explain.syncs import FAILURE, MOST_REQUESTS, parse_path
+from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write

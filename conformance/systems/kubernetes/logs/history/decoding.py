@@ -15,7 +15,8 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed
 from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
+from kubeproof.conformance.systems.kubernetes.objects.effects import scale
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Key
 
 
@@ -68,7 +69,8 @@ def decode_version(version: Changed, key: Key, old: Object | None) -> Object | N
     is_whole = bool(version.content) and version.form not in (facts.REDUCED, facts.PARTIAL)
     # The content may come from another client, which has read only a part of the scaled object.
     if not is_whole and old and request and request.replicas is not None:
-        return _scale(old, version.at, request.replicas)
+        scaled = scale(old, request.replicas)
+        return scaled | {"metadata": scaled["metadata"] | {"resourceVersion": str(version.at)}}
     if not version.content or version.form == facts.REDUCED:
         return None
     value = decode_content(version.content, key, version.uid)
@@ -100,12 +102,3 @@ def decode_content(content: bytes, key: Key, its_uid: str) -> Object:
     ):
         raise Undecodable("metadata.ownerReferences: expected a kind and a uid in each")
     return value
-
-
-def _scale(old: Object, revision: int, replicas: int) -> Object:
-    """Return an object after a write of its subresource `scale`, whose response has only the replicas."""
-    generation = old["metadata"].get("generation", 0)
-    if at(old, "spec", "replicas") != replicas:
-        generation += 1
-    metadata = old["metadata"] | {"resourceVersion": str(revision), "generation": generation}
-    return old | {"metadata": metadata, "spec": (old.get("spec") or {}) | {"replicas": replicas}}

@@ -4,13 +4,14 @@ Managed clusters log the status patches of kubelets at that level. Without their
 inference.py computes it here. The result feeds the rules, and therefore shares no code with impl/.
 
 An audit event does not say whether a patch is a merge patch or a strategic one, and this module has no schemas. Where either
-matters, it raises `Ambiguous` instead of guessing. Every patch that it accepts has the same result if it is applied twice.
+matters, it raises `UnknownEffect` instead of guessing. Every patch that it accepts has the same result if it is applied twice.
 """
 
 from __future__ import annotations
 
 from typing import Any
 
+from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
 
 _MERGE_KEYS = {
@@ -29,10 +30,6 @@ _REMOVAL = "$deleteFromPrimitiveList/"
 _REPLACE = {"$patch": "replace"}
 
 
-class Ambiguous(Exception):
-    """The log does not tell what a write has made of its object."""
-
-
 def apply_patch(value: Object, patch: Any, *, is_strategic: bool) -> Object:
     """Return a patched copy of an object. Unless the patch `is_strategic`, it may be of any type."""
     if isinstance(patch, list):
@@ -40,7 +37,7 @@ def apply_patch(value: Object, patch: Any, *, is_strategic: bool) -> Object:
             value = _apply_operation(value, operation["path"].split("/")[1:], operation)
         return value
     if "kind" in patch:  # Server-side apply also removes the fields that its manager has set before.
-        raise Ambiguous
+        raise UnknownEffect
     return _merge_map(value, patch, "", is_strategic)
 
 
@@ -49,7 +46,7 @@ def _apply_operation(value: Any, path: list[str], operation: Object) -> Any:
     if operation["op"] == "test":
         return value
     if "from" in operation or not path or not isinstance(value, dict):
-        raise Ambiguous
+        raise UnknownEffect
     key = path[0].replace("~1", "/").replace("~0", "~")
     if len(path) > 1:
         return value | {key: _apply_operation(value.get(key), path[1:], operation)}
@@ -67,7 +64,7 @@ def _merge_map(value: Any, patch: Object, prefix: str, is_strategic: bool) -> Ob
             field = key.removeprefix(_REMOVAL)
             merged[field] = [item for item in merged.get(field) or () if item not in part]
         elif key.startswith("$"):
-            raise Ambiguous
+            raise UnknownEffect
         elif part is None:
             merged.pop(key, None)
         elif isinstance(part, dict):
@@ -88,9 +85,9 @@ def _merge_list(items: Any, patch: list[Any], path: str, is_strategic: bool) -> 
     if key is None:
         if path.startswith(_REPLACED) or all(item in patch for item in items):
             return patch
-        raise Ambiguous
+        raise UnknownEffect
     if not all(isinstance(at(item, key), str) for item in (*items, *patch)):
-        raise Ambiguous  # The list of a custom resource may have the same name, and other items.
+        raise UnknownEffect  # The list of a custom resource may have the same name, and other items.
     merged = {item[key]: item for item in items}
     for item in patch:
         if item.get("$patch") == "delete":
@@ -99,5 +96,5 @@ def _merge_list(items: Any, patch: list[Any], path: str, is_strategic: bool) -> 
         else:
             merged[item[key]] = _merge_map(merged.get(item[key], {}), item, f"{path}.", is_strategic)
     if not is_strategic and len(merged) != len(patch):  # A merge patch would drop the other items.
-        raise Ambiguous
+        raise UnknownEffect
     return [*merged.values()]

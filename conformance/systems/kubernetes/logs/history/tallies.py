@@ -28,12 +28,12 @@ from kubeproof.conformance.systems.kubernetes.logs.history.completeness import C
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading, RecordedStore, Start
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Listed, Notice, Renewed, Responded, Vanished
-from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous
 from kubeproof.conformance.systems.kubernetes.logs.history.ports import MAY_BE_FREED, SHARED_PORTS_FREED, HostPorts
 from kubeproof.conformance.systems.kubernetes.logs.history.screening import describe_invalid, find_misread
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, SPARE_WRITES, Timing
 from kubeproof.conformance.systems.kubernetes.logs.history.webhooks import list_webhooks, undo_webhooks
 from kubeproof.conformance.systems.kubernetes.logs.history.writes import Invalid, WriteReconstructor
+from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, name, namespace, node_of, owners, uid
 from kubeproof.conformance.systems.kubernetes.objects.filters import Filter
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
@@ -506,7 +506,7 @@ class Tallies:
         return doubt
 
     def _blame_webhooks(self, rule: Rule, write: Write, admission: Admission) -> Sequence[str]:
-        """Return the one webhook, or else all, without which a write keeps a rule. Raises Ambiguous or Unrecorded."""
+        """Return the one webhook, or else all, without which a write keeps a rule. Raises UnknownEffect or Unrecorded."""
         webhooks = list_webhooks(admission)
         for blamed in dict.fromkeys([*combinations(webhooks, 1), tuple(webhooks)]):
             requested = undo_webhooks(write, admission, blamed)
@@ -527,7 +527,7 @@ class Tallies:
         if request and request.admission:
             try:
                 webhooks = self._blame_webhooks(rule, write, request.admission)
-            except (Ambiguous, Unrecorded):
+            except (UnknownEffect, Unrecorded):
                 doubt = f"the logs do not tell what the webhook {' and '.join(list_webhooks(request.admission))} has changed"
         suspects = tally.doubtful if doubt else tally.suspects
         if webhooks:

@@ -23,7 +23,8 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
 from kubeproof.conformance.systems.kubernetes.objects.fields import controller, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import OF, Version, iter_version_chain
-from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, SWEEP_PAUSE_S, SWEEPERS, WORKLOADS, Write
+from kubeproof.conformance.systems.kubernetes.objects.sweeps import Sweeps
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, WORKLOADS, Write
 
 SKEW_S = 0.1
 """Clocks that differ by more do not tell the order of writes without versions."""
@@ -39,10 +40,6 @@ class _Timed(Struct, gc=False):
     request: Request | None
 
 
-def _is_swept(write: Write) -> bool:
-    return write.actor in SWEEPERS and write.kind == "pods"
-
-
 class Timing:
     """Adds writes to a history, remembers their requests, and moves the window of the states that caches may have."""
 
@@ -53,8 +50,9 @@ class Timing:
         self._timed = {0: _Timed(-inf, 0, None)}
         """By the number of each state that the history has, the write that has led to it."""
         self._oldest = 0
-        self._sweeps: dict[str, tuple[float, float]] = {}
-        """By actor, when its latest sweep has begun and ended."""
+        self._sweeps = Sweeps()
+        self._decided = inf
+        """When the sender of the latest request may have decided on it."""
 
     def add(self, write: Write, request: Request | None = None) -> Version:
         """Append a write to the history."""
@@ -63,11 +61,8 @@ class Timing:
         version = self._history.add(write)
         revision = write.revision or self._timed[version.number - 1].revision
         self._timed[version.number] = _Timed(write.time, revision, request)
-        if request and _is_swept(write):
-            began, ended = self._sweeps.get(write.actor, (-inf, -inf))
-            if request.began > ended + SWEEP_PAUSE_S:
-                began = request.began
-            self._sweeps[write.actor] = began, max(ended, request.ended)
+        if request:
+            self._decided = self._sweeps.date_write(write.actor, write.kind, request.began, request.ended)
         return version
 
     def get_revision(self, number: int) -> int:
@@ -96,11 +91,7 @@ class Timing:
 
         The requests of one sync follow each other within `pause_s`, and it ends with a write of the workload's status.
         """
-        request = self.get_request()
-        start = min(request.began, write.time) if request else write.time
-        if request and _is_swept(write):
-            began, _ = self._sweeps[write.actor]
-            return min(start, began)
+        start = min(self._decided, write.time) if self.get_request() else write.time
         kind = WORKLOADS.get(write.actor)
         if kind is None:
             return start

@@ -14,7 +14,8 @@ import msgspec
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.effects import find_mutations
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Admission
-from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous, apply_patch
+from kubeproof.conformance.systems.kubernetes.logs.history.patches import apply_patch
+from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
 
 
@@ -24,12 +25,12 @@ def list_webhooks(admission: Admission) -> list[str]:
 
 
 def undo_webhooks(write: Write, admission: Admission, webhooks: Sequence[str]) -> Write:
-    """Return a write with the requested values in the fields that some webhooks have changed. Raises Ambiguous."""
+    """Return a write with the requested values in the fields that some webhooks have changed. Raises UnknownEffect."""
     requested = msgspec.json.decode(admission.sent or b"null")
     if write.request.method == "PATCH" and write.old and requested:
         requested = apply_patch(write.old, requested, is_strategic=False)
     if not isinstance(requested, dict) or write.new is None or write.change == BINDS:
-        raise Ambiguous
+        raise UnknownEffect
     new = write.new
     for webhook, path in find_mutations(admission.annotations):
         if webhook not in webhooks:
@@ -37,7 +38,7 @@ def undo_webhooks(write: Write, admission: Admission, webhooks: Sequence[str]) -
         # Items may have moved, so a list is restored as a whole.
         fields = [*takewhile(lambda key: isinstance(key, str), path)]
         if fields in ([], ["metadata"]):
-            raise Ambiguous  # The patch is not logged, or covers what the API server sets.
+            raise UnknownEffect  # The patch is not logged, or covers what the API server sets.
         new = _restore(new, requested, fields)
     return write._replace(new=new)
 

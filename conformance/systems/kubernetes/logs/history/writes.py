@@ -36,12 +36,12 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
 from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, find_edges, name_scope
 from kubeproof.conformance.systems.kubernetes.logs.history.decoding import Undecodable, decode_content, decode_version
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore, Start
-from kubeproof.conformance.systems.kubernetes.logs.history.inference import apply_outcome, find_reduced_effect, mark_deleted
+from kubeproof.conformance.systems.kubernetes.logs.history.inference import apply_outcome, find_reduced_effect
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Vanished
-from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous
 from kubeproof.conformance.systems.kubernetes.logs.history.screening import describe_invalid, describe_invalid_body
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, Timing
 from kubeproof.conformance.systems.kubernetes.objects.edges import Edges
+from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect, mark_deleted
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, at, is_deleted, node_of, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.partial import (
@@ -196,7 +196,7 @@ class WriteReconstructor:
             self._add_version(version, version.request)
             if self._may_lack_reactions(kind, version.request) and version.change != facts.DELETED and not version.is_watched:
                 self._store.mark_unknown(kind, _split_name(version.name))
-        except Ambiguous:
+        except UnknownEffect:
             self._skip_object(kind, version.name)
         except Undecodable as error:
             problem = f"{describe_named_object(kind, version.name)} is invalid: {error}"
@@ -220,7 +220,7 @@ class WriteReconstructor:
             return
         try:
             self._infer(outcome)
-        except Ambiguous:
+        except UnknownEffect:
             self._skip_object(outcome.resource, outcome.name)
         except READ_ERRORS:
             problem = self._describe_invalid(outcome.resource, outcome.name, [outcome])
@@ -275,7 +275,7 @@ class WriteReconstructor:
         request = outcome.request
         try:
             new = apply_outcome(old, outcome)
-        except Ambiguous:
+        except UnknownEffect:
             if request.verb == "delete" or (not outcome.sent and self.has_origin(old)):
                 self.bare_writes.add((kind, key))
             self._skip_request(kind, request)
@@ -414,7 +414,7 @@ class WriteReconstructor:
         key = _split_name(version.name)
         outcomes = version.outcomes
         for outcome in [candidate for candidate in outcomes if candidate.result in _EFFECTS]:
-            if old and not request and (new := apply_outcome(old, outcome) or mark_deleted(old, outcome, 0)) is not old:
+            if old and not request and (new := apply_outcome(old, outcome) or _mark_once(old, outcome)) is not old:
                 self._add(kind, old, new, outcome.request, outcome.request.place, version.at)
                 return
         is_known = version.form == facts.REDUCED and not self._store.is_unknown(kind, key)
@@ -594,6 +594,11 @@ def _is_report(kind: str, request: facts.Request | None) -> bool:
 def _commutes(new: Object | None, in_flight: Sequence[Outcome]) -> bool:
     """Whether the result of a patch would be the same if the concurrent patches came after it."""
     return new is None or all(apply_outcome(new, other) is new for other in in_flight if other.result == facts.ACCEPTED)
+
+
+def _mark_once(value: Object, removal: Outcome) -> Object:
+    """Return the version that precedes the removal of an object, which is the same one if it is terminating."""
+    return value if is_deleted(value) else mark_deleted(value, removal.ended, 0)
 
 
 def _find_effects(outcome: Outcome) -> Sequence[str]:

@@ -6,7 +6,8 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous, apply_patch
+from kubeproof.conformance.systems.kubernetes.logs.history.patches import apply_patch
+from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect
 from kubeproof.impl.apiserver.patches.strategic_merge import strategic_merged
 from kubeproof.impl.apiserver.schema import type_of
 
@@ -69,5 +70,5 @@ def test_patches_of_metadata(patch, changed):
     ],
 )
 def test_a_patch_is_not_guessed(patch):
-    with pytest.raises(Ambiguous):
+    with pytest.raises(UnknownEffect):
         apply_patch(POD, patch, is_strategic=False)
