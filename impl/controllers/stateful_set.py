@@ -131,7 +131,7 @@ def _reconcile(
     if stateful_set is None:
         return None
     history = yield from history_of(view, stateful_set, STATEFUL_SETS)
-    found = yield from claim(view.release, stateful_set, STATEFUL_SETS, PODS, _list_candidates(view, stateful_set), _is_member)
+    found = yield from claim(view.release, stateful_set, STATEFUL_SETS, PODS, _list_candidates(view, stateful_set), is_member)
     pods = {ordinal_of(pod): pod for pod in found}
     pods.pop(NO_ORDINAL, None)
     is_semantic &= view.release.has(Behaviour.REVISIONS_COMPARED_DECODED)
@@ -365,7 +365,7 @@ def ordinal_of(pod: Object) -> int:
     return int(found[1]) if found and int(found[1]) <= ORDINAL_MAX else NO_ORDINAL
 
 
-def _is_member(stateful_set: Object, pod: Object) -> bool:
+def is_member(stateful_set: Object, pod: Object) -> bool:
     """Whether a pod matches the selector and has a name of the StatefulSet."""
     parent, _, number = pod["metadata"]["name"].rpartition("-")
     return selects(stateful_set, pod) and parent == stateful_set["metadata"]["name"] and number.isdecimal()

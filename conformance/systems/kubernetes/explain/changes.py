@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.objects.partial import (
     DELETION,
     FINALIZERS,
     GENERATION,
+    GRACE_PERIOD,
     LABELS,
     MIN_READY,
     NODE_NAME,
@@ -33,7 +34,6 @@ from kubeproof.conformance.systems.kubernetes.objects.partial import (
 )
 from kubeproof.impl.client.requests import DEPLOYMENTS, NAMESPACES, NODES, PODS, REPLICA_SETS, SERVICES, Object
 
-GRACE_PERIOD: Field = ("metadata", "deletionGracePeriodSeconds")
 REVISION: Field = (*ANNOTATIONS, "deployment.kubernetes.io/revision")
 SCHEDULED: Field = (*CONDITIONS, "PodScheduled")
 DISRUPTED: Field = (*CONDITIONS, "DisruptionTarget")
@@ -84,10 +84,13 @@ def list_overwritten(call: Call) -> set[Field]:
         return {*_METADATA, GENERATION, DELETION, GRACE_PERIOD}
     if call.method == "PUT" and call.subresource == "status":
         return {STATUS}
-    if not _is_merge_patch(call):
-        return set()
-    patched = _list_patched(call, ANYTHING, call.body)
+    patched = list_patched(call)
     return {field for field, content in patched if not isinstance(content, dict | list) or field[-1] in _REPLACED_LISTS}
+
+
+def list_patched(call: Call) -> Iterable[tuple[Field, Any]]:
+    """Return the fields that a merge patch names, each with what it has for that. Any other call names none."""
+    return _list_patched(call, ANYTHING, call.body) if _is_merge_patch(call) else ()
 
 
 def _list_written(call: Call) -> Iterable[Field]:
@@ -102,7 +105,7 @@ def _list_written(call: Call) -> Iterable[Field]:
     if call.is_mutated:
         return _list_writable(call)
     if _is_merge_patch(call):
-        return _add_defaults(call, [field for field, _ in _list_patched(call, ANYTHING, call.body)])
+        return _add_defaults(call, [field for field, _ in list_patched(call)])
     if call.method == "PATCH" and isinstance(call.body, list):
         return _add_defaults(call, [field for operation in call.body for field in _list_operands(operation)])
     if call.subresource == "status" and call.sender and call.method == "PUT":

@@ -5,7 +5,8 @@ a new pod, the pod of an endpoint, the node of a binding. Only a gap in these pa
 
 - evidence.py lists all states that a cache may have had of some fields of an object, or raises `Undetermined`.
 - isolation.py runs the reference on such states alone.
-- templates.py, endpoints.py, counts.py and targets.py say what determines each kind of field. proofs.py is their table.
+- templates.py, endpoints.py, counts.py, targets.py and metadata.py say what determines each kind of field. proofs.py is
+  their table.
 
 Unlike the samples of dependence.py, the states are exhaustive. Each object may lag by itself, so no search is needed.
 The same checks find a probable mistake if they run on presumed evidence, which omits the unusual states.

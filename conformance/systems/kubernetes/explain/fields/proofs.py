@@ -9,11 +9,13 @@ from functools import partial
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.comparison import matters
-from kubeproof.conformance.systems.kubernetes.explain.fields import counts, endpoints, targets, templates
+from kubeproof.conformance.systems.kubernetes.explain.fields import counts, endpoints, metadata, targets, templates
 from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import Evidence, Undetermined
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.client.requests import DAEMON_SETS, DEPLOYMENTS, JOBS, REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS
+from kubeproof.impl.controllers import volume_protection
+from kubeproof.impl.controllers.stateful_set import is_member
 
 Check = Callable[[Evidence], Iterable[Difference]]
 """Yields the fields that are wrong by some evidence. It raises Undetermined when it cannot go on."""
@@ -24,11 +26,13 @@ Table = dict[str, dict[str, Sequence[Check]]]
 CHECKS: Table = {
     "replicaset-controller": {
         "POST pods": (templates.check_owned, partial(templates.check_replica, REPLICA_SETS)),
+        "PATCH pods": (metadata.check_patched, partial(metadata.check_release, REPLICA_SETS)),
         "DELETE pods": (partial(targets.check_own, REPLICA_SETS),),
         "PUT replicasets/status": _STATUS,
     },
     "replication-controller": {
         "POST pods": (templates.check_owned, partial(templates.check_replica, REPLICATION_CONTROLLERS)),
+        "PATCH pods": (metadata.check_patched,),
         "DELETE pods": (partial(targets.check_own, REPLICATION_CONTROLLERS),),
         "PUT replicationcontrollers/status": _STATUS,
     },
@@ -40,6 +44,7 @@ CHECKS: Table = {
             counts.check_spare,
             partial(targets.check_own, DEPLOYMENTS),
         ),
+        "PATCH replicasets": (metadata.check_patched, partial(metadata.check_release, DEPLOYMENTS)),
         "DELETE replicasets": (partial(targets.check_own, DEPLOYMENTS),),
         "PUT deployments/status": (*_STATUS, counts.check_availability, counts.check_updated),
     },
@@ -47,17 +52,20 @@ CHECKS: Table = {
         "POST pods": (templates.check_owned, templates.check_member),
         "POST persistentvolumeclaims": (templates.check_claim,),
         "POST controllerrevisions": (templates.check_owned, partial(templates.check_revision, STATEFUL_SETS)),
+        "PATCH pods": (metadata.check_patched, partial(metadata.check_release, STATEFUL_SETS, matches=is_member)),
         "DELETE pods": (partial(targets.check_own, STATEFUL_SETS),),
         "PUT statefulsets/status": _STATUS,
     },
     "daemon-set-controller": {
         "POST pods": (templates.check_owned, templates.check_daemon),
         "POST controllerrevisions": (templates.check_owned, partial(templates.check_revision, DAEMON_SETS)),
+        "PATCH pods": (metadata.check_patched, partial(metadata.check_release, DAEMON_SETS)),
         "DELETE pods": (partial(targets.check_own, DAEMON_SETS),),
         "PUT daemonsets/status": _STATUS,
     },
     "job-controller": {
         "POST pods": (templates.check_owned, templates.check_worker),
+        "PATCH pods": (metadata.check_patched, partial(metadata.check_release, JOBS)),
         "DELETE pods": (partial(targets.check_own, JOBS),),
         "PUT jobs/status": (counts.check_dependents,),
     },
@@ -65,7 +73,9 @@ CHECKS: Table = {
     "disruption-controller": {"PUT poddisruptionbudgets/status": (counts.check_budget, counts.check_generation)},
     "endpoint-controller": {"POST endpoints": _ENDPOINTS, "PUT endpoints": _ENDPOINTS},
     "endpointslice-controller": {"POST endpointslices": _ENDPOINTS, "PUT endpointslices": _ENDPOINTS},
-    "generic-garbage-collector": {"DELETE": (targets.check_garbage,)},
+    "generic-garbage-collector": {"DELETE": (targets.check_garbage,), "PATCH": (metadata.check_orphaning,)},
+    "pvc-protection-controller": {"PUT persistentvolumeclaims": (partial(metadata.check_protection, volume_protection.CLAIM),)},
+    "pv-protection-controller": {"PUT persistentvolumes": (partial(metadata.check_protection, volume_protection.VOLUME),)},
     "node-controller": {"DELETE pods": (targets.check_taint, targets.check_marked)},
     SCHEDULER: {"POST pods/binding": (targets.check_node,)},
 }

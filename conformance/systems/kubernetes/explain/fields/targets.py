@@ -68,7 +68,7 @@ def check_garbage(evidence: Evidence) -> Iterator[Difference]:
     is_as_read = (call.base or evidence.is_presumed) and at(call.response, *OWNERS)
     values = [call.response] if call.response and is_as_read else _list_deleted(evidence)
     references = [items(value, *OWNERS) for value in values]
-    if all(not owners or any(_has_stayed(evidence, owner) for owner in owners) for owners in references):
+    if all(not owners or any(has_stayed(evidence, owner) for owner in owners) for owners in references):
         yield Difference(OWNERS, _name_owners(values[0]), Bound("only owners that are deleted"))
 
 
@@ -138,7 +138,7 @@ def _name_owners(value: Object) -> list[str] | None:
     return [f"{owner['kind']} {owner['name']}" for owner in items(value, *OWNERS)] or None
 
 
-def _has_stayed(evidence: Evidence, owner: Object) -> bool:
+def has_stayed(evidence: Evidence, owner: Object) -> bool:
     """Whether an owner was not deleted before the write. A deletion is final, so any later state proves that."""
     call = evidence.call
     kind = BY_NAME.get((owner["apiVersion"], owner["kind"]))
