@@ -15,6 +15,10 @@ The way of one write. Say that the ReplicaSet controller has created a pod:
 - If the sync has read something that the recording lacks, fields/ may still prove that the image is not that of the template.
   Failing that, dependence.py tries values for the unknowns, to tell a probable mistake from an undecided write.
 
+This store is not the `History` of the rules. That one is filled while a log is read, in one order, and forgets old states. An
+exact comparison needs more: rejected requests, each order of the writes that have no revision, and later responses, which tell
+the earlier fields. So a version here has a range of times and of revisions instead of a number.
+
 omissions.py looks for the opposite: a write of the reference that never came. screening.py removes invalid objects, and
 accounts.py defines the output.
 """
