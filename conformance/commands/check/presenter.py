@@ -118,9 +118,11 @@ class CheckPresenter(Presenter[CheckDetails]):
     def list_problems(self) -> Iterator[Problem]:
         result = self.result
         gaps = []
+        # A key that was not read is both a gap and a warning. A write that seems wrong matters more.
+        deferred = {warning.what for warning in self.details.warnings or ()} if self._has_suspect_write() else set()
         if result.verdict is Verdict.UNKNOWN and result.gaps:
             gaps = [gap for gap in findings.list_untold_gaps(result) if gap.kind is not GapKind.STOPPED]
-            yield from (findings.describe_gap(gap, result, self.list_gap_fixes()) for gap in gaps)
+            yield from (findings.describe_gap(gap, result, self.list_gap_fixes()) for gap in gaps if gap.reason not in deferred)
         elif not self.violations:
             yield from super().list_problems()
         hazards = [*(self.details.former_leaders or ()), *(self.details.excused or ())]
@@ -131,9 +133,13 @@ class CheckPresenter(Presenter[CheckDetails]):
             *[findings.describe_finding(Heading.HAZARD, hazard, result) for hazard in hazards],
         ]
         yield from findings.fold_repetitions(findings.join_by_line(found), shows_all=self.all_violations)
+        yield from (findings.describe_gap(gap, result, self.list_gap_fixes()) for gap in gaps if gap.reason in deferred)
         for warning in self.details.warnings or ():
             if all(gap.reason != warning.what for gap in gaps):
                 yield Problem(Heading.WARNING, warning.what, places=(Place("", warning.file or result.subject, warning.line),))
+
+    def _has_suspect_write(self) -> bool:
+        return any(findings.describe_doubts(self.result)) or any(findings.describe_unexplained(self.result))
 
     def _describe_violation(self, violation: PropertyViolation) -> Problem:
         is_allowed = violation.is_hazard or is_hazard(self.result, violation.property)

@@ -35,8 +35,6 @@ class Changed(Struct, array_like=True, gc=False, tag=0):
     content: bytes
     form: str
     is_watched: bool
-    is_direct: bool
-    """Whether no version is missing before it."""
     follows_whole: bool
     """Whether the logs have all fields of the object's version before this one."""
     node_and_phase: tuple[str, str] | None
@@ -94,7 +92,6 @@ def announce_version(version: Version, request: Request | None, time: float, out
         content=fullest.content,
         form=fullest.form,
         is_watched=bool(version.streams),
-        is_direct=version.is_direct,
         follows_whole=before is not None and before.life is life and before.is_whole,
         node_and_phase=(pod.spec.node_name, pod.status.phase) if type(pod) is Pod else None,
     )

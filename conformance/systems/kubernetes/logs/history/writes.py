@@ -334,7 +334,7 @@ class WriteReconstructor:
 
     def _was_added(self, version: Changed) -> bool:
         """Whether the history has had an earlier version of this object, even if it has forgotten that."""
-        if (version.resource, version.uid) in self._store.keys:
+        if self._store.keys.get((version.resource, version.uid)) == _split_name(version.name):
             return True
         return version.follows_whole and not self._store.is_unknown(version.resource, _split_name(version.name))
 
@@ -641,7 +641,7 @@ def _is_explained(version: Changed, request: facts.Request | None, old: Object, 
         return version.node_and_phase in (None, (node_of(old), at(old, "status", "phase") or ""))
     steps: int = new["metadata"].get("generation", 0) - old["metadata"].get("generation", 0)
     # Kubernetes changes a nodeName only by a binding, but the scheduler of another implementation may edit the pod instead.
-    may_bind = (request.sender == SCHEDULER or version.is_direct) and not request.subresource and not node_of(old)
+    may_bind = request.sender == SCHEDULER and not request.subresource and not node_of(old)
     has_same_node = version.node_and_phase is None or node_of(old) == node_of(new)
     is_same = is_deleted(old) == is_deleted(new) and (has_same_node or may_bind)
     # The request may raise the generation by one unless it writes the status, and so may an inferred write before it.

@@ -432,7 +432,7 @@ class Controllers(of_logs.Rule):
         if not self.history.has_lost_nothing():
             return LOST_WRITES
         if any(kinds & tally.kinds for kinds in self.shared_uids.values()):
-            return MAY_CONFUSE  # The history takes such objects for one, and so lacks their writes.
+            return MAY_CONFUSE  # A rule that looks one of them up by its uid may have read the other.
         if tally.skipped:
             why = tally.skipped.most_common(1)[0][0]
             count = tally.skipped.total()

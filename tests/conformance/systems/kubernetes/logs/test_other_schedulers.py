@@ -152,6 +152,8 @@ def test_a_rule_that_has_seen_its_violation_does_not_hold_for_lack_of_an_actor(c
 def test_an_update_after_an_unlogged_binding_is_no_binding(check, profiles):
     logs = start(**TAINTED)
     create(logs, "a")
+    logs.bind("manager", "team/a", "n")
+    logs.audit.pop()
     logs.write("manager", "pods", "team/a", spec=pod_spec("100m", nodeName="n"))
     details = check(logs, AUDIT, *profiles).details
     assert not details.warnings
