@@ -16,6 +16,7 @@ from functools import lru_cache
 
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.log_lines import (
+    decode_message,
     decode_object,
     extract_object,
     has_whole_values,
@@ -29,6 +30,10 @@ from kubeproof.conformance.run.skipped_lines import UnreadLine, get_skipped_line
 from kubeproof.conformance.run.unread import LOGGER_KEYS
 
 _OF_LOGGERS = LOGGER_KEYS | {"log", "output", "textpayload"}
+_PREFIX = rb'[^{"\0]*+(?<![,\[])(?<![,\[\s]\s)'
+"""Matches the text before an object, if that is certainly no part of another object."""
+_PLAIN_TEXT = re.compile(rb'[^{}\0]*+(?:\{"(?:level|ts|time|timestamp|msg)":[^{}]*+\}\s*)?')
+"""Matches a line without an object, or with a flat record of a logger."""
 _OF_GO_TEST = frozenset({"Time", "Action"})
 
 
@@ -69,10 +74,13 @@ class Sieve:
         self._path = path
         self.signature = signature
         self._skipped = get_skipped_lines()
-        # An object has the usual mark before any inner object. Only the speed needs the first two alternatives.
-        event = rb"\{(?:%(mark)s|[^,{]*, ?%(mark)s|[^{]*%(mark)s)" % {b"mark": b'"%s":' % signature.usual_mark.encode()}
+        # An event has the usual mark before any inner object.
+        mark = b'"%s":' % signature.usual_mark.encode()
+        event = rb"\{[^{]*%s" % mark
         self._match_event = re.compile(event).match
-        self._find_other_line = re.compile(rb"\n(?!%s|\Z)" % event).search
+        self._match_prefix = re.compile(rb"%s(?=%s)" % (_PREFIX, event)).match
+        # It is faster to try the first two keys first.
+        self._find_other_line = re.compile(rb"\n(?!\{%s)(?!\{[^,]*+,%s)(?!%s|\Z)" % (mark, mark, event)).search
 
     def sift(self, blocks: Iterable[bytes]) -> Iterator[bytes]:
         """Yield the blocks as `extract_events` does."""
@@ -107,21 +115,26 @@ class Sieve:
 
     def _sift_block(self, first: int, block: bytes) -> bytes:
         lines = block.split(b"\n")
-        match_event = self._match_event
         for at, line in enumerate(lines):
-            if not line or match_event(line):
-                continue
+            if prefix := self._match_prefix(line):
+                lines[at] = line[prefix.end() :]
+            elif not line or line.isspace():
+                lines[at] = b""
+            elif not self.signature.has_hint(line) and _PLAIN_TEXT.fullmatch(line):
+                self._skipped.note_text(self._path, first + at)
+                lines[at] = b""
+            elif self._match_event(message := decode_message(line)):
+                lines[at] = message
             # A { alone may also begin an object that is printed on many lines, but then no other object begins below it.
-            if line.endswith(b"{") and at + 1 < len(lines) and line.find(b"{") == lines[at + 1].find(b'{"'):
-                continue
-            text = extract_object(line)
-            lines[at] = text if match_event(text) else self._sift_line(first + at, line, text)
+            elif not (line.endswith(b"{") and at + 1 < len(lines) and line.find(b"{") == lines[at + 1].find(b'{"')):
+                lines[at] = self._sift_line(first + at, line)
         return b"\n".join(lines)
 
-    def _sift_line(self, number: int, line: bytes, text: bytes) -> bytes:
-        """Return what the reader gets of a line that is not plainly an event. `text` is its object, if it has one."""
-        if line.isspace():
-            return b""
+    def _sift_line(self, number: int, line: bytes) -> bytes:
+        """Return what the reader gets of any line. `_sift_block` only has faster ways for the most common ones."""
+        text = extract_object(line)
+        if self._match_event(text):
+            return text
         if event := find_wrapped_event(line, self.signature):
             return event
         if not text:

@@ -16,7 +16,7 @@ from functools import partial
 from json import JSONDecoder
 from typing import Any, NamedTuple
 
-from msgspec import json
+from msgspec import Struct, json
 
 from kubeproof.conformance.run.ndjson import MAX_LINE_BYTES
 
@@ -114,6 +114,29 @@ _MESSAGE_FIELDS = (*_RUNTIME_FIELDS, "message", "textPayload", "line", "msg", "@
 _LOGFMT_MESSAGE = re.compile(rb'(?:^|\s)(?:msg|message)=("(?:[^"\\]|\\.)*")')
 _MOST_WRAPPERS = 3
 """A forwarder may wrap a runtime's record, which wraps that of a logger."""
+
+
+class _Record(Struct, gc=False, rename={"text_payload": "textPayload", "at_message": "@message"}):
+    """The most common fields for a message."""
+
+    msg: str = ""
+    message: str = ""
+    line: str = ""
+    text_payload: str = ""
+    at_message: str = ""
+
+
+_decode_record = json.Decoder(_Record).decode
+
+
+def decode_message(line: bytes) -> bytes:
+    """Return the message of a line that is a common record in JSON, or else nothing. It is a shortcut for `list_messages`."""
+    try:
+        record = _decode_record(line)
+    except (ValueError, RecursionError):
+        return b""
+    text = record.msg or record.message or record.line or record.text_payload or record.at_message
+    return text.encode() if text.endswith("}") and "\n" not in text else b""
 
 
 def list_messages(line: bytes, depth: int = _MOST_WRAPPERS) -> Iterator[bytes]:

@@ -337,6 +337,8 @@ class LineDecoder(Generic[Decoded]):
         self.line += count
         decoded = self._decode_whole(block, count)
         if decoded is None:
+            decoded = self._decode_between_blanks(block, count)
+        if decoded is None:
             decoded = []
             try:
                 for number, line in enumerate(block.split(b"\n")[:count], first):
@@ -345,6 +347,16 @@ class LineDecoder(Generic[Decoded]):
                 yield first, decoded
                 raise
         yield first, decoded
+
+    def _decode_between_blanks(self, block: bytes, count: int) -> list[Decoded | None] | None:
+        """Decode a block with empty lines in one call, as `_decode_whole` does. The other lines of a log have become empty."""
+        lines = block.split(b"\n")[:count]
+        filled = [*filter(None, lines)]
+        decoded = self._decode_whole(b"\n".join([*filled, b""]), len(filled)) if 0 < len(filled) < count else None
+        if decoded is None:
+            return None
+        objects = iter(decoded)
+        return [next(objects) if line else None for line in lines]
 
     def _decode_whole(self, block: bytes, count: int) -> list[Decoded | None] | None:
         """Decode the block in one call. Returns None if its lines must be decoded one by one."""

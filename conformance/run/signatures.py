@@ -34,6 +34,10 @@ class Signature:
         """Return whether a line has a mark, even as a word of prose. This is the fast test that most ordinary lines fail."""
         return self._any_mark.search(line.lower()) is not None
 
+    def has_hint(self, line: bytes) -> bool:
+        """Return whether a line has a mark, or another necessary key in JSON, as an event with a misspelt mark does."""
+        return self._any_hint.search(line.lower()) is not None
+
     def resembles(self, line: bytes) -> bool:
         """Return whether a line looks like an event in any notation, or like a part of one."""
         is_unbalanced = line.count(b"{") != line.count(b"}") and not line.rstrip().endswith((b"{", b"["))
@@ -48,6 +52,10 @@ class Signature:
     @cached_property
     def _any_mark(self) -> re.Pattern[bytes]:
         return re.compile(b"|".join(kind[0] for kind in self._kinds))
+
+    @cached_property
+    def _any_hint(self) -> re.Pattern[bytes]:
+        return re.compile(b"|".join([self._any_mark.pattern, *[b'"%s":' % key for kind in self._kinds for key in kind[1:]]]))
 
     @cached_property
     def _any_quoted_key(self) -> re.Pattern[bytes]:

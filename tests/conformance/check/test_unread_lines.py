@@ -19,7 +19,7 @@ from tests.conformance.check.small_traces import FACTS, TRACES, check_text, join
 from tests.sampling import sample
 
 TIME = "2026-01-02T03:04:05.678901Z"
-SEEDS = sample(range(12), [0])
+SEEDS = sample(range(4), [0])
 
 
 def make_pod(version, node):

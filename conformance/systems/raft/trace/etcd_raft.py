@@ -197,7 +197,7 @@ class _RecordDecoder(LineDecoder[Record]):
 
     def _decode_whole(self, block: bytes, count: int) -> list[Record | None] | None:
         records = super()._decode_whole(block, count)
-        return None if records and any(record and record.tag != "trace" for record in records) else records
+        return None if records and {record.tag for record in records if record} != {"trace"} else records
 
     def decode_line(self, line: bytes, number: int) -> Record | None:
         try:
