@@ -34,7 +34,7 @@ LACKING = {
 }
 _VALUE = re.compile(r"(?:^|(?<=[\]}]))[ \t]*(?=[\[{])", re.MULTILINE)
 """Where a JSON value starts. Other lines are etcdctl's complaints about unreachable members."""
-_SIGNATURE = Signature(("Endpoint", "header"))
+_SIGNATURE = Signature(("Endpoint", "header"), others=("revision", "hash", "compact_revision", "raftAppliedIndex"))
 
 
 class _Header(Struct):

@@ -49,8 +49,8 @@ class Entry(NamedTuple):
 
 _ENTRY_START = re.compile(r"(?:jepsen\.util\W+\d+\s+:|^\d+\s+:(?:invoke|ok|fail|info)\b)")
 _LOGGED = re.compile(r"(?:jepsen\.util\W+|^)(\d+)\s+:(\w+)\s+:(\S+)\s+(.+)")
-_LOOKS_LOGGED = re.compile(r"(?:^\W*|\d(?:\s|\\+t)+):(?:invoke|ok|fail|info)(?:\s|\\+t)+:\w|^\w*\t:\w+\t")
-"""Finds an entry of a client behind an unknown prefix, in a quoted message, or without its start."""
+_LOOKS_LOGGED = re.compile(r"(?:^\W*|\d(?:\s|\\+t)+):(?:invoke|ok|fail|info)(?:\s|\\+t)+:\w|^\w*\t:\w+\t|^\d+\t:")
+"""Finds an entry of a client behind an unknown prefix, in a quoted message, or without its start or its end."""
 _AS_JEPSEN_LOGS = "write each entry as Jepsen logs it, with its process at the start of the line or after `jepsen.util -`"
 
 

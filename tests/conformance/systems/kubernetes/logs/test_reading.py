@@ -358,7 +358,9 @@ def test_lines_pasted_to_an_audit_log_are_read(tmp_path, monkeypatch, content, i
 
 def test_an_event_in_a_message_is_not_taken_for_an_ordinary_line(tmp_path):
     (tmp_path / "all").write_text(AUDIT + json.dumps({"ts": 1, "msg": json.dumps(SOUND[0])}) + "\n")
-    assert check_file(str(tmp_path / "all"), None, Limits()).verdict is Verdict.INVALID
+    result = check_file(str(tmp_path / "all"), None, Limits())
+    assert result.verdict is Verdict.HOLDS
+    assert "skipped_lines" not in result.details
 
 
 def test_an_export_with_other_logs_is_not_read_by_half(tmp_path, monkeypatch):
