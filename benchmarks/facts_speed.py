@@ -2,19 +2,26 @@
 
 The nodes compact their logs. Every entry is written, committed and applied by a fact of its own, so no batch makes a fact
 cheaper.
+
+With the Python of another installation as argument, it prints the ratio of the processor times of both for each form of trace,
+and how the time grows with ten times the input.
 """
 
 from __future__ import annotations
 
+import sys
 import tempfile
 import time
 from collections.abc import Iterator
 from itertools import islice
+from operator import truediv
 from pathlib import Path
+from statistics import median
 from typing import Any
 
 from msgspec import json
 
+from benchmarks.against_baseline import ROOT, measure_both, share_one_processor
 from benchmarks.check_speed import ROUNDS, peak_memory_mb
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -48,10 +55,21 @@ def facts() -> Iterator[dict[str, Any]]:
                     yield {"node": node, "fact": "snapshot", "index": index, "term": term, "restored": False}
 
 
-def write(path: Path, length: int, node: str | None = None) -> str:
+def number_writes(plain: Iterator[dict[str, Any]]) -> Iterator[dict[str, Any]]:
+    """The same run with two lines for a write. `stored` has both its forms, so that an older installation reads it too."""
+    for number, fact in enumerate(plain):
+        if fact["fact"] in ("vote", "append", "snapshot"):
+            yield fact | {"write": number}
+            yield {"node": fact["node"], "fact": "stored", "writes": [number], "write": number}
+        else:
+            yield fact
+
+
+def write(path: Path, length: int, node: str | None = None, *, is_numbered: bool = False) -> str:
     """Write the beginning of the run, or the part of it that one node prints."""
+    run = number_writes(facts()) if is_numbered else facts()
     with path.open("wb") as file:
-        file.writelines(json.encode(each) + b"\n" for each in islice(facts(), length) if node in (None, each["node"]))
+        file.writelines(json.encode(each) + b"\n" for each in islice(run, length) if node in (None, each["node"]))
     return str(path)
 
 
@@ -67,6 +85,24 @@ def rate(*paths: str) -> float:
     return best
 
 
+def compare(baseline: str) -> None:
+    """Print the ratios to another installation, and the growth."""
+    share_one_processor()
+    length = LENGTHS[0]
+    with tempfile.TemporaryDirectory() as folder:
+        inputs = {
+            "facts": write(Path(folder, "all"), length),
+            "facts with numbered writes": write(Path(folder, "numbered"), length, is_numbered=True),
+            "a file for each node": " ".join(["--merge", *(write(Path(folder, node), length, node) for node in NODES)]),
+            "a trace of etcd": str(ROOT / "traces/real/raft/replication.ndjson.gz"),
+        }
+        for name, arguments in inputs.items():
+            ratios = [truediv(*measure_both(baseline, f"check {arguments}")) for _ in range(ROUNDS)]
+            print(f"{name}: {median(ratios):.2f} times the baseline", flush=True)
+        short = write(Path(folder, "short"), length // 10, is_numbered=True)
+        print(f"ten times the facts: {10 * rate(short) / rate(inputs['facts with numbered writes']):.1f} times as long")
+
+
 def main() -> None:
     """Print one line a figure."""
     with tempfile.TemporaryDirectory() as folder:
@@ -78,4 +114,7 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    if sys.argv[1:]:
+        compare(sys.argv[1])
+    else:
+        main()

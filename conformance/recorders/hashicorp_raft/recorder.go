@@ -64,6 +64,7 @@ type recorder struct {
 	commit  uint64
 	applied uint64
 	base    uint64 // The index of the newest snapshot in the trace.
+	writes  uint64 // The number of the last write that has started.
 	err     error
 }
 
@@ -130,6 +131,32 @@ func (r *recorder) candidate(address []byte) raft.ServerID {
 		return id
 	}
 	return "?"
+}
+
+// noWrite stands for a write that the trace does not need.
+const noWrite = uint64(0)
+
+// startWrite records a write that is about to start, and returns its number. It needs the mutex.
+func (r *recorder) startWrite(name string, fact fields) uint64 {
+	r.writes++
+	fact["write"] = r.writes
+	r.writeFact(name, fact)
+	return r.writes
+}
+
+// endWrite records the outcome of a write, and returns its error.
+func (r *recorder) endWrite(write uint64, err error) error {
+	if write == noWrite {
+		return err
+	}
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if err == nil {
+		r.writeFact("stored", fields{"writes": []uint64{write}})
+	} else {
+		r.writeFact("failed", fields{"write": write})
+	}
+	return err
 }
 
 // writeFact needs the mutex. The library has no hook for the commit index, so each fact looks at that first.

@@ -17,7 +17,7 @@ const (
 	keyCandidate = "LastVoteCand"
 )
 
-// stableStore records terms and votes once they are written.
+// stableStore records the writes of terms and votes.
 type stableStore struct {
 	raft.StableStore
 	recorder *recorder
@@ -25,34 +25,32 @@ type stableStore struct {
 }
 
 func (s *stableStore) SetUint64(key []byte, value uint64) error {
-	if err := s.StableStore.SetUint64(key, value); err != nil {
-		return err
-	}
 	r := s.recorder
+	write := noWrite
 	r.mutex.Lock()
-	defer r.mutex.Unlock()
 	if string(key) == keyVoteTerm {
 		s.voteTerm = value
 	} else if string(key) == keyTerm && value != r.term {
 		r.term = value
-		r.writeFact("term", fields{"term": value})
+		write = r.startWrite("term", fields{"term": value})
 	}
-	return nil
+	r.mutex.Unlock()
+	return r.endWrite(write, s.StableStore.SetUint64(key, value))
 }
 
 func (s *stableStore) Set(key, value []byte) error {
-	if err := s.StableStore.Set(key, value); err != nil || string(key) != keyCandidate {
-		return err
+	if string(key) != keyCandidate {
+		return s.StableStore.Set(key, value)
 	}
 	r := s.recorder
 	<-r.observing // Every leader votes first, so none is elected unobserved.
 	r.mutex.Lock()
-	defer r.mutex.Unlock()
-	r.writeFact("vote", fields{"term": s.voteTerm, "vote": r.candidate(value)})
-	return nil
+	write := r.startWrite("vote", fields{"term": s.voteTerm, "vote": r.candidate(value)})
+	r.mutex.Unlock()
+	return r.endWrite(write, s.StableStore.Set(key, value))
 }
 
-// logStore records appends and deletions once they are written.
+// logStore records appends and deletions.
 type logStore struct {
 	raft.LogStore
 	snapshots raft.SnapshotStore
@@ -87,40 +85,37 @@ func (s *logStore) StoreLog(entry *raft.Log) error {
 }
 
 func (s *logStore) StoreLogs(logs []*raft.Log) error {
-	if err := s.LogStore.StoreLogs(logs); err != nil {
-		return err
-	}
 	r := s.recorder
+	write := noWrite
 	r.mutex.Lock()
-	defer r.mutex.Unlock()
 	// A follower also stores entries that its snapshot already covers.
 	if first := slices.IndexFunc(logs, func(entry *raft.Log) bool { return entry.Index > r.base }); first >= 0 {
-		r.writeFact("append", fields{"index": logs[first].Index, "entries": entries(logs[first:])})
+		write = r.startWrite("append", fields{"index": logs[first].Index, "entries": entries(logs[first:])})
 	}
-	return nil
+	r.mutex.Unlock()
+	return r.endWrite(write, s.LogStore.StoreLogs(logs))
 }
 
 // DeleteRange is a compaction if a snapshot covers the range, and otherwise a truncation.
-//
-// Both are recorded first: after a crash, the stores may hold more than the trace says, but never less.
 func (s *logStore) DeleteRange(first, last uint64) error {
 	snapshot, err := newestSnapshot(s.snapshots)
 	if err != nil {
 		return err
 	}
 	r := s.recorder
+	write := noWrite
 	r.mutex.Lock()
 	if r.base < snapshot.Index && snapshot.Index <= r.applied { // A later one may be waiting for its Restore.
 		r.writeSnapshot(snapshot, false)
 	}
 	if last > snapshot.Index {
-		r.writeFact("append", fields{"index": max(first, r.base+1), "entries": []fields{}})
+		write = r.startWrite("append", fields{"index": max(first, r.base+1), "entries": []fields{}})
 	}
 	r.mutex.Unlock()
-	return s.LogStore.DeleteRange(first, last)
+	return r.endWrite(write, s.LogStore.DeleteRange(first, last))
 }
 
-// writeSnapshot needs the mutex.
+// writeSnapshot records a snapshot that is on disk already, so it has no number. It needs the mutex.
 func (r *recorder) writeSnapshot(snapshot *raft.SnapshotMeta, restored bool) {
 	fact := membership(snapshot.Configuration)
 	fact["index"], fact["term"], fact["restored"] = snapshot.Index, snapshot.Term, restored

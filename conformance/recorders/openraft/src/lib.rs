@@ -103,8 +103,10 @@ impl<C: RaftTypeConfig<NodeId = u64>, L: RaftLogStorage<C>> RaftLogStorage<C> fo
     }
 
     async fn save_vote(&mut self, vote: &Vote<u64>) -> Stored<()> {
+        let fact = json!({"term": term(&vote.leader_id), "vote": vote.leader_id.node_id.to_string()});
+        let write = self.trace.start_write("vote", fact);
         self.log.save_vote(vote).await?;
-        self.trace.write("vote", json!({"term": term(&vote.leader_id), "vote": vote.leader_id.node_id.to_string()}));
+        self.trace.end_write(write);
         self.trace.write_role(vote);
         Ok(())
     }
@@ -122,19 +124,21 @@ impl<C: RaftTypeConfig<NodeId = u64>, L: RaftLogStorage<C>> RaftLogStorage<C> fo
         let entries = Vec::from_iter(entries);
         let first = entries.first().map(|entry| index(entry.get_log_id()));
         let described = self.trace.entries(&entries);
+        let write = first.map(|first| self.trace.start_write("append", json!({"index": first, "entries": described})));
         // A callback cannot be wrapped, so this waits for the flush. openraft 0.9 waits for it right afterwards anyway.
         self.log.blocking_append(entries).await?;
-        if let Some(first) = first {
-            self.trace.write("append", json!({"index": first, "entries": described}));
+        if let Some(write) = write {
+            self.trace.end_write(write);
         }
         flushed.log_io_completed(Ok(()));
         Ok(())
     }
 
     async fn truncate(&mut self, since: LogId<u64>) -> Stored<()> {
-        // This comes first: after a crash, the store may hold more than the trace says, but never less.
-        self.trace.write("append", json!({"index": index(&since), "entries": []}));
-        self.log.truncate(since).await
+        let write = self.trace.start_write("append", json!({"index": index(&since), "entries": []}));
+        self.log.truncate(since).await?;
+        self.trace.end_write(write);
+        Ok(())
     }
 
     async fn purge(&mut self, up_to: LogId<u64>) -> Stored<()> {

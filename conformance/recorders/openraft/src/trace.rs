@@ -43,13 +43,14 @@ pub struct Trace<C: RaftTypeConfig> {
     /// None after a write has failed: a trace with a hole would be misjudged.
     out: Mutex<Option<Box<dyn Write + Send>>>,
     applied: AtomicU64,
+    writes: AtomicU64,
 }
 
 impl<C: RaftTypeConfig<NodeId = u64>> Trace<C> {
     pub fn new(id: u64, command: fn(&C::Entry) -> Vec<u8>, out: Box<dyn Write + Send>) -> Self {
         let mut out = Some(out);
         write_line(&mut out, json!({"kubeproof": "raft-facts", "version": 1, "source": "openraft"}));
-        Self { id, command, out: Mutex::new(out), applied: AtomicU64::new(0) }
+        Self { id, command, out: Mutex::new(out), applied: AtomicU64::new(0), writes: AtomicU64::new(0) }
     }
 
     pub fn applied(&self) -> u64 {
@@ -88,6 +89,19 @@ impl<C: RaftTypeConfig<NodeId = u64>> Trace<C> {
             (false, _) => "follower",
         };
         self.write("role", json!({"role": role, "term": term(&vote.leader_id)}));
+    }
+
+    /// Records a write that is about to start, and returns its number.
+    pub fn start_write(&self, name: &str, mut fact: Value) -> u64 {
+        let write = self.writes.fetch_add(1, Ordering::SeqCst) + 1;
+        fact["write"] = write.into();
+        self.write(name, fact);
+        write
+    }
+
+    /// Records that a write is durable. One that fails needs no fact, because openraft stops then.
+    pub fn end_write(&self, write: u64) {
+        self.write("stored", json!({"writes": [write]}));
     }
 
     pub fn write(&self, name: &str, mut fact: Value) {

@@ -54,9 +54,11 @@ impl<T: Storage> RecordedNode<T> {
 
     /// Records that the Ready with this number is durable, and all before it. Call it before its persisted messages leave.
     pub fn stored(&mut self, number: u64) {
-        if self.unstored.first().is_some_and(|&first| first <= number) {
-            self.unstored.retain(|&each| each > number);
-            self.write_fact("stored", json!({"write": number}));
+        let count = self.unstored.partition_point(|&each| each <= number);
+        let mut writes: Vec<u64> = self.unstored.drain(..count).collect();
+        writes.dedup();
+        if !writes.is_empty() {
+            self.write_fact("stored", json!({"writes": writes}));
         }
     }
 
