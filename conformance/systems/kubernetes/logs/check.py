@@ -155,6 +155,8 @@ def replay_recordings(recordings: Iterable[Recording], checker: LogChecker, limi
             _check_sorted(checker, files, facts, jobs, limits)
     except Malformed as error:
         raise InvalidInput(*files.locate(error.place), str(error)) from error
+    for place, problem in checker.mistyped.values():  # Nothing tells which fields the caller's rules need.
+        raise InvalidInput(*files.locate(place), problem)
     return Replay(files, [*files.paths, *components.paths, *[dump.path for dump in dumps]], [*files.remarks, *remarks])
 
 

@@ -9,7 +9,9 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, name, namespace, owners, uid
-from kubeproof.conformance.systems.kubernetes.objects.validity import complete_defaults
+from kubeproof.conformance.systems.kubernetes.objects.mistyped import list_mistyped, remove_mistyped
+from kubeproof.conformance.systems.kubernetes.objects.validity import complete_defaults, find_type
+from kubeproof.impl.apiserver.schema import NotDecodable
 from kubeproof.impl.client.times import timestamp
 
 Path = tuple[str, ...]
@@ -23,8 +25,14 @@ UNLIMITED_PODS = "1000000"
 
 
 def complete(kind: str, value: Object) -> Object:
-    """Return a copy of an object with its defaults, and with the fields that follow from others."""
-    value = complete_defaults(kind, value)
+    """Return a copy of an object with its defaults, and with the fields that follow from others.
+
+    A field of a wrong type is omitted. trace.py reports it.
+    """
+    try:
+        value = complete_defaults(kind, value)
+    except NotDecodable:
+        value = complete_defaults(kind, remove_mistyped(value, list_mistyped(value, *find_type(kind, value))))
     metadata = value["metadata"]
     metadata.pop("managedFields", None)
     if kind == "pods":

@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import qualify_
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import is_dry_run
 from kubeproof.conformance.systems.kubernetes.logs.readers.clients import parse_target
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, uid
-from kubeproof.conformance.systems.kubernetes.objects.mistyped import Mistyped, list_mistyped, remove_mistyped
+from kubeproof.conformance.systems.kubernetes.objects.mistyped import Mistyped, list_mistyped
 from kubeproof.conformance.systems.kubernetes.objects.states import Key, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type, find_type_problem, is_too_deep
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET
@@ -260,7 +260,7 @@ class Trace:
         if not at(served, "metadata", "name"):
             raise reject_line(line, "metadata.name: expected a name")
         self.fields.note(kind, served)
-        value = complete(kind, remove_mistyped(served, mistyped))
+        value = complete(kind, served)
         for path in POD_SPECS:  # The rules, the specifications and the reference then take it for the scheduler to check.
             if at(value, *path, "schedulerName") == self._scheduler:
                 at(value, *path)["schedulerName"] = DEFAULT_SCHEDULER
