@@ -24,7 +24,10 @@ steps:
         podAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
           - {weight: 100, podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: db}}}}
-  assert: objects("pods").exists(p, p.metadata.name == "near" && p.spec.nodeName == "node-2")
+  # This assertion and the next name no node, since db is on either one if the scheduler has ignored its preference.
+  assert: >-
+    objects("pods").exists(p, p.metadata.name == "near"
+    && objects("pods").exists(db, db.metadata.name == "db" && p.spec.nodeName == db.spec.nodeName))
 - create:
     apiVersion: v1
     kind: Pod
@@ -35,7 +38,9 @@ steps:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
           - {weight: 100, podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: db}}}}
-  assert: objects("pods").exists(p, p.metadata.name == "far" && p.spec.nodeName == "node-1")
+  assert: >-
+    objects("pods").exists(p, p.metadata.name == "far"
+    && objects("pods").exists(db, db.metadata.name == "db" && p.spec.nodeName != db.spec.nodeName))
 - patch: {apiVersion: v1, kind: Node, metadata: {name: node-1}, spec: {taints: [{key: team, effect: PreferNoSchedule}]}}
 - create: {apiVersion: v1, kind: Pod, metadata: {name: plain}, spec: {containers: [{name: web, image: web}]}}
   assert: objects("pods").exists(p, p.metadata.name == "plain" && p.spec.nodeName == "node-2")
