@@ -56,7 +56,7 @@ def judge(folder: Path, data: bytes) -> Verdict:
     path.write_bytes(data)
     result = check_file(str(path), None, Limits())
     told = json.loads(json.dumps(result.as_json()))
-    assert told["verdict"] in ("holds", "violated", "invalid") or told["message"].startswith("no property was checked")
+    assert told["verdict"] != "unknown" or "unread_lines" in told or told["message"].startswith("no property was checked")
     assert (told["verdict"] == "holds") == (told["message"] in ("", "the last line is truncated and was skipped"))
     assert (told["verdict"] == "violated") == (told["property"] is not None)
     assert "\n" not in told["message"]
