@@ -5,10 +5,14 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Mapping, Sequence
-from math import inf
+from fractions import Fraction
+from math import ceil, inf
 
+from kubeproof.conformance.conform.cluster.foreign import find_host
 from kubeproof.conformance.conform.cluster.isolation import SANDBOX, Isolation
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, condition, name, node_of, uid
+from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, condition, name, node_of, parse_amount, uid
+from kubeproof.conformance.systems.kubernetes.rules.pools import sum_pod_requests
 from kubeproof.conformance.systems.kubernetes.whole.completion import complete, identify
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Failed
@@ -18,7 +22,7 @@ from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.node.bugs import NO_BUGS
 from kubeproof.impl.node.heartbeats import LEASE_NAMESPACE, make_node
 from kubeproof.impl.node.kubelet import sync_pod
-from kubeproof.impl.node.machine import Machine
+from kubeproof.impl.node.machine import CAPACITY, Machine
 from kubeproof.impl.node.stand_in import Rule, StandIn
 
 HEARTBEAT_S = 8
@@ -50,6 +54,7 @@ class Kubelets:
         self._images = images
         self._version = version
         self._pods: dict[Key, Object] = {}
+        self._foreign: dict[Key, Object] = {}
         self._due: dict[Key, float] = {}
         self._unreachable: set[str] = set()
         self._heartbeat_at = 0.0
@@ -87,6 +92,24 @@ class Kubelets:
         if new and node_of(new) in self.machines:
             self._pods[key_of(new)] = new
             self._due[key_of(new)] = 0
+
+    def observe_foreign_pod(self, pod: Object, *, is_removed: bool) -> None:
+        """Enlarge a node by what the pods of others request, since many plans fill it exactly. None of those pods is started."""
+        if is_removed:
+            self._foreign.pop(key_of(pod), None)
+        elif machine := self.machines.get(find_host(pod)):
+            self._foreign[key_of(pod)] = pod
+            requests = [sum_pod_requests(other) for other in self._foreign.values() if find_host(other) == machine.name]
+            larger = {}
+            for resource in ("cpu", "memory"):
+                needed = parse_amount(CAPACITY[resource]) + Fraction(sum(each.get(resource, 0) for each in requests), ONE)
+                if needed > parse_amount(machine.capacity[resource]):
+                    larger[resource] = f"{ceil(needed * 1000)}m" if resource == "cpu" else str(ceil(needed))
+            if larger:
+                machine.capacity = machine.capacity | larger
+                self._send(
+                    merge(f"{NODES.path('', machine.name)}/status", {"status": {"capacity": larger, "allocatable": larger}})
+                )
 
     def observe_node(self, node: Object) -> None:
         """Note whether a node is taken for unreachable, as after a long outage of the API server."""

@@ -14,15 +14,14 @@ from functools import partial
 from statistics import mode
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.cluster.api import OWNERS, describe_response
+from kubeproof.conformance.conform.cluster.api import describe_response
 from kubeproof.conformance.conform.cluster.failovers import RECOVERY_PATIENCES, Canary, Failover
-from kubeproof.conformance.conform.cluster.isolation import list_fields
+from kubeproof.conformance.conform.cluster.interference import Interference
 from kubeproof.conformance.conform.cluster.plans import Case
-from kubeproof.conformance.conform.cluster.refusals import can_forbid, find_refused_dependent, is_refusal
 from kubeproof.conformance.conform.cluster.retries import UNAVAILABLE
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox, Testbed
 from kubeproof.conformance.conform.cluster.steps import furnish, take_step
-from kubeproof.conformance.conform.cluster.survey import Survey, find_foreign_taints, load_probes
+from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
 from kubeproof.conformance.conform.tester import STEPS_ACCEPTED
 from kubeproof.conformance.conform.whole.checking import check_trace, list_unmet
 from kubeproof.conformance.operators.harness.inputs import Step
@@ -34,7 +33,6 @@ from kubeproof.conformance.run.details.cluster import MeasuredOutage
 from kubeproof.conformance.run.features import NOT_IMPLEMENTED
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     condition,
@@ -55,8 +53,6 @@ CHANGES_MAX = 1000
 """No step needs so many changes. A controller in a hot loop would slow down all other plans."""
 LOOP_MIN = 200
 """A cluster that misses the deadline of a step with fewer changes may only be slow."""
-STRAYS_MAX = 10
-"""A controller replaces each pod that the test deletes from a real node, and the scheduler may bind that one there, too."""
 AFTERMATH_S = 1.2
 """Nothing waits for a write that should not happen, so the sandbox is watched a little longer."""
 UNSEEN_S = 3.0
@@ -174,10 +170,7 @@ class _Player:
         self._limit_s = RECOVERY_PATIENCES * self._bed.patience_s
         self._outlasted: set[str] = set()
         self._number = 0
-        self._can_forbid = can_forbid(case.steps)
-        self._admitted: list[Object] = []
-        """The specs of the workloads whose dependents the cluster has admitted in a dry run."""
-        self._planned_keys = [value for step in case.steps for key, value in list_fields(step.value) if key == "key"]
+        self._interference = Interference(sandbox, case)
 
     def run(self, failover: Failover | None) -> None:
         """Take all steps that can be taken."""
@@ -216,8 +209,7 @@ class _Player:
             return
         self._require_undisturbed()
         may_fail = bool(step.is_optional or self._case.generated)
-        may_be_planned = may_fail and self._can_forbid
-        if rejection and (rejection.code in (401, *UNAVAILABLE) or is_refusal(rejection, may_be_planned=may_be_planned)):
+        if rejection and (rejection.code in (401, *UNAVAILABLE) or self._interference.has_refused(rejection, may_fail=may_fail)):
             raise self._give_up(f"the cluster refuses the step `{describe_step(step)}` with {describe_response(rejection)}")
         # A generated step was drawn for one state. A tie may rightly have led to another, in which it is impossible.
         if may_fail or (self._sandbox.strays and not rejection):
@@ -287,10 +279,10 @@ class _Player:
         if any(finding.property == DURABLE for finding in unmet):  # The watch may only be late.
             self._relist()
             now, unmet = self._converge()
-        if self._bed.environment.has_dry_run:
-            self._require_admission(is_doubtful=bool(unmet))
+        if refusal := self._interference.find_refused_controller(is_doubtful=bool(unmet)):
+            raise self._give_up(refusal)
         for finding in unmet:
-            if finding.property == INVARIANTS and (influence := self._find_influence()):
+            if finding.property == INVARIANTS and (influence := self._interference.find_influence()):
                 reason = f"{finding.message}, but it is written for a bare cluster, and {influence}"
                 self.account.gaps.append(Gap(GapKind.UNSETTLED, reason, (INVARIANTS,)))
             elif finding.property == INVARIANTS:
@@ -298,32 +290,9 @@ class _Player:
         self._sandbox.record("rest", t=micro_timestamp(now))
         self.rests.append((self._number, len(self.commands)))
 
-    def _require_admission(self, *, is_doubtful: bool) -> None:
-        """End the plan if a controller is refused. Its writes would be missing, or the rules would no longer expect any."""
-        # A quota of the cluster admits the same pod only until it is used up.
-        is_doubtful |= bool(self._sandbox.list_own("ResourceQuota")) and "ResourceQuota" not in self._case.kinds
-        for owner in [value for kind in OWNERS for value in self._sandbox.list_own(kind) if not is_deleted(value)]:
-            if is_doubtful or owner.get("spec") not in self._admitted:
-                if refusal := find_refused_dependent(self._bed.api, owner, may_be_planned=self._can_forbid):
-                    raise self._give_up(refusal)
-                self._admitted.append(owner.get("spec") or {})
-
-    def _find_influence(self) -> str:
-        """Return what may rightly lead to another state than the invariants of the plan describe, or ""."""
-        if fields := self._bed.environment.admitted_fields:
-            return f"admission sets {join_names(fields)} in each pod"
-        is_about_placement = SCHEDULER in self._case.features or not all(map(node_of, self._sandbox.list_own("Pod")))
-        return "others have pods on the simulated nodes" if self._sandbox.has_foreign_pods and is_about_placement else ""
-
     def _require_undisturbed(self) -> None:
-        """End the plan if its sandbox is no longer the one that it describes."""
-        sandbox = self._sandbox
-        if sandbox.loss:
-            raise self._give_up(f"another client has deleted {sandbox.loss}")
-        if keys := find_foreign_taints(sandbox, self._planned_keys):
-            raise self._give_up(f"another client has given a simulated node the taint {join_names(sorted(keys))}")
-        if len(sandbox.strays) > STRAYS_MAX:
-            raise self._give_up("the scheduler keeps binding its pods to real nodes")
+        if reason := self._interference.find_disturbance():
+            raise self._give_up(reason)
 
     def _converge(self) -> tuple[float, list[AnyFinding]]:
         """Wait until the cluster has converged, or will not get further. Return when that was, and what is missing."""

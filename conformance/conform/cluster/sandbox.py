@@ -225,6 +225,7 @@ class Sandbox:
             version = at(event.value, "metadata", "resourceVersion")
             method = "DELETE" if is_deletion else "PUT"
             self.record("request", t0=event.time, t1=event.time, method=method, path=path, resourceVersion=version)
+            self.kubelets.observe_foreign_pod(event.value, is_removed=event.type == "DELETED")
         elif event.kind in ("Node", "Namespace") and is_deletion and self._is_own(event.value) and path not in self._deleted:
             self.loss = self.loss or f"the {event.kind} {name(event.value)}"
 

@@ -98,9 +98,7 @@ def survey_cluster(bed: Testbed, awaited: Collection[str]) -> Survey:
                 del missing[component]
                 present.add(component)
                 progress_at = time.monotonic()
-        if sandbox.loss:
-            problem = f"another client has deleted {sandbox.loss}, as clouds do with unknown nodes: try --cluster-nodes"
-            raise InvalidInput(bed.api.access.url, None, problem)
+        _require_usable(sandbox)
         hindered = {
             component: refused[kind.name] for component, probe in missing.items() for kind in probe.kinds if kind.name in refused
         }
@@ -116,6 +114,16 @@ def survey_cluster(bed: Testbed, awaited: Collection[str]) -> Survey:
         )
 
 
+def _require_usable(sandbox: Sandbox) -> None:
+    """Raise InvalidInput if no plan could get its pods onto its nodes."""
+    url = sandbox.bed.api.access.url
+    if sandbox.loss:
+        raise InvalidInput(url, None, f"another client has deleted {sandbox.loss}; for a cloud's nodes, try --cluster-nodes")
+    for pod in sandbox.list_own("Pod"):
+        for gate in items(pod, "spec", "schedulingGates") if name(pod) == "fits" else ():
+            raise InvalidInput(url, None, f"expected that new pods can be scheduled, but they keep the gate {at(gate, 'name')}")
+
+
 def _has_reacted(sandbox: Sandbox, component: str) -> bool:
     return (component == SCHEDULER and bool(sandbox.strays)) or sandbox.meets(load_probes()[component])
 
@@ -124,8 +132,6 @@ def _find_misdirection(sandbox: Sandbox) -> str:
     """Return why a right scheduler does not put an ordinary pod on the simulated nodes, or ""."""
     nodes = sandbox.list_own("Node")
     for pod in sandbox.list_own("Pod") if nodes else ():
-        if name(pod) == "fits" and (gates := items(pod, "spec", "schedulingGates")):
-            return f"admission gives new pods the scheduling gate {at(gates[0], 'name')}"
         if name(pod) == "fits" and not any(selects_node(pod, node) for node in nodes):
             return "admission gives new pods a node affinity that excludes the simulated nodes"
     if nodes and f"spec.nodeSelector.{SANDBOX}" in sandbox.bed.environment.changed_fields:

@@ -97,6 +97,11 @@ class ReplayedCluster:
         """Return the plural of an object's kind."""
         return self._latest[uid(value)][1].kind
 
+    def is_presumed(self, value: Object) -> bool:
+        """Whether an object is a namespace that only other objects name, as that of a foreign pod on a simulated node."""
+        change = self._latest[uid(value)][1]
+        return change.kind == "namespaces" and not self.trace.by_name.get((change.kind, change.key))
+
     def make_finding(self, id_: str, mismatch: Mismatch, write: Write | None = None) -> RuleFinding:
         """Return the finding for a mismatch of the latest write, or else of the present state."""
         values = [mismatch.about, *mismatch.related, write.value if write else None]

@@ -158,9 +158,10 @@ def test_the_pods_of_a_daemon_set_take_capacity_and_keep_their_secrets():
         daemons = {"metadata": {"name": "agent"}, "spec": spec}
         assert api.send(create("/apis/apps/v1/namespaces/kube-system/daemonsets", daemons)).code == 201
         wait_until(lambda: api.send(get("/api/v1/pods")).body["items"])
-        tested = conform("capacity", "scaling.yaml", patience_s=25)
+        tested = conform("capacity", "nomination", "scaling.yaml", patience_s=25)
     assert list_features(tested) == {"kube-scheduler": "conforms", "replicaset-controller": "conforms"}
-    assert '"900m"' in Path(tested.run).read_text()
+    assert tested.properties["namespaces_are_furnished"] == "holds"
+    assert '"4900m"' in Path(tested.run).read_text()
     assert "--key=secret" not in Path(tested.run).read_text()
     assert kubeproof.check(tested.run)
 

@@ -62,7 +62,7 @@ def test_a_later_run_removes_what_a_killed_one_has_left_and_spares_a_live_one():
 @pytest.mark.slow
 def test_a_later_run_removes_what_one_without_a_connection_has_left(monkeypatch):
     def cut_off(request):
-        if b'"unrelated"' in request.body:
+        if b'"unrelated"' in request.body and "/kubeproof-" in request.path:
             monkeypatch.setattr(Client, "_send_to", refuse)
         return request
 
