@@ -34,10 +34,10 @@ def start_vote(cluster: FactCluster, node: FactServer, fact: lines.Term | lines.
 
 def start_append(cluster: FactCluster, node: FactServer, write: int | None) -> None:
     """Note the write that has given the node its present log."""
-    if not cluster.defers_writes or (cluster.lists_writes and write is None):
-        store(cluster, node, node.log)
-    elif write is not None:
+    if write is not None and cluster.defers_writes:
         node.unstored_logs.append((node.validate_write_number(write), node.log))
+    elif cluster.lists_writes or not cluster.defers_writes:
+        store(cluster, node, node.log)
 
 
 def start_snapshot(cluster: FactCluster, node: FactServer, write: int | None, covered: Log) -> None:
@@ -61,8 +61,18 @@ def handle_stored(cluster: FactCluster, node: FactServer, fact: lines.Stored) ->
         return
     cluster.lists_writes = True
     node.ended_writes = fact.writes
+    queue = node.unstored_logs
     for write in fact.writes:
-        _end_write(cluster, node, write)
+        # The fast path, which most writes take: the node's only pending write has given it its present log.
+        if (
+            len(queue) == 1
+            and queue[0][0] == write
+            and queue[0][1] is node.log
+            and not (node.unstored or node.unstored_snapshots)
+        ):
+            store(cluster, node, queue.pop()[1])
+        else:
+            _end_write(cluster, node, write)
 
 
 def _end_write(cluster: FactCluster, node: FactServer, write: int) -> None:
