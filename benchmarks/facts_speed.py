@@ -9,6 +9,7 @@ and how the time grows with ten times the input.
 
 from __future__ import annotations
 
+import subprocess
 import sys
 import tempfile
 import time
@@ -21,7 +22,7 @@ from typing import Any
 
 from msgspec import json
 
-from benchmarks.against_baseline import ROOT, measure_both, share_one_processor
+from benchmarks.against_baseline import measure_both, share_one_processor
 from benchmarks.check_speed import ROUNDS, peak_memory_mb
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -73,6 +74,13 @@ def write(path: Path, length: int, node: str | None = None, *, is_numbered: bool
     return str(path)
 
 
+def write_run(path: Path) -> str:
+    """Write a simulated Run, which has every message."""
+    command = [sys.executable, "-m", "kubeproof", "simulate", "raft", "--seed", "1", "--events", "20000", "--out", str(path)]
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+    return str(path)
+
+
 def rate(*paths: str) -> float:
     """Facts in a processor second, in the fastest of several checks."""
     best = 0.0
@@ -94,7 +102,7 @@ def compare(baseline: str) -> None:
             "facts": write(Path(folder, "all"), length),
             "facts with numbered writes": write(Path(folder, "numbered"), length, is_numbered=True),
             "a file for each node": " ".join(["--merge", *(write(Path(folder, node), length, node) for node in NODES)]),
-            "a trace of etcd": str(ROOT / "traces/real/raft/replication.ndjson.gz"),
+            "a Run of the reference": write_run(Path(folder, "run.ndjson")),
         }
         for name, arguments in inputs.items():
             ratios = [truediv(*measure_both(baseline, f"check {arguments}")) for _ in range(ROUNDS)]

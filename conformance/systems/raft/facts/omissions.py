@@ -48,9 +48,7 @@ class Omissions:
         started = {str(start.node) for start in self._starts}
         self.starts_midway = any(str(node) not in started for node in firsts)
         self.lacks_stored = Stored not in self.hooks and any(
-            fact.write is not None
-            for fact in self._facts
-            if type(fact) in (Term, Vote, Append)  # type: ignore[union-attr]
+            isinstance(fact, (Term, Vote, Append)) and fact.write is not None for fact in self._facts
         )
 
     def hide_state(self) -> bool:
