@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-long test-slice test-slow test-wheel test-fast test-lowest test-newest test-ray test-electors test-site check docs site benchmark mutants quick-selection lock clean
+.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-long test-slice test-slow test-wheel test-fast test-lowest test-newest test-ray test-electors test-site check docs site benchmark mutants quick-selection plan-choice lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -190,6 +190,9 @@ quick-selection: setup  ## choose the checks of `make verify` anew, by the guard
 	$(RUN) benchmarks.mutants.coverage
 	$(RUN) benchmarks.mutants.selection
 	$(RUN) benchmarks.mutants.refinements
+
+plan-choice: setup  ## choose the default plans of `kubeproof conform` anew, by what they cover of the reference and the rules
+	$(RUN) benchmarks.plan_choice
 
 LOCK := uv pip compile -q --universal --generate-hashes --no-annotate --no-header --python-version 3.11
 

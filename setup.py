@@ -21,7 +21,7 @@ setup(
         "kubeproof.conformance.cli": ["examples/*.*", "examples/*/*.*", "glossary.ndjson"],
         **{f"kubeproof.{name}": ["*.html"] for name in folders if name.startswith("conformance.commands.")},
         "kubeproof.conformance.commands.verify": ["quick.tsv", "seeds.json"],
-        "kubeproof.conformance.conform": ["plans/*/*.yaml"],
+        "kubeproof.conformance.conform": ["plans/*/*.yaml", "plans/chosen.tsv"],
         "kubeproof.conformance.conform.cluster": ["survey.yaml", "kubelet_plans/*.yaml"],
         "kubeproof.conformance.conform.generated": ["families/*.yaml"],
         "kubeproof.conformance.failover.inputs": ["procedures.yaml"],

@@ -13,8 +13,9 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.components import Component, add_flags, choose_flags_for_cuts, get_batching_s
+from kubeproof.conformance.conform.components import GENERATED, Component, add_flags, choose_flags_for_cuts, get_batching_s
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
+from kubeproof.conformance.conform.excuses.bugs import KNOWN_BUGS
 from kubeproof.conformance.conform.excuses.hazards.conditions import list_conditions
 from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS
 from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCRIPT
@@ -77,6 +78,8 @@ class ComponentCampaign(Campaign):
         require_features(operator)
         tester = ComponentTester(operator, plan.invariants, plan.accepted, has_pairs=options.has_pairs)
         tester.hazards = [*hazards.values()]
+        if Path(plan.file).parent == GENERATED:  # Its hasty steps may meet a known bug, although they have not on the reference.
+            tester.hazards = [*tester.hazards, *KNOWN_BUGS]
         tester.custom = subject.custom
         tester.compares_passes = not subject.is_survey
         super().__init__(plan, tester, options, limits)

@@ -15,12 +15,15 @@ from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.record import Record
 from kubeproof.conformance.operators.harness.replacement import AUTOSCALER, BINDER, NODE_RANGES, TAINT_EVICTION
+from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.control_plane import names
 from kubeproof.impl.node.machine import POD_ADDRESSES
 from kubeproof.impl.release import Older
 
 PLANS = Path(__file__).with_name("plans")
+GENERATED = PLANS / "generated"
+"""The folder of the shipped plans that were generated. benchmarks/plan_choice writes them, and chosen.tsv."""
 HOW_TO_GET = "install kubernetes-server from conda-forge, or download it from https://kubernetes.io/releases/download/"
 CONFINING = {"--kubeconfig": "{kubeconfig}", "--secure-port": "0"}
 """The flags that keep a component in the cluster of its test, and its listener off. They come last, so they always count."""
@@ -56,6 +59,17 @@ VERSION = re.compile(r'(?:Starting.*version"?[=:]"|(?:\] |"msg":")Version: )(v[\
 """How both components log their version, as text or as JSON. The second form is that of older controller managers."""
 
 
+def find_shipped() -> dict[str, Path]:
+    """Return the files of the plans for clusters and for single components, by their names."""
+    return {path.stem: path for path in sorted(PLANS.glob("*/*.yaml"))}
+
+
+def list_chosen() -> list[str]:
+    """Return the names of the shipped plans that together cover most of the reference and of the rules."""
+    _header, *rows = (PLANS / "chosen.tsv").read_text(encoding="utf-8").splitlines()
+    return [row.partition("\t")[0] for row in rows]
+
+
 class Component(NamedTuple):
     """A component by its name on the command line, and the name of its executable."""
 
@@ -65,6 +79,13 @@ class Component(NamedTuple):
     def find_plans(self) -> dict[str, Path]:
         """Return the plans that ship for it, by their names."""
         return {path.stem: path for path in sorted((PLANS / self.name).glob("*.yaml"))}
+
+    def find_further_plans(self) -> dict[str, Path]:
+        """Return the other chosen plans that are about it alone. A survey runs them without faults."""
+        shipped = find_shipped()
+        further = {name: shipped[name] for name in sorted({*list_chosen()} - self.find_plans().keys())}
+        replaced = {name: read_plan(str(path)).replaces for name, path in further.items()}
+        return {name: path for name, path in further.items() if replaced[name] and all(map(self.can_replace, replaced[name]))}
 
     def require_command(self, command: Sequence[str], *, has_own_flags: bool = False) -> list[str]:
         """Return the user's command, or else the executable on the PATH. Raises InvalidInput."""

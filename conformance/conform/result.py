@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest, select_hazards
-from kubeproof.conformance.conform.components import Component, find_version
+from kubeproof.conformance.conform.components import Component, find_shipped, find_version
 from kubeproof.conformance.conform.reference import choose_release
 from kubeproof.conformance.conform.scripts import make_script_plan
 from kubeproof.conformance.conform.versions import Unsupported
@@ -70,8 +70,8 @@ def require_hazards(names: Iterable[str], plans: Iterable[str], component: Compo
 
 def _read(name: str, component: Component) -> Plan:
     shipped = component.find_plans()
-    if name in shipped and not os.path.isfile(name):
-        plan = read_plan(str(shipped[name]))
+    if name in find_shipped() and not os.path.isfile(name):
+        plan = read_plan(str(find_shipped()[name]))
     elif name == "-" or os.path.exists(name):
         plan = read_plan(name)
     elif scripted := make_script_plan(name, component):

@@ -12,7 +12,7 @@ from kubeproof.conformance.conform.cluster.api import KINDS
 from kubeproof.conformance.conform.cluster.isolation import find_obstacle, list_fields
 from kubeproof.conformance.conform.cluster.steps import make_object
 from kubeproof.conformance.conform.cluster.survey import OF_NODES, load_probes
-from kubeproof.conformance.conform.components import PLANS
+from kubeproof.conformance.conform.components import GENERATED, find_shipped
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.operators.harness.cluster import Cluster, Snapshot
 from kubeproof.conformance.operators.harness.inputs import Step
@@ -135,11 +135,6 @@ def needs_own_nodes(step: Step) -> bool:
     )
 
 
-def find_shipped() -> dict[str, Path]:
-    """Return the files of the plans for clusters and for single components, by their names."""
-    return {path.stem: path for path in sorted(PLANS.glob("*/*.yaml"))}
-
-
 def load_shipped() -> list[Case]:
     """Return the shipped plans that need only a client."""
     cases = [Case(name, read_plan(str(path))) for name, path in find_shipped().items()]
@@ -148,7 +143,7 @@ def load_shipped() -> list[Case]:
 
 def load_written() -> list[Case]:
     """Return those of them that are not generated."""
-    return [case for case in load_shipped() if Path(case.plan.file).parent.name != "generated"]
+    return [case for case in load_shipped() if Path(case.plan.file).parent != GENERATED]
 
 
 def load_cases(names: Sequence[str]) -> list[Case]:

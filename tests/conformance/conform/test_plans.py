@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.conform.campaign import select_hazards
-from kubeproof.conformance.conform.components import COMPONENTS
+from kubeproof.conformance.conform.components import COMPONENTS, GENERATED
 from kubeproof.conformance.conform.scripts import list_scripts
 from kubeproof.conformance.conform.survey import FOR_FAILOVERS, select_for_survey
 from kubeproof.conformance.operators.harness.inputs import Fault
@@ -72,3 +72,8 @@ def test_the_scripts_without_faults_of_their_own_are_plans():
     names = {name for component in COMPONENTS.values() for name in list_scripts(component)}
     assert len(names) >= 74
     assert "scripted-stale-job" not in names
+
+
+def test_each_generated_plan_is_in_the_survey_of_one_component():
+    further = [path for component in COMPONENTS.values() for path in component.find_further_plans().values()]
+    assert sorted(path for path in further if path.parent == GENERATED) == sorted(GENERATED.glob("*.yaml")) != []

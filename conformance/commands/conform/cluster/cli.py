@@ -29,10 +29,14 @@ from kubeproof.conformance.run.verdict import InvalidInput
 @click.option("--kubeconfig", metavar="FILE", help="The cluster to test. There is no default.")
 @click.option("--context", metavar="NAME", help="The context, if that file has several.")
 @click.option("--list", "is_listing", is_flag=True, help="List the plans that ship.")
+@click.option("--generate", type=click.IntRange(1, 10**5), metavar="N", help="Run N newly generated plans.")
 @click.option(
-    "--generate", type=click.IntRange(1, 10**5), metavar="N", help=f"Run N generated plans. The default run has {GENERATED}."
+    "--seed",
+    type=click.IntRange(0),
+    default=0,
+    metavar="N",
+    help=f"The seed of --generate. Default: 0. Another one adds {GENERATED} such plans to the default run.",
 )
-@click.option("--seed", type=click.IntRange(0), default=0, metavar="N", help="The seed of the generated plans. Default: 0.")
 @click.option("--family", "families", multiple=True, metavar="NAME", help="With --generate: only such plans. Repeatable.")
 @click.option(
     "--failover",
@@ -73,7 +77,7 @@ def cluster(is_listing: bool, failovers: dict[str, str], rounds: int, report: Re
 
     A PLAN is a list of steps that a user might take, such as to create and then scale a Deployment. Give the name of a built-in
     plan (see --list), or a YAML file as for `kubeproof operator`. If you give none of PLAN, --generate and --failover,
-    kubeproof runs all built-in plans and some random ones. It changes only objects that it has created, and removes them.
+    kubeproof runs the built-in plans that together cover most. It changes only objects that it has created, and removes them.
 
     \b
     Examples:

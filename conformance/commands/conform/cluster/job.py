@@ -25,8 +25,9 @@ def make_jobs(
     require_extra("server", "kubeproof conform cluster")
     from kubeproof.conformance.conform.cluster.campaign import Agenda
     from kubeproof.conformance.conform.cluster.generating import list_families
-    from kubeproof.conformance.conform.cluster.plans import KUBELET_PLANS, load_cases, load_shipped
+    from kubeproof.conformance.conform.cluster.plans import KUBELET_PLANS, load_cases
     from kubeproof.conformance.conform.cluster.result import KIND, Target, check_cluster
+    from kubeproof.conformance.conform.components import list_chosen
 
     options.require_valid()
     if rounds < 1:
@@ -34,7 +35,7 @@ def make_jobs(
     if options.families:
         require_known("--family", options.families, list_families())
     is_default = not (options.plans or options.generate or failovers)
-    cases = load_shipped() if is_default else load_cases(options.plans)
+    cases = load_cases(list_chosen() if is_default else options.plans)
     if is_default and options.cluster_nodes:
         cases += load_cases([*KUBELET_PLANS])
     for case in cases:
@@ -42,7 +43,7 @@ def make_jobs(
             raise InvalidInput(case.name, None, "expected --cluster-nodes, since this plan tests the cluster's own kubelets")
     agenda = Agenda(
         cases=cases,
-        generate=GENERATED if is_default else options.generate or 0,
+        generate=GENERATED if is_default and options.seed else options.generate or 0,
         seed=options.seed,
         families=options.families,
         failovers=failovers,

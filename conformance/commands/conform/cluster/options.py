@@ -7,7 +7,7 @@ from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.verdict import InvalidInput
 
 GENERATED = 20
-"""The number of generated plans in the default run."""
+"""The number of generated plans that a seed adds to the default run."""
 JOBS = 8
 ROUNDS = 2
 

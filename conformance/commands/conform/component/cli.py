@@ -105,7 +105,7 @@ def make_command(name: str, example: str) -> click.Command:
 
 
 def _list_plans(component: Component, *, as_json: bool) -> None:
-    for name, path in component.find_plans().items():
+    for name, path in (component.find_plans() | component.find_further_plans()).items():
         title = path.read_text(encoding="utf-8").partition("\n")[0].removeprefix("# ")
         if as_json:
             click.echo(json.dumps({"plan": name, "description": title, "file": str(path)}))

@@ -46,7 +46,8 @@ def make_jobs(options: ComponentOptions, execution: Execution, name: str) -> lis
         job = _make_generating_job(subject, options.generate, options, campaign)
         return add_acceptance([job], options.accepted, updates=options.update_accepted)
     subject = subject._replace(is_survey=not (plans or campaign.only or campaign.replay or campaign.has_pairs))
-    plans = plans or [*component.find_plans()]
+    further = component.find_further_plans() if subject.is_survey else {}
+    plans = plans or [*component.find_plans(), *further]
     if options.forbid:
         require_hazards(options.forbid, plans, component)
 
@@ -54,7 +55,7 @@ def make_jobs(options: ComponentOptions, execution: Execution, name: str) -> lis
         chosen = campaign._replace(
             progress=lambda text: show_progress(f"{plan}: {text}"), out=choose_subfolder(campaign.out, plan)
         )
-        return check_component(plan, subject, chosen, limits)
+        return check_component(plan, subject, chosen._replace(replay=NO_FAULT) if plan in further else chosen, limits)
 
     return add_acceptance([Job(KIND, plan, check_plan) for plan in plans], options.accepted, updates=options.update_accepted)
 

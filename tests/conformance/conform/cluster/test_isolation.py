@@ -7,15 +7,17 @@ from kubeproof.conformance.conform.cluster.generating import choose_plans, draw_
 from kubeproof.conformance.conform.cluster.isolation import Isolation, find_obstacle, list_fields
 from kubeproof.conformance.conform.cluster.plans import load_shipped
 from kubeproof.conformance.conform.cluster.survey import load_probes
-from kubeproof.conformance.conform.components import PLANS
+from kubeproof.conformance.conform.components import PLANS, list_chosen
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.impl.release import DEFAULT_RELEASE
 
 
 def test_the_shipped_plans_test_each_feature_within_their_sandboxes():
     cases = load_shipped()
-    assert {case.name for case in cases} >= {path.stem for path in PLANS.glob("cluster/*.yaml")}
-    assert {feature for case in cases for feature in case.features} == load_probes().keys()
+    chosen = {*list_chosen()}
+    assert {case.name for case in cases} >= {path.stem for path in PLANS.glob("cluster/*.yaml")} | chosen
+    assert {path.stem for path in PLANS.glob("generated/*.yaml")} < chosen
+    assert {feature for case in cases if case.name in chosen for feature in case.features} == load_probes().keys()
     for given in [step.value for case in cases for step in case.steps if step.verb == "create"]:
         value = Isolation("box").confine(given, is_whole=True)
         assert "/box" in get_path(value)

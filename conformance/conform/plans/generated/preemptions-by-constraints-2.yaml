@@ -1,0 +1,138 @@
+# Urgent pods preempt others for ports, affinities and spreads, but not where they could not run anyway.
+replaces: [kube-scheduler]
+nodes: 1
+steps:
+- create: {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: lowest}, value: -10}
+  optional: true
+  rest: false
+- create: {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: low}, value: 10}
+  optional: true
+  rest: false
+- create: {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}, value: 1000}
+  optional: true
+  rest: false
+- create: {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: polite}, value: 1000, preemptionPolicy: Never}
+  optional: true
+  rest: false
+- patch: {apiVersion: v1, kind: Node, metadata: {name: node-1, labels: {topology.kubernetes.io/zone: a, disk: ssd, cores: '8'}}}
+  optional: true
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-1, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: app, ports: [{containerPort: 80, hostPort: 80}]}]
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchExpressions: [{key: app, operator: In, values: [web]}]}}}]
+  optional: true
+  rest: false
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-2, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: app, resources: {requests: {cpu: '3'}}}]
+      affinity:
+        podAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {topologyKey: topology.kubernetes.io/zone}}]
+      priorityClassName: low
+  optional: true
+  rest: false
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-3, labels: {app: web}}
+    spec: {restartPolicy: Never, terminationGracePeriodSeconds: 100000, containers: [{name: app, image: pending}]}
+  optional: true
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-4, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: stays, ports: [{containerPort: 80, hostPort: 80}]}]
+      priorityClassName: high
+  optional: true
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-1, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: app}]
+      topologySpreadConstraints: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}, maxSkew: 1, whenUnsatisfiable: DoNotSchedule, nodeTaintsPolicy: Honor}]
+      priorityClassName: high
+  optional: true
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-5, labels: {app: db}}
+    spec: {restartPolicy: Never, terminationGracePeriodSeconds: 100000, containers: [{name: app, image: app}]}
+  optional: true
+  rest: false
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-6, labels: {app: db}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: stays, ports: [{containerPort: 80, hostPort: 80}]}]
+  optional: true
+  rest: false
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-7, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: app, ports: [{containerPort: 80, hostPort: 80}], resources: {requests: {cpu: '3'}}}]
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: db}}}]
+      priorityClassName: low
+  optional: true
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-8, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: pending}]
+      topologySpreadConstraints: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, matchLabelKeys: [version]}]
+  optional: true
+  rest: false
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-9, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: stays, resources: {requests: {cpu: '3'}}}]
+      affinity:
+        podAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchExpressions: [{key: version, operator: DoesNotExist}]}}]
+  optional: true
+  rest: false
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-10, labels: {app: web, version: v1}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: stays}]
+      affinity:
+        podAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}]
+  optional: true

@@ -1,0 +1,98 @@
+# Pods compete for processors, by requests of each sort of container, while pods and nodes come, change and go.
+replaces: [kube-scheduler]
+nodes: 1
+steps:
+- create:
+    apiVersion: node.k8s.io/v1
+    kind: RuntimeClass
+    metadata: {name: sandbox}
+    handler: sandbox
+    overhead: {podFixed: {cpu: '1', memory: 4Gi}}
+  optional: true
+  rest: false
+- patch:
+    apiVersion: v1
+    kind: Node
+    metadata: {name: node-1}
+    status: {capacity: {example.com/device: '4', hugepages-2Mi: 8Mi}, allocatable: {example.com/device: '4', hugepages-2Mi: 8Mi}}
+  optional: true
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-1, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: app, resources: {requests: {cpu: '2'}}}]
+      initContainers: [{name: sidecar, image: app, restartPolicy: Always, resources: {requests: {cpu: '2'}}}]
+  optional: true
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-2, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: stays, resources: {limits: {cpu: 1500m}}}]
+      runtimeClassName: sandbox
+  optional: true
+  rest: false
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-3, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: app}]
+      initContainers: [{name: init, image: done, resources: {requests: {cpu: '2'}}}]
+      runtimeClassName: sandbox
+  optional: true
+  rest: false
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-4, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: stays}]
+      initContainers: [{name: init, image: done, resources: {requests: {cpu: 2001m}}}, {name: sidecar, image: app, restartPolicy: Always, resources: {requests: {cpu: '2'}}}]
+  optional: true
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-5, labels: {app: db}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: app}]
+      initContainers: [{name: init, image: done, resources: {limits: {cpu: '2'}}}, {name: sidecar, image: app, restartPolicy: Always, resources: {requests: {cpu: 2001m}}}]
+      nodeName: node-1
+      schedulerName: other
+  optional: true
+- patch: {apiVersion: v1, kind: Pod, metadata: {name: pod-1, annotations: {kubeproof.io/behavior: succeeds}}}
+  optional: true
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-6, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: stays, resources: {requests: {cpu: 2001m}}}]
+      runtimeClassName: sandbox
+      nodeName: node-1
+  optional: true
+- delete: {apiVersion: v1, kind: Pod, metadata: {name: pod-2}}
+  optional: true
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-7, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: app}]
+      resources: {requests: {cpu: 1500m}}
+  optional: true

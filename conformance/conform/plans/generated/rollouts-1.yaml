@@ -1,0 +1,47 @@
+# A Deployment rolls out with each strategy, and is scaled, paused and changed meanwhile.
+replaces: [deployment-controller]
+nodes: 1
+steps:
+- create:
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: web}
+    spec:
+      selector: {matchLabels: {app: web}}
+      template: {metadata: {labels: {app: web}}, spec: {containers: [{name: app, image: 'app:2'}]}}
+      replicas: 4
+      strategy: {type: Recreate}
+  optional: true
+- patch:
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: web}
+    spec: {template: {spec: {containers: [{name: app, image: 'unready:1'}]}}}
+  optional: true
+  rest: false
+- patch: {apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 1}}
+  optional: true
+- patch:
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: web}
+    spec: {template: {spec: {containers: [{name: app, image: 'app:2'}]}}}
+  optional: true
+  rest: false
+- patch: {apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 7}}
+  optional: true
+- patch: {apiVersion: v1, kind: Pod, metadata: {annotations: {kubeproof.io/behavior: unready}}}
+  select: {labels: {}, index: 5}
+  optional: true
+- patch: {apiVersion: v1, kind: Pod, metadata: {annotations: {kubeproof.io/behavior: runs}}}
+  select: {labels: {}, index: 5}
+  optional: true
+- patch:
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: web}
+    spec: {template: {spec: {containers: [{name: app, image: stays}], terminationGracePeriodSeconds: 100000}}}
+  optional: true
+  rest: false
+- patch: {apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 0}}
+  optional: true

@@ -1,0 +1,67 @@
+"""The program that chooses the default plans of `kubeproof conform`."""
+
+import subprocess
+import sys
+
+import pytest
+
+from benchmarks.mutants.statements import ROOT
+from benchmarks.plan_choice.branches import BRANCHES, Branches
+from benchmarks.plan_choice.coverage import BRANCH, FEATURE, Candidate, Goal, Period
+from benchmarks.plan_choice.selection import select
+from kubeproof.conformance.conform.cluster.plans import load_cases
+
+SOURCE = """
+def fits(pod, free):
+    if pod.get("gate") or free < pod["cpu"]:
+        return False
+    return True
+"""
+
+
+@pytest.mark.parametrize(
+    ("pod", "free", "deciding"),
+    [
+        ({"cpu": 1}, 2, ["3:7 false", "3:26 false"]),
+        ({"cpu": 2}, 2, ["3:26 equal", "3:7 false", "3:26 false"]),
+        ({"cpu": 1, "gate": "a"}, 2, ["3:7 true"]),
+        ({"cpu": 3, "gate": "a"}, 2, []),
+    ],
+)
+def test_a_branch_decides_only_if_no_other_has_the_same_effect(pod, free, deciding):
+    branches = Branches()
+    module = {BRANCHES: branches}
+    exec(branches.compile(SOURCE, "filter.py"), module)
+    with branches.record() as taken:
+        right = module["fits"](pod, free)
+    found = []
+    for branch in taken:
+        with branches.record(branch):
+            if module["fits"](pod, free) != right:
+                found.append(branches.names[branch].removeprefix("filter.py:"))
+    assert taken
+    assert sorted(found) == sorted(deciding)
+
+
+def make_period(cost, texts, sort=BRANCH):
+    return Period(1, cost, [Goal(sort, "component", text) for text in texts])
+
+
+def test_the_choice_has_each_feature_and_then_the_steps_that_pay():
+    candidates = [
+        Candidate("repeats", [make_period(2, "ab")], document={"steps": []}),
+        Candidate("fades", [make_period(1, "abc"), make_period(2, "d"), make_period(5, "e")], document={"steps": []}),
+        Candidate("written", [make_period(1, "fg"), make_period(9, "h")]),
+        Candidate("needed", [make_period(4, "i", FEATURE)]),
+    ]
+    assert [(plan.name, len(plan.periods)) for plan in select(candidates, 10)] == [("needed", 1), ("fades", 2)]
+
+
+@pytest.mark.slow
+def test_the_program_ships_a_plan_that_stays_in_a_sandbox(tmp_path):
+    options = ["--rounds", "1", "--family", "host-ports", "--measured", tmp_path / "measured", "--out", tmp_path]
+    subprocess.run([sys.executable, "-m", "benchmarks.plan_choice", *options], cwd=ROOT, check=True)
+    assert "host-ports-1\t" in (tmp_path / "chosen.tsv").read_text()
+    assert "ports.[TCP].hostPort: the pod waits" in (tmp_path / "measured").read_text()
+    [case] = load_cases([str(tmp_path / "generated/host-ports-1.yaml")])
+    assert case.features == ["kube-scheduler"]
