@@ -66,6 +66,7 @@ def uid(value: Object) -> str:
     return str(value["metadata"].get("uid", ""))
 
 
+@lru_cache(maxsize=1024)
 def qualify_resource(resource: str, group: str) -> str:
     """Return a resource's name, with its group unless it is built in: custom resources and metrics may reuse built-in names."""
     is_own = "." not in group or (group.endswith(".k8s.io") and not group.endswith("metrics.k8s.io"))

@@ -33,7 +33,16 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, REMOVES, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.rules.extensions import WIDGETS
-from kubeproof.conformance.systems.kubernetes.rules.pools import ADDRESSES, compute_demand, find_counted_kind, make_quota_pool
+from kubeproof.conformance.systems.kubernetes.rules.pools import (
+    CLUSTER_IPS,
+    NODE_PORTS,
+    compute_demand,
+    compute_growth,
+    explain_address_shortage,
+    explain_quota_shortage,
+    find_counted_kind,
+    make_quota_pool,
+)
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     FORBIDDEN,
     RESPONSE,
@@ -259,9 +268,9 @@ def quotas_are_kept(write: Write, history: History) -> Check:
         totals = pool.sum_usage(write.kind, history.objects.all(write.kind, namespace(quota)))
         # Admission reads the quota from a cache.
         cached = [*map(make_quota_pool, history.list_cached_versions("resourcequotas", uid(quota)))]
-        for resource, total, limit in pool.find_shortages(pool.measure(write.kind, write.value), totals):
-            if all(other.find_shortages({resource: total}, totals) for other in cached):
-                return Mismatch(f"at most {format_amount(limit)} {resource}", format_amount(total), quota, code=resource)
+        for shortage in pool.find_shortages(pool.measure(write.kind, write.value), totals):
+            if all(other.find_shortages({shortage.resource: shortage.total}, totals) for other in cached):
+                return explain_quota_shortage(shortage)._replace(about=quota)
     return True if quotas else None
 
 
@@ -285,15 +294,17 @@ def quotas_show_the_usage(history: History) -> Iterator[Check]:
 @on("services", when=(CREATES, UPDATES), source="concepts/services-networking/cluster-ip-allocation/")
 def addresses_are_unique(write: Write, history: History) -> Check:
     """No two Services have the same cluster IP or the same node port. Otherwise the traffic of one reaches the other."""
-    had = ADDRESSES.measure(write.kind, write.old or {})
-    added = {address: 1 for address in sorted(ADDRESSES.measure(write.kind, write.value)) if address not in had}
-    if not added:
-        return None
-    others = [other for other in history.objects.all("services") if uid(other) != uid(write.value)]
-    for address, _, _ in ADDRESSES.find_shortages(added, ADDRESSES.sum_usage(write.kind, [write.value, *others])):
-        holder = next(other for other in others if address in ADDRESSES.measure(write.kind, other))
-        return Mismatch("a free address or port", f"{address}, which {namespace(holder)}/{name(holder)} has")
-    return True
+    result: Check = None
+    for pool in CLUSTER_IPS, NODE_PORTS:
+        added = compute_growth(pool.measure(write.kind, write.old or {}), pool.measure(write.kind, write.value))
+        if not added:
+            continue
+        result = True
+        others = [other for other in history.objects.all("services") if uid(other) != uid(write.value)]
+        for shortage in sorted(pool.find_shortages(added, pool.sum_usage(write.kind, [write.value, *others]))):
+            holder = next(other for other in others if shortage.resource in pool.measure(write.kind, other))
+            return explain_address_shortage(shortage, f"{namespace(holder)}/{name(holder)}")
+    return result
 
 
 @on("pods", "configmaps", when=CREATES, reads="namespaces", source=f"{ADMISSION}#namespacelifecycle")

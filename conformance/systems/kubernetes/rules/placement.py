@@ -16,7 +16,6 @@ from functools import partial, wraps
 from itertools import product
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.objects.amounts import format_amount
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     HOSTNAME,
     REQUIRED,
@@ -45,7 +44,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, DELETES, SCHEDULER, Write
-from kubeproof.conformance.systems.kubernetes.rules.pools import find_node_shortages, sum_pod_requests
+from kubeproof.conformance.systems.kubernetes.rules.pools import explain_node_shortage, find_node_shortages, sum_pod_requests
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     SCRIPT,
     Check,
@@ -253,8 +252,8 @@ def taints_are_tolerated(pod: Object, node: Object, _cache: SchedulerCache) -> C
 @_filter("concepts/configuration/manage-resources-containers/#how-pods-with-resource-requests-are-scheduled", is_mutual=True)
 def capacity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     """The requests of a node's pods do not exceed what it has of any resource. Otherwise its kubelet rejects the pod."""
-    for resource, total, limit in find_node_shortages(node, [pod, *cache.find_neighbours(pod, node)], sum_pod_requests(pod)):
-        return Mismatch(f"requests of at most {format_amount(limit)} {resource}", format_amount(total), node)
+    for shortage in find_node_shortages(node, [pod, *cache.find_neighbours(pod, node)], sum_pod_requests(pod)):
+        return explain_node_shortage(shortage)._replace(about=node)
     return True
 
 

@@ -1,8 +1,8 @@
-"""What objects use of something limited, and when that is too much: a node's resources, a quota, or the addresses of Services.
+"""The one rule about a node's resources, quotas, and the addresses of Services.
 
-These three guarantees have one form. Each object uses some amounts of a `Pool`, and a write may not add to a total that is then
-above its limit. This module is the only place in the harness that says so. Its callers choose the objects that count: the rules
-of placement.py and api.py take those of a complete history, and logs/rules/pools.py those that logs with gaps prove.
+Each object uses some amounts of a `Pool`, and a write may not add to a total that is then above its limit. This module says what
+an object uses, when that is too much, and how to say so. Its callers only supply the objects that are known to count:
+placement.py and api.py take those of a complete history, and logs/rules/pools.py those that logs with gaps prove.
 
 Where an object does not tell what it uses, it counts with the least that it can use. So a shortage is always certain.
 """
@@ -14,8 +14,16 @@ from functools import partial, reduce
 from ipaddress import ip_address
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, add_amounts, parse_amounts, sum_pod_resources
+from kubeproof.conformance.systems.kubernetes.objects.amounts import (
+    ONE,
+    Amounts,
+    add_amounts,
+    format_amount,
+    parse_amounts,
+    sum_pod_resources,
+)
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, condition, is_active, items, qualify_resource
+from kubeproof.conformance.systems.kubernetes.rules.rule import Mismatch
 
 
 class Shortage(NamedTuple):
@@ -51,6 +59,11 @@ class Pool(NamedTuple):
         return shortages
 
 
+def compute_growth(before: Amounts, after: Amounts) -> Amounts:
+    """Return by how much each amount has grown."""
+    return {resource: amount - before.get(resource, 0) for resource, amount in after.items() if amount > before.get(resource, 0)}
+
+
 # ---- nodes
 
 
@@ -66,11 +79,22 @@ def find_node_shortages(node: Object | None, pods: Iterable[Object], added: Amou
     return pool.find_shortages(totals if added is None else added, totals)
 
 
+def explain_node_shortage(shortage: Shortage) -> Mismatch:
+    """Return what is wrong with a node that is overcommitted."""
+    resource, total, limit = shortage
+    return Mismatch(f"requests of at most {format_amount(limit)} {resource}", format_amount(total))
+
+
+def may_be_claimed(shortage: Shortage) -> bool:
+    """Whether a claim could provide what a node lacks. The scheduler uses one only for an extended resource that has no units."""
+    return shortage.limit == 0 and "/" in shortage.resource
+
+
 def sum_pod_requests(pod: Object) -> Amounts:
     """Return what a pod occupies of its node's pool. A device that a claim provides is not part of that pool."""
     requests = _sum_granted(pod, "requests") | {"pods": ONE}
     for mapping in items(pod, "status", "extendedResourceClaimStatus", "requestMappings"):
-        requests.pop(mapping["resourceName"], None)
+        requests.pop(at(mapping, "resourceName"), None)
     return requests
 
 
@@ -107,6 +131,12 @@ def make_quota_pool(quota: Object) -> Pool:
     scopes += items(quota, "spec", "scopeSelector", "matchExpressions")
     counted = {resource: find_counted_kind(resource) for resource in limits}
     return Pool(limits, partial(_measure_for_quota, counted, scopes))
+
+
+def explain_quota_shortage(shortage: Shortage) -> Mismatch:
+    """Return what is wrong with a quota that is exceeded."""
+    resource, total, limit = shortage
+    return Mismatch(f"at most {format_amount(limit)} {resource}", format_amount(total), code=resource)
 
 
 def find_counted_kind(resource: str) -> str:
@@ -150,7 +180,7 @@ def compute_demand(kind: str, value: Object) -> Amounts:
 def _is_in_scope(pod: Object, scope: Object) -> bool:
     """Whether a pod is in a quota's scope. No pod is counted for a scope that is not implemented here."""
     spec = pod.get("spec") or {}
-    name = scope["scopeName"]
+    name = scope.get("scopeName")
     if name in ("Terminating", "NotTerminating"):
         return (spec.get("activeDeadlineSeconds") is not None) == (name == "Terminating")
     if name in ("BestEffort", "NotBestEffort"):
@@ -165,14 +195,12 @@ def _is_in_scope(pod: Object, scope: Object) -> bool:
 # ---- addresses
 
 
-def _measure_addresses(_kind: str, service: Object) -> Amounts:
-    spec = service.get("spec") or {}
-    ports = [spec.get("healthCheckNodePort"), *(at(port, "nodePort") for port in items(spec, "ports"))]
-    addresses = filter(is_address, (spec.get("clusterIP") or "", *items(spec, "clusterIPs")))
-    return dict.fromkeys([*addresses, *[str(port) for port in ports if port and isinstance(port, int)]], 1)
+def _measure_cluster_ips(_kind: str, service: Object) -> Amounts:
+    addresses = at(service, "spec", "clusterIP") or "", *items(service, "spec", "clusterIPs")
+    return dict.fromkeys(filter(_is_address, addresses), 1)
 
 
-def is_address(text: str) -> bool:
+def _is_address(text: str) -> bool:
     """Return whether a text is an IP address. A headless Service has "None", and a support bundle has "***HIDDEN***"."""
     try:
         ip_address(text)
@@ -181,5 +209,18 @@ def is_address(text: str) -> bool:
     return True
 
 
-ADDRESSES = Pool({}, _measure_addresses, unlisted=1)
+def _measure_node_ports(_kind: str, service: Object) -> Amounts:
+    if at(service, "spec", "type") == "ExternalName":
+        return {}  # The API server stores its node ports, but allocates none (pkg/registry/core/service/storage/alloc.go).
+    ports = [at(service, "spec", "healthCheckNodePort"), *(at(port, "nodePort") for port in items(service, "spec", "ports"))]
+    return {str(port): 1 for port in ports if port and isinstance(port, int)}
+
+
+CLUSTER_IPS = Pool({}, _measure_cluster_ips, unlisted=1)
+NODE_PORTS = Pool({}, _measure_node_ports, unlisted=1)
 """Each cluster IP and each node port is a resource for one Service."""
+
+
+def explain_address_shortage(shortage: Shortage, holder: str) -> Mismatch:
+    """Return what is wrong with a Service that takes the address or the port of another."""
+    return Mismatch("a free address or port", f"{shortage.resource}, which {holder} has")

@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.identities import Ident
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import Leaders
 from kubeproof.conformance.systems.kubernetes.logs.rules.lists import Lists
 from kubeproof.conformance.systems.kubernetes.logs.rules.patches import Patches
-from kubeproof.conformance.systems.kubernetes.logs.rules.pools import Addresses, Capacity, Quotas
+from kubeproof.conformance.systems.kubernetes.logs.rules.pools import Capacity, ClusterIps, NodePorts, Quotas
 from kubeproof.conformance.systems.kubernetes.logs.rules.rejections import DryRuns, FutureVersions, Rejections
 from kubeproof.conformance.systems.kubernetes.logs.rules.removals import Removals
 from kubeproof.conformance.systems.kubernetes.logs.rules.renewals import Renewals
@@ -58,7 +58,8 @@ RULES: tuple[type[Rule], ...] = (
     Targets,
     Capacity,
     Quotas,
-    Addresses,
+    ClusterIps,
+    NodePorts,
     Elections,
     Leaders,
     Renewals,

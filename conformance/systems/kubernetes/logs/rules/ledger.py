@@ -33,14 +33,15 @@ class Ledger:
         self.claims: dict[Life, Claim] = {}
         self.totals: Amounts = {}
 
-    def add(self, version: Version, amounts: Amounts) -> None:
-        """Set what an object uses from this version on."""
-        if version.life in self.claims:
-            self.remove(version.life)
+    def add(self, version: Version, amounts: Amounts) -> Amounts:
+        """Set what an object uses from this version on, and return what it has used before."""
+        former = self.claims.get(version.life)
+        self.remove(version.life)
         self.claims[version.life] = Claim(version, version, amounts)
         totals = self.totals
         for resource, amount in amounts.items():
             totals[resource] = totals.get(resource, 0) + amount
+        return former.amounts if former else {}
 
     def remove(self, life: Life) -> None:
         """Stop counting an object."""
@@ -49,10 +50,13 @@ class Ledger:
             for resource, amount in claim.amounts.items():
                 totals[resource] -= amount
 
+    def list_users(self, resource: str) -> list[Claim]:
+        """Return the objects that have most recently started to use a resource, the latest last."""
+        return [claim for claim in self.claims.values() if claim.amounts.get(resource)][-MAX_CITED_OBJECTS:]
+
     def cite_users(self, resource: str, text: Callable[[Claim], str]) -> list[tuple[int, str]]:
-        """Return the lines of the objects that have most recently started to use a resource."""
-        claims = [claim for claim in self.claims.values() if claim.amounts.get(resource)]
-        return [(claim.version.place, text(claim)) for claim in claims[-MAX_CITED_OBJECTS:]]
+        """Return the lines of these objects."""
+        return [(claim.version.place, text(claim)) for claim in self.list_users(resource)]
 
     def make_proof(self, history: History, shortage: Shortage, at: int) -> Callable[[], bool]:
         """Return a function that tells whether the current objects have certainly caused a shortage at a revision.

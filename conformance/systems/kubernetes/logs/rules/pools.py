@@ -1,8 +1,9 @@
-"""Holds logs with gaps to the pools of kubernetes/rules/pools.py: a node's resources, quotas, and the addresses of Services.
+"""Supplies the rule of kubernetes/rules/pools.py with what logs with gaps know about nodes, quotas and addresses.
 
-That module says what an object uses, and when that is too much. This one only chooses the versions that count, and keeps their
-sums in ledgers (ledger.py). The logs may lack a deletion, so a shortage is a violation only once they prove that enough of its
-objects have existed together. rivals.py and recounts.py find the known causes for which Kubernetes allows one.
+That module says what an object uses, when that is too much, and how to say so. This one chooses the versions that count, and
+keeps their sums in ledgers (ledger.py), so that no write costs a count of all objects. The logs may lack a deletion, so a
+shortage is a violation only once they prove that enough of its objects have existed together. rivals.py and recounts.py find
+the known causes for which Kubernetes allows one.
 """
 
 from __future__ import annotations
@@ -22,15 +23,9 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.recounts import is_reco
 from kubeproof.conformance.systems.kubernetes.logs.rules.rivals import Rivals
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, format_amount, parse_amounts, take_maxima
-from kubeproof.conformance.systems.kubernetes.rules.pools import (
-    ADDRESSES,
-    Pool,
-    Shortage,
-    is_address,
-    make_node_pool,
-    make_quota_pool,
-    sum_pod_requests,
-)
+from kubeproof.conformance.systems.kubernetes.rules import pools
+from kubeproof.conformance.systems.kubernetes.rules.checker import describe
+from kubeproof.conformance.systems.kubernetes.rules.pools import Pool, Shortage
 
 CAPACITY = "bind_within_capacity"
 QUOTA = "quota_never_exceeded"
@@ -102,51 +97,53 @@ class Capacity(Rule):
                     self._check(version, node, requests)
 
     def _measure(self, pod: Version) -> Amounts:
-        return apply_to_plain(sum_pod_requests, pod, CAPACITY, self.findings) or {}
+        return apply_to_plain(pools.sum_pod_requests, pod, CAPACITY, self.findings) or {}
 
     def _shrink(self, ledger: Ledger, pod: Version) -> None:
         claim = ledger.claims[pod.life]
-        is_resized = _get_generation(pod) != _get_generation(claim.version)
-        claim.version = pod
+        changes = _get_generation(pod) - _get_generation(claim.version)
+        least = claim.amounts
         # An infeasible resize takes nothing from a pod whose first spec is known.
-        if is_resized or _may_be_resized(claim.since):
+        if changes or _may_be_resized(claim.since):
             requests = self._measure(pod)
-            least = {resource: min(amount, requests.get(resource, 0)) for resource, amount in claim.amounts.items()}
-            if least != claim.amounts:
-                ledger.add(pod, least)
+            least = {resource: min(amount, requests.get(resource, 0)) for resource, amount in least.items()}
+        if least == claim.amounts and changes < 2:
+            claim.version = pod
+        else:
+            ledger.add(pod, least)  # It may have been smaller in a gap, so this version proves no earlier shortage.
 
     def _check(self, binding: Version, node: str, requests: Amounts) -> None:
         self.checked(CAPACITY)
         allocatable = self._allocatable[node]
-        shortages = make_node_pool(allocatable).find_shortages(requests, self._ledgers[node].totals)
-        # Each kubelet reports its number of pods, so a node without one has no limit in this trace.
-        unlisted = [resource for resource, _, _ in shortages if resource not in allocatable and resource != "pods"]
-        if unlisted and (latest := self.history.latest["nodes"].get(f"/{node}")):
-            self._suspect_unlisted(binding, latest, unlisted[0], requests[unlisted[0]])
-        if listed := [shortage for shortage in shortages if shortage.resource in allocatable]:
-            self._suspect(binding, node, listed[0])
+        for shortage in pools.make_node_pool(allocatable).find_shortages(requests, self._ledgers[node].totals):
+            if shortage.resource == "pods" and "pods" not in allocatable:
+                continue  # Each kubelet reports its number of pods, so a node without one has no limit in this trace.
+            reason = f"pod {binding.life.name} overcommits {node}: {describe(pools.explain_node_shortage(shortage))}"
+            if pools.may_be_claimed(shortage) and binding.fullest.form == facts.REDUCED:
+                lack = f"a recording without --all-fields may omit a claim for a device, so it cannot tell whether {reason}"
+                self.findings.obstacles.setdefault(CAPACITY, lack)
+            elif shortage.resource in allocatable:
+                ledger = self._ledgers[node]
+                self.findings.report_suspicion(
+                    CAPACITY,
+                    binding.life,
+                    reason,
+                    *ledger.cite_users(shortage.resource, partial(_describe_claim, node, shortage.resource)),
+                    is_proven=ledger.make_proof(self.history, shortage, binding.at),
+                    lacks="recorded watch of pods",
+                    cite_hazard=self._rivals.make_citer(binding, ledger, shortage),
+                )
+                return
+            elif latest := self.history.latest["nodes"].get(f"/{node}"):
+                self._suspect_unlisted(binding, latest, shortage.resource, reason)
 
-    def _suspect(self, binding: Version, node: str, shortage: Shortage) -> None:
-        ledger = self._ledgers[node]
-        resource, total, limit = shortage
-        self.findings.report_suspicion(
-            CAPACITY,
-            binding.life,
-            f"pod {binding.life.name} overcommits {node}: "
-            f"its pods request {format_amount(total)} {resource} of {format_amount(limit)}",
-            *ledger.cite_users(resource, partial(_describe_claim, node, resource)),
-            is_proven=ledger.make_proof(self.history, shortage, binding.at),
-            lacks="recorded watch of pods",
-            cite_hazard=self._rivals.make_citer(binding, ledger, shortage),
-        )
-
-    def _suspect_unlisted(self, binding: Version, node: Version, resource: str, amount: int) -> None:
+    def _suspect_unlisted(self, binding: Version, node: Version, resource: str, reason: str) -> None:
         """Suspect a pod that requests what its node does not list. A device plugin may add that in an unlogged version."""
         allocatable = self._allocatable[node.life.name[1:]]
         self.findings.report_suspicion(
             CAPACITY,
             binding.life,
-            f"pod {binding.life.name} requests {format_amount(amount)} {resource}, but {node.life.name[1:]} has none",
+            reason,
             (node.place, f"its status.allocatable lacks {resource}"),
             (binding.place, "the pod is bound"),
             is_proven=lambda: (
@@ -210,9 +207,10 @@ class Quotas(Rule):
             if is_recount(version):
                 account.counted = version  # It only reports an excess, which is checked where it arises.
             elif known is not None and isinstance(known.object, Quota):
-                used = parse_amounts(quota.status.used)
-                self.check_status(version, used, known, parse_amounts(known.object.status.used), account.pool)
-        elif pool := apply_to_plain(make_quota_pool, version, QUOTA, self.findings):
+                before = parse_amounts(known.object.status.used)
+                used = {resource: amount for resource, amount in parse_amounts(quota.status.used).items() if resource in before}
+                self.check_status(version, used, known, before, account.pool)
+        elif pool := apply_to_plain(pools.make_quota_pool, version, QUOTA, self.findings):
             account = self._accounts[namespace][version.life] = Account(version, version, pool)
             if is_recount(version) or (known is None and version.change != facts.ADDED):
                 account.counted = version
@@ -224,14 +222,13 @@ class Quotas(Rule):
     def check_status(self, version: Version, used: Amounts, known: Version, before: Amounts, pool: Pool) -> None:
         """Check a version of a quota whose usage admission has written."""
         self.checked(QUOTA)
-        for resource, total, limit in pool.find_shortages(compute_growth(before, used), used):
+        for shortage in pool.find_shortages(pools.compute_growth(before, used), used):
             self.violated(
                 QUOTA,
                 version.life,
-                f"quota {version.life.name} has a limit of {format_amount(limit)} {resource}, "
-                f"but {format_amount(total)} are used",
-                (known.place, f"{format_amount(before[resource])} are used"),
-                (version.place, f"{format_amount(total)} are used"),
+                f"the usage of quota {version.life.name} grows too far: {describe(pools.explain_quota_shortage(shortage))}",
+                (known.place, f"{format_amount(before[shortage.resource])} are used"),
+                (version.place, f"{format_amount(shortage.total)} are used"),
             )
 
     def _measure(self, pool: Pool, version: Version) -> Amounts:
@@ -251,10 +248,10 @@ class Quotas(Rule):
         elif not used or version.change == facts.DELETED:
             ledger.remove(version.life)
         else:
-            ledger.add(version, used)
-            if (version.change == facts.ADDED or claim is not None) and not _is_admitted_before(version, account.since):
-                had = dict.fromkeys(used, 0) | (claim.amounts if claim else {})
-                self.check_usage(account, version, compute_growth(had, used))
+            added = pools.compute_growth(ledger.add(version, used), used)
+            is_admitted = _has_other_spec(version, claim.version) if claim else version.change == facts.ADDED
+            if is_admitted and not _is_admitted_before(version, account.since):
+                self.check_usage(account, version, added)
 
     def check_usage(self, account: Account, version: Version, added: Amounts) -> None:
         """Check a version that has added to the usage."""
@@ -265,8 +262,7 @@ class Quotas(Rule):
     def _suspect(self, account: Account, version: Version, shortage: Shortage) -> None:
         quota = account.since
         resource, total, limit = shortage
-        usage = f"{format_amount(total)} {resource} are used of {format_amount(limit)}"
-        reason = f"{version.what} exceeds quota {quota.life.name}: {usage}"
+        reason = f"{version.what} exceeds quota {quota.life.name}: {describe(pools.explain_quota_shortage(shortage))}"
         evidence = [
             (quota.place, f"the limit is {format_amount(limit)} {resource}"),
             *account.ledger.cite_users(resource, lambda claim: f"{claim.version.what} counts"),
@@ -289,9 +285,10 @@ class Quotas(Rule):
             self.findings.add(finding)
 
 
-def compute_growth(before: Amounts, after: Amounts) -> Amounts:
-    """Return by how much each amount has grown, as far as it was known before."""
-    return {resource: after[resource] - amount for resource, amount in before.items() if after.get(resource, 0) > amount}
+def _has_other_spec(version: Version, former: Version) -> bool:
+    """Whether admission has decided on a change. A pod's status passes none, and uses more once a resize becomes feasible."""
+    old = getattr(former.object, "spec", None)
+    return old is not None and old != getattr(version.object, "spec", old)
 
 
 def _is_admitted_before(version: Version, limit: Version) -> bool:
@@ -303,42 +300,52 @@ def _get_namespace(life: Life) -> str:
     return life.name.partition("/")[0]
 
 
-class Addresses(Rule):
-    """Checks each Service that the logs show with other addresses than before, even if it was created before their start."""
+class ClusterIps(Rule):
+    """Checks each address that the logs first show in a Service, even if that was created before their start."""
 
     resources = ("services",)
+    what = "cluster IP"
+    pool = pools.CLUSTER_IPS
+    is_lasting = True
+    """Whether a Service that has an address before and after a gap has had it in between."""
 
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
-        self._ledger = Ledger()
+        self.ledger = Ledger()
 
     def changed(self, version: Version, _known: Version | None) -> None:
         if not isinstance(version.object, Service):
             return
-        ledger = self._ledger
-        addresses = apply_to_plain(partial(ADDRESSES.measure, "services"), version, ADDRESS, self.findings) or {}
-        claim = ledger.claims.get(version.life)
-        if claim is not None and claim.amounts == addresses:
+        addresses = apply_to_plain(partial(self.pool.measure, "services"), version, ADDRESS, self.findings) or {}
+        claim = self.ledger.claims.get(version.life)
+        if claim is not None and claim.amounts == addresses and self.is_lasting:
             claim.version = version
-        elif version.change != facts.DELETED:
-            ledger.add(version, addresses)
-            if addresses and len(ledger.claims) > 1:
-                self.checked(ADDRESS)
-            for shortage in ADDRESSES.find_shortages(addresses, ledger.totals):
-                self._suspect(version, shortage)
+        elif version.exists and (added := pools.compute_growth(self.ledger.add(version, addresses), addresses)):
+            self.check_usage(version, added)
 
     def retired(self, life: Life) -> None:
-        self._ledger.remove(life)
+        self.ledger.remove(life)
 
-    def _suspect(self, version: Version, shortage: Shortage) -> None:
-        address = shortage.resource
-        what = "cluster IP" if is_address(address) else "node port"
-        names = [life.name for life, claim in self._ledger.claims.items() if address in claim.amounts]
-        self.findings.report_suspicion(
-            ADDRESS,
-            version.life,
-            f"Services {names[-2]} and {names[-1]} both have the {what} {address}",
-            *self._ledger.cite_users(address, lambda claim: f"{claim.version.life.name} has {address}"),
-            is_proven=self._ledger.make_proof(self.history, shortage, version.at),
-            lacks="recorded watch of services",
-        )
+    def check_usage(self, version: Version, added: Amounts) -> None:
+        """Check a version that has new addresses."""
+        if len(self.ledger.claims) > 1:
+            self.checked(ADDRESS)
+        for shortage in self.pool.find_shortages(added, self.ledger.totals):
+            users = self.ledger.list_users(shortage.resource)
+            mismatch = pools.explain_address_shortage(shortage, users[-2].version.life.name)
+            self.findings.report_suspicion(
+                ADDRESS,
+                version.life,
+                f"{version.what} shares a {self.what}: {describe(mismatch)}",
+                *[(user.version.place, f"{user.version.life.name} has {shortage.resource}") for user in users],
+                is_proven=self.ledger.make_proof(self.history, shortage, version.at),
+                lacks="recorded watch of services",
+            )
+
+
+class NodePorts(ClusterIps):
+    """Checks node ports likewise. Any update may change them, so a Service may give one up and take it again in a gap."""
+
+    what = "node port"
+    pool = pools.NODE_PORTS
+    is_lasting = False

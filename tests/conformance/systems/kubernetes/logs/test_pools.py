@@ -16,6 +16,7 @@ from tests.conformance.systems.kubernetes.logs.cluster_logs import Logs
 
 GPU = "example.com/gpu"
 NODE = "Node", "n", {"spec": {}, "status": {"allocatable": {"cpu": "4", "pods": "9"}}}
+DELETED = {"deletionTimestamp": "2026-01-01T00:00:00Z", "finalizers": ["example.com/hold"]}
 CLAIMED = {"extendedResourceClaimStatus": {"requestMappings": [{"resourceName": GPU}]}}
 
 
@@ -39,8 +40,8 @@ def quota(hard, **spec):
     return "ResourceQuota", "q", {"spec": spec, "status": {"hard": hard}}
 
 
-def service(name, address, port):
-    return "Service", name, {"spec": {"clusterIP": address, "ports": [{"nodePort": port}]}}
+def service(name, address, port, **spec):
+    return "Service", name, {"spec": {"clusterIP": address, "ports": [{"nodePort": port}], **spec}}
 
 
 def make_objects(versions):
@@ -59,11 +60,21 @@ def check_watch(tmp_path, objects):
     return check_file(str(path), None, Limits())
 
 
-def check_logs(tmp_path, versions):
+def write_logs(versions):
     logs = Logs()
     for kind, name, parts in versions:
         logs.write("admin", f"{kind.lower()}s", f"/{name}" if kind == "Node" else f"shop/{name}", **parts)
     logs.bookmarks()
+    return logs
+
+
+def check_logs(tmp_path, versions, *, is_reduced=False):
+    logs = write_logs(versions)
+    if is_reduced:  # As by a recorder that did not keep the claims of pods.
+        logs.watches = [
+            line | {"reduced": True, "object": reduce_object(line["object"])} if "object" in line else line
+            for line in logs.watches
+        ]
     return check_file(str(logs.save(tmp_path, ("watches.ndjson",))), None, Limits())
 
 
@@ -94,6 +105,12 @@ CASES = {
     ),
     "two node ports": (api.addresses_are_unique, [service("a", "10.0.0.1", 30001), service("b", "10.0.0.2", 30002)], True),
     "one node port": (api.addresses_are_unique, [service("a", "10.0.0.1", 30001), service("b", "10.0.0.2", 30001)], False),
+    "an external name allocates no port": (
+        api.addresses_are_unique,
+        [service("a", "10.0.0.1", 30001), service("b", "10.0.0.2", 30002), service("c", "", 30001, type="ExternalName")],
+        True,
+    ),
+    "a terminating pod is bound": (api.bound_once, [pod("a", {}, metadata=DELETED), pod("a", {}, "n", metadata=DELETED)], False),
     "a gated pod is bound": (api.bound_once, [pod("a", {}, schedulingGates=[{"name": "wait"}]), pod("a", {}, "n")], False),
 }
 
@@ -115,3 +132,49 @@ def test_a_reduced_pod_raises_no_false_alarm(tmp_path, versions):
 def test_an_invalid_status_keeps_only_its_property_from_being_checked(tmp_path):
     details = check_watch(tmp_path, make_objects([NODE, *bind({"cpu": "1"}, {"conditions": ["Ready"]})])).details
     assert "pod shop/new is invalid" in details.not_judged["bind_within_capacity"]
+
+
+@pytest.mark.parametrize("status", [CLAIMED, {}])
+def test_a_recording_that_omits_claims_cannot_tell_whether_a_device_is_missing(tmp_path, status):
+    details = check_logs(tmp_path, [NODE, *bind({GPU: "1"}, status)], is_reduced=True).details
+    assert not details.violations
+    assert "--all-fields" in details.not_judged["bind_within_capacity"]
+
+
+def test_an_unknown_device_hides_no_lack_of_processors(tmp_path):
+    [violation] = check_logs(tmp_path, [NODE, *bind({GPU: "1", "cpu": "5"})], is_reduced=True).details.violations
+    assert violation.message.endswith("pod shop/new overcommits n: expected requests of at most 4 cpu, got 5")
+
+
+def test_a_resize_that_becomes_feasible_passes_no_admission(tmp_path):
+    versions = [resize("Infeasible"), quota({"cpu": "2"}), resize()]
+    assert not check_logs(tmp_path, versions).details.violations
+
+
+def running(cpu):
+    return pod("old", {"cpu": cpu}, "n", {"phase": "Running"})
+
+
+FIRST_PORT = service("a", "10.0.0.1", 30001)
+GAPS = {
+    "a port is given up and taken again": [
+        FIRST_PORT,
+        service("a", "10.0.0.1", 30002),
+        service("b", "10.0.0.2", 30001),
+        service("b", "10.0.0.2", 30003),
+        FIRST_PORT,
+    ],
+    "a pod shrinks": [running("4"), running("1"), NODE, *bind({"cpu": "3"}), running("1")],
+    "a gate is removed": [pod("a", {}, schedulingGates=[{"name": "wait"}]), pod("a", {}), pod("a", {}, "n")],
+}
+"""Right histories that would be wrong without their second version."""
+
+
+@pytest.mark.parametrize("name", GAPS)
+def test_only_logs_without_a_gap_prove_that_a_version_has_not_changed(tmp_path, name):
+    first, _, *later = GAPS[name]
+    assert check_logs(tmp_path, [first, *later]).details.violations
+    (tmp_path / "watches.ndjson").unlink()
+    logs = write_logs(GAPS[name])
+    del logs.audit[1]
+    assert not check_file(str(logs.save(tmp_path, ("audit.log",))), None, Limits()).details.violations

@@ -6,17 +6,16 @@ for one that holds this unit, if they leave too little.
 
 from __future__ import annotations
 
-from functools import cache, partial
+from functools import cache
 
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Service
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import LONGEST_LAG_S
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import RECOUNTED, TOLERATED
-from kubeproof.conformance.systems.kubernetes.logs.rules.pools import Account, Quotas, compute_growth
-from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.logs.rules.pools import Account, ClusterIps, Quotas
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.judge import Judge, Suspicion, name_sender
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
@@ -35,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.objects.states import IN, make_obj
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, REMOVES, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.rules.pools import Pool, Shortage, is_address
+from kubeproof.conformance.systems.kubernetes.rules.pools import Pool, Shortage, compute_growth
 from kubeproof.models import admission as spec
 
 NEEDS = "a new Service, an object that counts against a quota, or the end of a namespace, with their bodies"
@@ -63,51 +62,32 @@ def _explain_creation(*, is_address: bool, is_held: bool) -> tuple[Run, ...]:
     return tuple(Run.of(spec.admission, state, [_ADMIT, *way, _WRITE]) for way in ways)
 
 
-class _Addresses(Rule):
-    """Follows which Service has each cluster IP."""
-
-    resources = ("services",)
+class _Addresses(ClusterIps):
+    """Keeps the ledger of the rule about cluster IPs, and has the specification decide in its place."""
 
     def __init__(self, score: Score, shared: Shared) -> None:
         super().__init__(shared)
         self._judge = Judge(score, self.history)
-        self._holders: dict[str, Life] = {}
-        self._latest: dict[Life, tuple[Version, set[str]]] = {}
-
-    def changed(self, version: Version, _known: Version | None) -> None:
-        if not isinstance(version.object, Service) or not version.exists:
-            return
-        service = version.object.spec
-        addresses = {*filter(is_address, (service.cluster_ip, *(service.cluster_ips or ())))}
-        had = self._release(version.life)
-        if version.change == facts.ADDED or version.life in self._latest:
-            for address in sorted(addresses - had):
-                self._check(version, address)
-        self._latest[version.life] = version, addresses
-        self._holders |= dict.fromkeys(addresses, version.life)
 
     def retired(self, life: Life) -> None:
-        if life.resource == "services" and self._release(life):
+        if (claim := self.ledger.claims.get(life)) and claim.amounts:
             self._judge.check(_REMOVAL, writes=0)
-        self._latest.pop(life, None)
+        super().retired(life)
 
     def end(self) -> None:
         self._judge.conclude()
 
-    def _release(self, life: Life) -> set[str]:
-        _, addresses = self._latest.get(life, (None, set()))
-        for address in addresses:
-            if self._holders.get(address) is life:
-                del self._holders[address]
-        return addresses
-
-    def _check(self, version: Version, address: str) -> None:
-        if error := self._judge.check(_explain_creation(is_address=True, is_held=address in self._holders)):
-            other, _ = self._latest[self._holders[address]]
-            what = f"{name_sender(version.write)} gives {version.what} the cluster IP {address}"
-            evidence = [(other.place, f"{other.what} has it")]
-            is_proven = partial(self.history.has_outlasted, other, version.at)
-            self._judge.suspect(error, Suspicion(version.place, version.life, what, evidence, is_proven, MAY_BE_REMOVED))
+    def check_usage(self, version: Version, added: Amounts) -> None:
+        if version.change != facts.ADDED and version.before is None:
+            return  # The Service has got its addresses before the logs start.
+        for address in sorted(added):
+            shortages = self.pool.find_shortages({address: 1}, self.ledger.totals)
+            if error := self._judge.check(_explain_creation(is_address=True, is_held=bool(shortages))):
+                other = self.ledger.list_users(address)[-2].version
+                what = f"{name_sender(version.write)} gives {version.what} the cluster IP {address}"
+                evidence = [(other.place, f"{other.what} has it")]
+                is_proven = self.ledger.make_proof(self.history, shortages[0], version.at)
+                self._judge.suspect(error, Suspicion(version.place, version.life, what, evidence, is_proven, MAY_BE_REMOVED))
 
 
 class _Quotas(Quotas):
