@@ -105,7 +105,7 @@ class Evidence:
                 raise Undetermined
             return [None]
         recent = store.list_recent(resource, key, self.since, self._until)
-        states = [_recover(version, fields) for version in recent]
+        states = [*_recover(recent, fields)]
         if self._predates_logs and not self._is_new(key, states) and not _have_first_spec(states, fields):
             raise Undetermined
         needs_writers = resource == PODS and overlap(fields, [STATUS, NODE_NAME, DELETION]) and not is_unchanged
@@ -225,8 +225,13 @@ def _have_first_spec(states: Sequence[Object | None], fields: Iterable[Field]) -
     return bool(states) and are_first and all(field[:1] == SPEC for field in fields)
 
 
-def _recover(version: Version, fields: Sequence[Field]) -> Object | None:
-    """Return the value of a version, if some fields of it are known."""
-    if version.lack and not ((known := version.knowledge) and known.has(*fields)):
-        raise Undetermined
-    return version.value
+def _recover(versions: Iterable[Version], fields: Sequence[Field]) -> Iterator[Object | None]:
+    """Yield the values of some versions, the newest first, if some fields of them are known. A first spec has no earlier one."""
+    later = None
+    for version in versions:
+        is_same_object = at(later, "metadata", "uid") == at(version.value, "metadata", "uid")
+        if not version.lack or ((known := version.knowledge) and known.has(*fields)):
+            later = version.value
+        elif not (is_same_object and _have_first_spec([later], fields)):
+            raise Undetermined
+        yield later

@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.explain.calls import Settings
 from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
 from kubeproof.conformance.systems.kubernetes.explain.explainer import Explainer
 from kubeproof.conformance.systems.kubernetes.explain.subjects.periodic import CRON_JOB
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import (
     CRON_JOBS,
@@ -139,6 +140,18 @@ def test_a_snapshot_does_not_stand_in_for_omitted_writes(omitted):
     kept = [event for event in events if omitted not in event["requestURI"]]
     result = check_log(kept, is_eks=False, snapshot=folder / "guestbook.json.xz")
     assert all(write.doubt for write in result.details.unexplained_writes)
+
+
+@skip_without("trials/lived-in-logs")
+def test_a_snapshot_does_not_hide_that_a_workload_still_has_its_first_template():
+    folder = EXTERNAL / "trials" / "lived-in-logs" / "wrong-writes"
+    events = [*map(json.loads, lzma.decompress((folder / "guestbook-unedited.log.xz").read_bytes()).splitlines())]
+    creation = next(event for event in events if at(event, "requestObject", "metadata", "generateName") == "frontend-589f85d767-")
+    creation["requestObject"]["spec"]["containers"][0]["image"] = "wrong"
+    position = events.index(creation)
+    for snapshot in None, folder / "guestbook.json.xz":
+        result = check_log(events[position - 19 : position + 90], is_eks=False, snapshot=snapshot)
+        assert [write.line for write in result.details.unexplained_writes if not write.doubt] == [20]
 
 
 def test_a_template_that_the_first_write_has_replaced_is_known_only_from_the_status(prove):
