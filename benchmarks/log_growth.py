@@ -1,13 +1,14 @@
 """How the processor time of `kubeproof check` grows with the length of an audit log.
 
 The log repeats rollouts of the reference, each time in another namespace, and lacks their creation as a rotated log does. The
-longer one does not fit into one segment of the engine.
+longer one does not fit into one segment of the engine. The exit code is 1 if ten times the events take over eleven times as long.
 """
 
 from __future__ import annotations
 
 import json
 import re
+import sys
 import tempfile
 from pathlib import Path
 from statistics import mean
@@ -22,6 +23,7 @@ REVISIONS = 10_000
 """Each repetition has PERIOD_S and so many revisions for itself."""
 SHORT = 4
 """The repetitions in the shorter log."""
+LIMIT = 11
 
 
 def shift_events(text: str, number: int) -> str:
@@ -58,6 +60,8 @@ def main() -> None:
     short_s = mean([before_s, after_s])
     print(f"{events:,} events: {short_s:.1f} s, {few:,} writes explained")
     print(f"{10 * events:,} events: {long_s:.1f} s, {many:,} writes explained; {long_s / short_s:.1f} times as long")
+    if long_s > LIMIT * short_s:
+        sys.exit(f"expected at most {LIMIT} times as long")
 
 
 if __name__ == "__main__":
