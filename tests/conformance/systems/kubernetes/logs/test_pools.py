@@ -5,6 +5,7 @@ import json
 import pytest
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import OF_PODS, reduce_object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
@@ -178,3 +179,9 @@ def test_only_logs_without_a_gap_prove_that_a_version_has_not_changed(tmp_path, 
     logs = write_logs(GAPS[name])
     del logs.audit[1]
     assert not check_file(str(logs.save(tmp_path, ("audit.log",))), None, Limits()).details.violations
+
+
+@pytest.mark.parametrize(("address", "verdict"), [("10.0.0.2", "holds"), ("10.0.0.1", "violated")])
+def test_the_specification_of_admission_decides_on_the_same_addresses(tmp_path, address, verdict):
+    logs = write_logs([FIRST_PORT, service("b", address, 30002)])
+    assert check_against("admission", [str(logs.save(tmp_path))], None, Limits()).verdict == verdict
