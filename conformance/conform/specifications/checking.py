@@ -44,7 +44,9 @@ class Refinement(NamedTuple):
     unchecked: Mapping[str, str]
 
 
-def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite], replaces: Sequence[str]) -> Refinement:
+def check_refinement(
+    setup: Mapping[Key, Object], writes: Sequence[RecordedWrite], replaces: Sequence[str], oracles: Sequence[Oracle] = ORACLES
+) -> Refinement:
     """Check the writes of the component that `replaces` some controllers or the scheduler, from the objects of the setup on."""
     accounts = {ALL_ACCOUNTS[flag_name] for name in replaces for flag_name in find_flag_names(name)}
     accounts |= {SCHEDULER}.intersection(replaces)
@@ -52,7 +54,7 @@ def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite
     checked: set[str] = set()
     findings: list[RuleFinding] = []
     unchecked: dict[str, str] = {}
-    for oracle in ORACLES:
+    for oracle in oracles:
         if accounts.isdisjoint(oracle.controllers):
             continue
         for index, decision in _decide_all(oracle, history, writes):

@@ -9,14 +9,15 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 
 from kubeproof.conformance.conform.explanations import EXPLAINED
-from kubeproof.conformance.conform.specifications import check_refinement
+from kubeproof.conformance.conform.specifications import Refinement, check_refinement
 from kubeproof.conformance.conform.whole.cluster import ReplayedCluster
 from kubeproof.conformance.conform.whole.results import CHECKER, Found, Results
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.systems.kubernetes.objects.fields import uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
+from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Oracle
 from kubeproof.conformance.systems.kubernetes.rules.checker import describe, is_violated, state_breach
 from kubeproof.conformance.systems.kubernetes.rules.rule import Check, Mismatch
 from kubeproof.conformance.systems.kubernetes.whole import failovers, reference
@@ -79,11 +80,24 @@ def _describe_write(id_: str, mismatch: Mismatch, write: Write, change: Change, 
 
 def check_specifications(accepted: Mapping[int, Change], cluster: ReplayedCluster, results: Results) -> list[Found]:
     """Return those of the `accepted` changes that a specification forbids. They are given by the positions of their writes."""
+    # One pass is faster, but does not tell which specification has read a field of a wrong type.
+    passes = [[oracle] for oracle in ORACLES] if cluster.trace.mistypings.first else [[*ORACLES]]
+    return [found for oracles in passes for found in _check_oracles(oracles, accepted, cluster, results)]
+
+
+def _check_oracles(
+    oracles: Sequence[Oracle], accepted: Mapping[int, Change], cluster: ReplayedCluster, results: Results
+) -> list[Found]:
+    refinement = Refinement(frozenset(), (), {})
     with cluster.trace.mistypings.observe() as misread:
-        refinement = check_refinement(cluster.setup, cluster.recorded, [*ACCOUNTS, SCHEDULER])
-    if misread:  # All specifications run in one pass, so any of them may have read the field.
-        results.unchecked |= dict.fromkeys((*refinement.checked, *[each.property for each in refinement.findings]), misread[0])
-    for oracle in ORACLES:
+        try:
+            refinement = check_refinement(cluster.setup, cluster.recorded, [*ACCOUNTS, SCHEDULER], oracles)
+        except READ_ERRORS:
+            if not misread:  # Otherwise it has missed a field that was removed for its type.
+                raise
+    for oracle in oracles:
+        if misread:
+            results.unchecked[oracle.name] = misread[0]
         if lack := find_lack(cluster.trace, oracle.name, (*oracle.kinds, *oracle.cached)):
             results.unchecked[oracle.name] = lack
     lacking = {*results.unchecked}

@@ -95,15 +95,25 @@ def _note_typed(where: Where, value: object, type_: Type) -> None:
             if key not in types:
                 continue
             if type(child) is not types[key] and types[key] is not Any and child is not None:
-                _note_wrong_type(where, type_, key, child)
-            elif type(child) is not str:
-                _note_typed(where, child, type_.fields[key].type)
+                _note_wrong_type(where, type_, key, child, types[key])
+            elif type(child) is dict or type(child) is list:
+                _note_within(where, type_, key, child)
 
 
-def _note_wrong_type(where: Where, type_: Type, key: str, value: object) -> None:
+def _note_within(where: Where, type_: Type, key: str, value: dict[str, Any] | list[Any]) -> None:
+    """Search a field that is a list or an object. An object among strings may be a patch's directive, or a shipper's work."""
+    its_type = type_.fields[key].type
+    if not its_type.element or its_type.element.name != "string":
+        _note_typed(where, value, its_type)
+        return
+    for item in value.values() if isinstance(value, dict) else value:
+        if isinstance(item, int | float):
+            _note_wrong_type(where, type_, key, item, str)
+
+
+def _note_wrong_type(where: Where, type_: Type, key: str, value: object, expected: type) -> None:
     """Note a field of another type than its own. Log shippers replace values with placeholders, and write integers as floats."""
     shape = _describe_type(type_)
-    expected = shape.fields[key]
     if not is_masked(value) and not (expected is int and type(value) is float):
         effect = (
             f"the field {key!r} of {shape.name} has a wrong type, which typed clients reject: expected {_TYPE_NAMES[expected]}"

@@ -19,6 +19,7 @@ UNIQUE_SENTENCE = "No two objects have the same uid, whatever their kinds and na
 CAUSE = "owner references and preconditions name an object by its uid, so controllers may confuse these objects"
 FIX = "make the API server give each new object a random uid"
 MAY_CONFUSE = f"objects share a uid ({UNIQUE}), which may have confused their controller"
+_OWNERS_OF_PODS = {"replicasets", "replicationcontrollers", "statefulsets", "daemonsets", "jobs"}
 
 
 class Holder(NamedTuple):
@@ -40,3 +41,9 @@ def find_ambiguous_kinds(holders: Iterable[Holder]) -> set[str]:
     """Return the kinds of which several of a uid's holders are."""
     kinds = [holder.kind for holder in holders]
     return {kind for kind in set(kinds) if kinds.count(kind) > 1}
+
+
+def find_mixed_owners(holders: Iterable[Holder]) -> set[str]:
+    """Return the kinds of a uid's holders if several of them may control pods. Rules find the pods of each by that uid."""
+    kinds = {holder.kind for holder in holders} & _OWNERS_OF_PODS
+    return kinds if len(kinds) > 1 else set()

@@ -139,20 +139,41 @@ def released_pods_stay(write: Write, history: History) -> Check:
     return expect(selects(selector, labels(write.old)), "a pod that it controls and selects", f"the labels {labels(write.old)}")
 
 
-@on_replicas(when=UPDATES, source=SET_PAGE + "#non-template-pod-acquisitions")
+def find_foreign_owner(write: Write, history: History) -> Mismatch | None:
+    """Return a mismatch if a workload's controller leaves an object with a workload of another namespace as its controller."""
+    kind = WORKLOADS[write.actor]
+    key = history.store.keys.get((kind, controller(write.new)))
+    if not controller(write.new) or key is None or key[0] == namespace(write.value):
+        return None
+    its_namespace, its_name = key
+    owner = history.objects.get(kind, its_name, its_namespace)
+    expected = f"an object of its own namespace {its_namespace}"
+    return Mismatch(expected, f"one of {namespace(write.value)}", owner, code=OTHER_NAMESPACE)
+
+
+@on(
+    "pods",
+    "replicasets",
+    by=WORKLOADS,
+    when=UPDATES,
+    reads=REPLICA_CONTROLLERS.values(),
+    source=SET_PAGE + "#non-template-pod-acquisitions",
+)
 def only_orphans_are_adopted(write: Write, history: History) -> Check:
-    """A ReplicaSet that is not being deleted adopts a pod of its namespace that has no controller, and that its selector
-    matches. Otherwise it takes the pods of other workloads, or they are deleted with it."""
-    kind = REPLICA_CONTROLLERS[write.actor]
+    """No workload adopts an object of another namespace. A ReplicaSet adopts a pod only if it is not being deleted, if the pod
+    has no controller, and if its selector matches. Otherwise it takes the pods of other workloads, or they are deleted with
+    it."""
     owner = controller(write.new)
     if owner in ("", controller(write.old)):
         return None
+    if (foreign := find_foreign_owner(write, history)) is not None:
+        return foreign
+    if write.kind != "pods" or write.actor not in REPLICA_CONTROLLERS:
+        return None
     if controller(write.old):
         return Mismatch("an orphan", f"a pod of {controller(write.old)}")
+    kind = REPLICA_CONTROLLERS[write.actor]
     versions = history.list_cached_versions(kind, owner)
-    if versions and namespace(versions[-1]) != namespace(write.value):
-        expected = f"a pod of its own namespace {namespace(versions[-1])}"
-        return Mismatch(expected, f"one of {namespace(write.value)}", versions[-1], code=OTHER_NAMESPACE)
     if all(is_deleted(state.get_by_uid(kind, owner)) for state in history.iter_fresh_states(kind)):
         return Mismatch("an owner that is not deleted", f"the deleted {owner}")
     selectors = [version["spec"]["selector"] for version in versions]

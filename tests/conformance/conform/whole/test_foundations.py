@@ -119,6 +119,14 @@ def test_a_wrong_type_silences_a_rule_only_for_its_object(lines, wrong, is_found
     assert is_found or "it needs status.replicas" in decision.not_judged["replica_sets_report_their_pods"]
 
 
+def test_a_wrong_type_silences_only_the_specifications_that_read_it(lines):
+    for value in select(lines, "replicasets"):
+        value["spec"]["replicas"] = "1"
+    decision = decide(check_lines(lines))
+    assert "it needs spec.replicas" in decision.not_judged["replica_set"]
+    assert decision.properties["ownership"] == "holds"
+
+
 @pytest.mark.parametrize(
     ("kind", "part", "field", "content"),
     [

@@ -51,6 +51,7 @@ from kubeproof.conformance.systems.kubernetes.rules.placement import (
     ports_are_exclusive,
     taints_are_tolerated,
 )
+from kubeproof.conformance.systems.kubernetes.rules.replicas import find_foreign_owner, only_orphans_are_adopted
 from kubeproof.conformance.systems.kubernetes.rules.rule import Check, Mismatch, Rule
 
 LAG_S = 5.0
@@ -71,11 +72,16 @@ SIMULATED = Flags(scheduler_names=("default-scheduler", "second-scheduler"))
 
 
 def _find_possible_actors(rule: Rule, write: Write) -> list[str]:
-    """Return the actors of a rule that may have made a write. A workload's controller creates only what that workload owns."""
-    if not write.creates:
+    """Return the actors of a rule that may have made a write. What a workload creates or adopts, it then owns."""
+    if not write.creates and rule is not only_orphans_are_adopted:
         return [*rule.actors]
     kinds = {guess_resource(owner.get("kind", ""), "") for owner in owners(write.new)}
     return [actor for actor in rule.actors if actor not in WORKLOADS or WORKLOADS[actor] in kinds]
+
+
+def _is_edit(write: Write) -> bool:
+    """Whether a write is an update or a patch of the object itself."""
+    return write.request.method in ("PUT", "PATCH") and write.request.path == "/"
 
 
 def _find_evident_actor(write: Write) -> str:
@@ -218,7 +224,9 @@ class Tallies:
         flags = Flags(scheduler_names=tuple(dict.fromkeys((DEFAULT_SCHEDULER, *settings.profiles))))
         self._cluster = History(flags=flags, skew_s=CLOCKS_DIFFER_S, store=self._store)
         self._timing = Timing(self._cluster, self.spare_writes, name_process)
-        self._writes = WriteReconstructor(clocks, self._cluster, self._timing, self._check, self._skip, settings.profiles)
+        self._writes = WriteReconstructor(
+            clocks, self._cluster, self._timing, self._check, self._check_alone, self._skip, settings.profiles
+        )
         self._ports = HostPorts()
         self._tallies = {rule.id: Tally() for rule in settings.rules}
         self._invalid: dict[str, Invalid] = {}
@@ -287,10 +295,23 @@ class Tallies:
             self._check_other_controller(write, place)
         self._changed[write.kind, namespace(write.value)] = self._cluster.now
 
+    def _check_alone(self, write: Write, place: int) -> None:
+        """Check a write whose previous version is unknown for what its result alone can prove: an adoption across namespaces.
+
+        A workload's controller edits only what it controls or adopts, except that the Job controller also finalizes orphans.
+        """
+        may_adopt = write.actor in WORKLOADS and write.actor != "job-controller" and _is_edit(write)
+        if not may_adopt or only_orphans_are_adopted not in self._checker.about(write.kind, write.actor, UPDATES):
+            return
+        self._store.reading = Reading(self._cluster.observed, ())
+        with suppress(Unrecorded):
+            if write.new and (foreign := find_foreign_owner(write, self._cluster)) is not None:
+                orphan = write.new | {"metadata": write.new["metadata"] | {"ownerReferences": []}}
+                self._add_suspect(only_orphans_are_adopted, foreign, write._replace(old=orphan), place, "")
+
     def _is_edit_of_known(self, write: Write) -> bool:
-        """Whether a write is an update or a patch of the object itself, and no version is missing before it."""
-        is_edit = write.request.method in ("PUT", "PATCH") and write.request.path == "/"
-        return is_edit and self._store.is_known_since(write.kind, make_object_key(write.value), self._cluster.count - 1)
+        """Whether a write is an edit, and no version is missing before it."""
+        return _is_edit(write) and self._store.is_known_since(write.kind, make_object_key(write.value), self._cluster.count - 1)
 
     def _note_binding(self, binding: Write, place: int) -> None:
         """Hold a scheduler of any name to the filters that every scheduler has. Beside kube-scheduler, a user may overrule it."""

@@ -103,8 +103,9 @@ class Invalid(NamedTuple):
 class WriteReconstructor:
     """Adds writes to a history, and gives each to `check` with its line.
 
-    `skip` gets the kind, the actor and the possible changes of a write whose object is unknown. Any client that binds a pod of
-    the `profiles` that the user has named counts as the scheduler.
+    `skip` gets the kind, the actor and the possible changes of a write whose object is unknown. If only its previous version
+    is, `check_alone` gets the write, too. Any client that binds a pod of the `profiles` that the user has named counts as the
+    scheduler.
     """
 
     def __init__(
@@ -113,6 +114,7 @@ class WriteReconstructor:
         history: History,
         timing: Timing,
         check: Callable[[Write, int], None],
+        check_alone: Callable[[Write, int], None],
         skip: Callable[[str, str, Sequence[str]], None],
         profiles: Sequence[str],
     ) -> None:
@@ -120,6 +122,7 @@ class WriteReconstructor:
         self._history = history
         self._store = history.store
         self._check = check
+        self._check_alone = check_alone
         self._skip = skip
         self._profiles = profiles
         self._clocks = clocks
@@ -454,6 +457,9 @@ class WriteReconstructor:
             added = self._timing.add(Write(sender, kind, None, new, revision=version.at, time=self._history.now), request)
             if is_report:
                 self._store.note_status(added, self._history.observed)
+            elif request is not None:
+                sent = _make_request(request.verb, request.subresource)
+                self._check_alone(added.write._replace(actor=request.sender, request=sent), request.place)
         if request is not None or self._store.is_unknown(kind, key):
             self._store.mark_unknown(kind, key, self._history.count)
 
@@ -509,6 +515,7 @@ class WriteReconstructor:
         # Without the previous version, only a request for just this change tells who has made it.
         if is_unknown and not (request and write.change != UPDATES and write.change in _find_changes(request)):
             self._skip(kind, write.actor, (write.change,))
+            self._check_alone(added.write, place)
         else:
             self._check(added.write, place)
         if new is None:

@@ -56,7 +56,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import (
 from kubeproof.conformance.systems.kubernetes.logs.rules.identities import find_shared_uids
 from kubeproof.conformance.systems.kubernetes.objects.edges import AT_END, Edges
 from kubeproof.conformance.systems.kubernetes.objects.filters import NO_KUBELETS, Filter
-from kubeproof.conformance.systems.kubernetes.objects.uids import MAY_CONFUSE, find_ambiguous_kinds
+from kubeproof.conformance.systems.kubernetes.objects.uids import MAY_CONFUSE, find_ambiguous_kinds, find_mixed_owners
 from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SCHEDULER, WORKLOADS
 from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_with, state_breach
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
@@ -308,8 +308,9 @@ class Controllers(of_logs.Rule):
 
     @cached_property
     def shared_uids(self) -> Mapping[str, Set[str]]:
-        """By each uid of several objects, the kinds of which more than one has it. It may be used only after the last fact."""
-        return {uid: find_ambiguous_kinds(holders) for uid, holders in find_shared_uids(self.history).items()}
+        """By each uid of several objects, the kinds that it fails to identify. It may be used only after the last fact."""
+        shared = find_shared_uids(self.history)
+        return {uid: find_ambiguous_kinds(holders) | find_mixed_owners(holders) for uid, holders in shared.items()}
 
     def _find_confusion(self, rule: Rule, suspect: Suspect) -> str:
         """Return why the uids may have misled the sender of a suspect or its rule (objects/uids.py), or ""."""
@@ -431,7 +432,8 @@ class Controllers(of_logs.Rule):
         """Return why a rule cannot be reported as holding, or ""."""
         if not self.history.has_lost_nothing():
             return LOST_WRITES
-        if any(kinds & tally.kinds for kinds in self.shared_uids.values()):
+        follows_any_owner = rule.actors == (COLLECTOR,) and tally.last
+        if any(follows_any_owner or kinds & tally.kinds for kinds in self.shared_uids.values()):
             return MAY_CONFUSE  # A rule that looks one of them up by its uid may have read the other.
         if tally.skipped:
             why = tally.skipped.most_common(1)[0][0]

@@ -12,7 +12,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DI
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference, compare
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import STORE, make_finding
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, describe_named_object
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, KINDS, describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.definitions import (
@@ -130,7 +130,8 @@ class Revisions(Rule):
         reason = f"{version.what} and {other} both have resourceVersion {sighting.at}"
         finding = make_finding("revision_unique", version.life, reason, (first.place, version.what), (sighting.place, other))
         # An empty etcd has the revision 1, so not even a restore gives it to a write. Counters that start there do.
-        if sighting.at == 1:
+        # An aggregated API may count as it likes, which says nothing about the built-in kinds.
+        if sighting.at == 1 and {first.resource, sighting.resource} & KINDS.keys():
             self.history.has_several_counters = True
             self.findings.add(finding._replace(cause=SEVERAL_COUNTERS, advice=USE_ONE_COUNTER))
         elif not self._is_reused(version, sighting):

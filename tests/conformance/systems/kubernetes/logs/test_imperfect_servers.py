@@ -31,7 +31,7 @@ class Server:
             "uid": self._make_uid(kind, name),
             "creationTimestamp": "2026-01-01T00:00:00Z",
         }
-        api_version = "apps/v1" if kind == "ReplicaSet" else "v1"
+        api_version = "apps/v1" if kind in ("ReplicaSet", "Deployment", "StatefulSet", "DaemonSet") else "v1"
         value = {"apiVersion": api_version, "kind": kind, "metadata": own | (metadata or {}), "spec": {}, "status": {}} | parts
         return self.log("admin", "create", value, value)
 
@@ -71,12 +71,12 @@ def bind(server, verb="patch", *, unschedulable=True, **parts):
     return server
 
 
-def create_owner(server):
+def create_owner(server, kind="ReplicaSet"):
     template = {"metadata": {"labels": {"app": "web"}}, "spec": POD_SPEC}
     owner = server.create(
-        "ReplicaSet", "web", "default", spec={"replicas": 1, "selector": {"matchLabels": {"app": "web"}}, "template": template}
+        kind, "web", "default", spec={"replicas": 1, "selector": {"matchLabels": {"app": "web"}}, "template": template}
     )
-    return {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": owner["metadata"]["uid"], "controller": True}
+    return {"apiVersion": "apps/v1", "kind": kind, "name": "web", "uid": owner["metadata"]["uid"], "controller": True}
 
 
 @pytest.mark.parametrize("verb", ["update", "patch"])
@@ -94,6 +94,43 @@ def test_a_replica_set_adopts_only_in_its_namespace(tmp_path, verb, namespace, v
     pod = server.create("Pod", "stray", namespace, {"labels": {"app": "web"}}, spec=POD_SPEC)
     server.edit(CONTROLLER, verb, pod, "metadata", ownerReferences=[reference])
     assert server.check(tmp_path).properties["only_orphans_are_adopted"] == verdict
+
+
+@pytest.mark.parametrize("is_creation_logged", [False, True])
+@pytest.mark.parametrize("namespace", ["default", "kube-system"])
+@pytest.mark.parametrize(
+    ("kind", "account", "dependent"),
+    [
+        ("ReplicaSet", "replicaset-controller", "Pod"),
+        ("StatefulSet", "statefulset-controller", "Pod"),
+        ("Deployment", "deployment-controller", "ReplicaSet"),
+    ],
+)
+def test_no_workload_adopts_across_namespaces(tmp_path, kind, account, dependent, namespace, is_creation_logged):
+    server = Server()
+    reference = create_owner(server, kind)
+    spec = POD_SPEC if dependent == "Pod" else server.events[-1]["responseObject"]["spec"]
+    stray = server.create(dependent, "stray", namespace, {"labels": {"app": "web"}}, spec=spec)
+    server.edit(f"system:serviceaccount:kube-system:{account}", "patch", stray, "metadata", ownerReferences=[reference])
+    if not is_creation_logged:
+        del server.events[-2]
+    assert ("only_orphans_are_adopted" in list_violated(server.check(tmp_path))) is (namespace != "default")
+
+
+def test_workloads_that_share_a_uid_are_not_blamed_for_each_other_s_pods(tmp_path):
+    server = Server(lambda kind, name: "shared" if name == "web" else f"{kind}-{name}")
+    for kind in "StatefulSet", "ReplicaSet":
+        server.create("Pod", f"of-{kind.lower()}", "default", {"ownerReferences": [create_owner(server, kind)]}, spec=POD_SPEC)
+    server.events[-1]["user"]["username"] = CONTROLLER
+    assert list_violated(server.check(tmp_path)) == {"uids_are_unique"}
+
+
+@pytest.mark.parametrize(("group", "violated"), [("", {"uids_are_unique"}), ("views.example.com", set())])
+def test_only_built_in_kinds_must_have_their_own_uids(tmp_path, group, violated):
+    server = Server()
+    server.create("ConfigMap", "settings", "default", {"uid": "Namespace-default"})
+    server.events[-1]["objectRef"]["apiGroup"] = group
+    assert list_violated(server.check(tmp_path)) == violated
 
 
 def test_an_unread_key_comes_after_a_possible_violation(tmp_path):
@@ -144,6 +181,8 @@ def test_versions_that_each_object_counts_are_one_finding(tmp_path):
         {"spec": POD_SPEC | {"priorityClassName": 1}},
         {"metadata": {"creationTimestamp": 1}},
         {"metadata": {"generation": "1"}},
+        {"metadata": {"annotations": {"revision": 1}}},
+        {"spec": {"containers": [{"name": "app", "image": "app:1", "args": ["--port", 80]}]}},
         {"spec": POD_SPEC | {"activeDeadlineSeconds": "soon"}},
     ],
     ids=str,
