@@ -2,17 +2,18 @@
 
 Such a line may have any event, so no property holds. Its lack may also make a right trace look wrong: without one vote, the next
 leader seems to have no quorum. So a finding that it could explain is only a possible violation, and an error that it could
-explain is replaced by one about the line. A violation that is complete before the line stands.
+explain is replaced by one about the line. A violation stands if it is complete before the line, or if its
+checker has allowed for the line.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from msgspec import UNSET
+from msgspec import UNSET, structs
 
 from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
+from kubeproof.conformance.run.details.evidence import Citation, Evidence, PropertyViolation
 from kubeproof.conformance.run.format import CheckedTrace, Rejected, TraceFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.skipped_lines import SkippedLines, UnreadLine
@@ -51,18 +52,46 @@ def add_unread_lines(subject: str, trace: CheckedTrace, unread: Sequence[UnreadL
     doubted = []
     for finding in trace.violations:
         if cause := next((each for each in unread if _could_explain(each, finding, subject, trace)), None):
+            file, line = _locate(finding, trace.details) or (cause.file, cause.line)
+            doubt = _describe_doubt(cause, file)
             account.findings.remove(finding)
-            account.gaps.append(Gap(GapKind.UNSETTLED, _describe_doubt(cause), (finding.property,)))
-            evidence = [Evidence(cause.file, cause.line, _describe_doubt(cause))]
-            doubted.append(PropertyViolation(finding.property, finding.sentence or finding.message, evidence))
+            account.gaps.append(Gap(GapKind.UNSETTLED, doubt, (finding.property,)))
+            doubted.append(
+                PropertyViolation(finding.property, finding.sentence or finding.message, [Evidence(file, line, doubt)])
+            )
     if not doubted:
         return trace
     # The details of a single violation describe it, whereas those of logs describe a whole incident.
     details = trace.details if trace.details.incident else CheckDetails(contents=trace.details.contents)
-    return trace._replace(details=details | CheckDetails(unconfirmed=[*doubted, *(trace.details.unconfirmed or ())]))
+    details |= CheckDetails(unconfirmed=[*doubted, *(trace.details.unconfirmed or ())])
+    return trace._replace(details=_doubt_writes(details, doubted, trace.violations))
+
+
+def _locate(finding: TraceFinding, details: CheckDetails) -> tuple[str | None, int | None] | None:
+    """Return the line that completes a finding, if it cites any."""
+    if not finding.evidence:
+        return None
+    completing = finding.evidence[-1 if details.citation is Citation.TRACE_ORDER else 0]
+    return completing.file, completing.line
+
+
+def _doubt_writes(details: CheckDetails, doubted: Sequence[PropertyViolation], standing: Sequence[TraceFinding]) -> CheckDetails:
+    """Return the details in which a write that differs from the reference's proves nothing unless its violation stands."""
+    writes = details.unexplained_writes or []
+    places = {(write.file, write.line) for write in writes if not write.doubt}
+    cited = [each.evidence[0] for each in doubted if (each.evidence[0].file, each.evidence[0].line) in places]
+    if not cited:
+        return details
+    places -= {(item.file, item.line) for finding in standing for item in finding.evidence}
+    writes = [structs.replace(write, doubt=cited[0].what) if (write.file, write.line) in places else write for write in writes]
+    # Such a write is now reported with its doubt and its diff, so it is no further possible violation.
+    others = [each for each in details.unconfirmed or () if not set(each.evidence).intersection(cited)]
+    return structs.replace(details, unexplained_writes=writes, unconfirmed=others)
 
 
 def _could_explain(unread: UnreadLine, finding: TraceFinding, subject: str, trace: CheckedTrace) -> bool:
+    if trace.is_certain:
+        return False
     if unread.could_explain:
         return unread.could_explain(finding)
     # Only a checker that takes the events of one file in order names the line at which it has stopped.
@@ -79,5 +108,6 @@ def _make_gap(unread: Sequence[UnreadLine]) -> Gap:
     return Gap(GapKind.UNREAD, f"{what}: {first.advice}", place=(first.file, first.line))
 
 
-def _describe_doubt(cause: UnreadLine) -> str:
-    return f"the event on line {cause.line}, which was not read, may explain this"
+def _describe_doubt(cause: UnreadLine, file: str | None) -> str:
+    where = f"line {cause.line}" if cause.file == file else f"line {cause.line} of {cause.file}"
+    return f"the event on {where}, which was not read, may explain this"

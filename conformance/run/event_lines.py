@@ -34,6 +34,8 @@ _PREFIX = rb'[^{"\0]*+(?<![,\[])(?<![,\[\s]\s)'
 """Matches the text before an object, if that is certainly no part of another object."""
 _PLAIN_TEXT = re.compile(rb'[^{}\0]*+(?:\{"(?:level|ts|time|timestamp|msg)":[^{}]*+\}\s*)?')
 """Matches a line without an object, or with a flat record of a logger."""
+_PLAIN_LINES = re.compile(rb'(?:[^{}\0]*+\{"(?:level|ts|time|timestamp|msg)":[^{}\n]*+\}\n)*+[^{}\0]*+')
+"""Matches only such lines."""
 _OF_GO_TEST = frozenset({"Time", "Action"})
 
 
@@ -75,12 +77,12 @@ class Sieve:
         self.signature = signature
         self._skipped = get_skipped_lines()
         # An event has the usual mark before any inner object.
-        mark = b'"%s":' % signature.usual_mark.encode()
+        mark = self._mark = b'"%s":' % signature.usual_mark.encode()
         event = rb"\{[^{]*%s" % mark
         self._match_event = re.compile(event).match
         self._match_prefix = re.compile(rb"%s(?=%s)" % (_PREFIX, event)).match
         # It is faster to try the first two keys first.
-        self._find_other_line = re.compile(rb"\n(?!\{%s)(?!\{[^,]*+,%s)(?!%s|\Z)" % (mark, mark, event)).search
+        self._find_other_line = re.compile(rb"\n(?!\{%s)(?!\{[^,\n]*+,%s)(?!%s|\Z)" % (mark, mark, event)).search
 
     def sift(self, blocks: Iterable[bytes]) -> Iterator[bytes]:
         """Yield the blocks as `extract_events` does."""
@@ -93,7 +95,7 @@ class Sieve:
             elif self._match_event(block) and not self._find_other_line(block):
                 yield block
             else:
-                yield self._sift_block(first, block)
+                yield self._blank_plain_lines(first, block) or self._sift_block(first, block)
             first += count_newlines(block)
 
     def skip(self, number: int, line: bytes) -> bytes:
@@ -112,6 +114,20 @@ class Sieve:
         if whole:
             yield self._sift_block(first, whole + end)
         raise Incomplete("the last line is truncated and was skipped")
+
+    def _blank_plain_lines(self, first: int, block: bytes) -> bytes | None:
+        """Sift a block with a few calls if it has only bare events and plain lines, as most do. Otherwise return None."""
+        lines = block.split(b"\n")
+        others = [at for at, line in enumerate(lines) if line.find(self._mark) < 0 and line.strip()]
+        text = b"\n".join([*[lines[at] for at in others], b""])
+        if not others or self.signature.has_hint(text) or not _PLAIN_LINES.fullmatch(text):
+            return None
+        for at in others:
+            lines[at] = b""
+        if self._find_other_line(b"\n".join([b"", *filter(None, lines), b""])):
+            return None
+        self._skipped.note_texts(self._path, [first + at for at in others])
+        return b"\n".join(lines)
 
     def _sift_block(self, first: int, block: bytes) -> bytes:
         lines = block.split(b"\n")

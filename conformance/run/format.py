@@ -189,6 +189,8 @@ class CheckedTrace(NamedTuple):
     details: CheckDetails = CheckDetails()
     files: Sequence[str] = ()
     choices: Sequence[str] = ()
+    is_certain: bool = False
+    """Whether its checker has allowed for the unread lines, so that none of them can explain a finding."""
 
     @property
     def findings(self) -> list[TraceFinding]:

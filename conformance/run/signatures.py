@@ -34,9 +34,9 @@ class Signature:
         """Return whether a line has a mark, even as a word of prose. This is the fast test that most ordinary lines fail."""
         return self._any_mark.search(line.lower()) is not None
 
-    def has_hint(self, line: bytes) -> bool:
-        """Return whether a line has a mark, or another necessary key in JSON, as an event with a misspelt mark does."""
-        return self._any_hint.search(line.lower()) is not None
+    def has_hint(self, text: bytes) -> bool:
+        """Return whether a text has a mark, or another necessary key in JSON, as an event with a misspelt mark does."""
+        return any(map(text.lower().__contains__, self._hints))
 
     def resembles(self, line: bytes) -> bool:
         """Return whether a line looks like an event in any notation, or like a part of one."""
@@ -54,8 +54,9 @@ class Signature:
         return re.compile(b"|".join(kind[0] for kind in self._kinds))
 
     @cached_property
-    def _any_hint(self) -> re.Pattern[bytes]:
-        return re.compile(b"|".join([self._any_mark.pattern, *[b'"%s":' % key for kind in self._kinds for key in kind[1:]]]))
+    def _hints(self) -> set[bytes]:
+        marks = {kind[0] for kind in self._kinds}
+        return marks | {b'"%s":' % key for kind in self._kinds for key in kind[1:] if key not in marks}
 
     @cached_property
     def _any_quoted_key(self) -> re.Pattern[bytes]:

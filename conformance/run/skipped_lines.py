@@ -7,7 +7,8 @@ verdict. The text of a line is never kept for a result, since it may be confiden
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from bisect import bisect
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, NamedTuple
@@ -41,11 +42,21 @@ class SkippedLines:
         """The lines that look like events, by file and line."""
         return [self._unread[place] for place in sorted(self._unread)]
 
+    def are_all_after(self, file: str, line: int | None) -> bool:
+        """Return whether each unread line follows this one in its file. Without a line, that is so only if there are none."""
+        return all(line is not None and other == file and number > line for other, number in self._unread)
+
     def note_text(self, file: str, line: int, reader: object = None) -> None:
         """Count an ordinary line. Each `reader` notes its lines in order, so those of a second reading do not count again."""
         if line > self._latest.get((file, reader), 0):
             self._latest[file, reader] = line
             self.count += 1
+
+    def note_texts(self, file: str, lines: Sequence[int]) -> None:
+        """Do what `note_text` does for each of these ascending lines."""
+        if new := len(lines) - bisect(lines, self._latest.get((file, None), 0)):
+            self._latest[file, None] = lines[-1]
+            self.count += new
 
     def note_unread(self, unread: UnreadLine) -> None:
         """Count a line that looks like an event, and keep its place."""

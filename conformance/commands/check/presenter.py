@@ -216,8 +216,6 @@ class CheckPresenter(Presenter[CheckDetails]):
             from kubeproof.conformance.validation.checking import list_actions
 
             yield list_actions(details.actions)
-        if details.skipped_lines:
-            yield f"lines without an event that were skipped: {details.skipped_lines:,}"
         if details.skipped_files and len(details.skipped_files) > JOINED:
             yield f"all skipped files: {', '.join(details.skipped_files)}"
 

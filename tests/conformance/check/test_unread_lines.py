@@ -199,6 +199,63 @@ def test_a_violation_before_an_unread_line_stands(tmp_path):
     assert len(wrong.lines) + 1 in list_named_lines(result)
 
 
+def make_fact(node, fact, **fields):
+    return {"node": node, "fact": fact, **fields}
+
+
+def check_with_unread_fact(tmp_path, facts, at):
+    """Check facts that follow FACTS, of which one is printed as a dict of Python."""
+    lines = [str(fact) if index == at else json.dumps(fact) for index, fact in enumerate(facts)]
+    return check_text(tmp_path, FACTS + "\n".join([*lines, ""]))
+
+
+@pytest.mark.parametrize(
+    ("wrong", "property_"),
+    [
+        (make_fact("b", "vote", term=1, vote="b"), "one_vote_per_term"),
+        (make_fact("b", "role", role="leader", term=1), "election_safety"),
+        (make_fact("b", "apply", index=1, term=1, data="y"), "state_machine_safety"),
+        (make_fact("b", "panic"), "no_panic"),
+    ],
+)
+def test_a_violation_that_no_fact_could_explain_stands_after_an_unread_line(tmp_path, wrong, property_):
+    # Without the unread term, the next fact is the first to seem wrong.
+    facts = [make_fact("a", "vote", term=2, vote="a"), make_fact("a", "role", role="candidate", term=2), wrong]
+    result = check_with_unread_fact(tmp_path, facts, 0)
+    assert (result.verdict, result.property, result.details["line"]) == (Verdict.VIOLATED, property_, 13)
+    assert list_named_lines(result) == [11, 13]
+
+
+RIGHT_ENDINGS = {
+    "a restart loses a vote that was not stored": [
+        make_fact("b", "vote", term=2, vote="a", write=1),
+        make_fact("b", "start", term=1, vote="a", entries=[{"term": 1, "data": "x"}], voters=["a", "b"]),
+        make_fact("b", "vote", term=2, vote="b", write=1),
+        make_fact("b", "stored", write=1),
+    ],
+    "a role lacks its term": [
+        make_fact("a", "vote", term=2, vote="a"),
+        make_fact("b", "vote", term=2, vote="b"),
+        make_fact("a", "vote", term=3, vote="a"),
+        make_fact("b", "vote", term=3, vote="a"),
+        make_fact("a", "role", role="leader"),
+        make_fact("b", "vote", term=4, vote="b"),
+        make_fact("a", "vote", term=4, vote="b"),
+        make_fact("b", "role", role="leader"),
+    ],
+    "a restarted node applies an entry again": [
+        make_fact("a", "start", term=1, vote="a", commit=1, entries=[{"term": 1, "data": "x"}], voters=["a", "b"]),
+        make_fact("a", "apply", index=1, term=1, data="x"),
+    ],
+}
+
+
+@pytest.mark.parametrize("facts", RIGHT_ENDINGS.values(), ids=RIGHT_ENDINGS)
+def test_no_unread_fact_makes_right_facts_a_certain_violation(tmp_path, facts):
+    for at in range(len(facts)):
+        assert check_with_unread_fact(tmp_path, facts, at).verdict in (Verdict.UNKNOWN, Verdict.INVALID), at
+
+
 def test_a_violation_after_an_unread_line_is_only_possible(tmp_path):
     lines = ALL_TRACES["jepsen-log"][0].splitlines()
     result = check_text(tmp_path, "\n".join([*lines[2:3], *(f"12:00 1{line}" for line in lines[:2]), lines[3], ""]))
@@ -237,4 +294,5 @@ def test_an_unread_line_is_not_quoted(tmp_path):
     assert "swordfish" not in json.dumps(check_file(str(path), None, Limits()).as_json())
     output = run(["check", str(path), "-v"]).stdout
     assert f"{path}:11" in output
+    assert "1 skipped line" in output
     assert "swordfish" not in output

@@ -7,5 +7,6 @@ from an incomplete trace.
 `judge` is the entry point. `reader` decodes the types of `lines`, `streams` separates the groups, and `order` passes the facts,
 in causal order, to `steps`. That updates the state in `cluster` and applies the rules of `writes`, `votes`, `logs`, `quorums`,
 `memberships` and `machines`. `damage` recognises broken traces. If `omissions` finds that a trace lacks what these rules need,
-`partial` checks what it does show. `sentences` and `events` present facts in reports.
+`partial` checks what it does show, and with `certain` also a trace that has unread lines. `sentences` and `events`
+present facts in reports.
 """

@@ -11,18 +11,14 @@ from contextlib import suppress
 from itertools import chain, islice
 from typing import Any
 
-from kubeproof.conformance.run.event_lines import extract_events
 from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.log_lines import list_unwrappings
-from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.facts import lines
-from kubeproof.conformance.systems.raft.facts.reader import FactReader
+from kubeproof.conformance.systems.raft.facts.reader import FactReader, read_unwrapped
 from kubeproof.conformance.systems.raft.facts.sentences import describe_fact
 from kubeproof.conformance.systems.raft.facts.streams import FactStream
-from kubeproof.conformance.systems.raft.formats import FACT_SIGNATURE, is_raft_facts_line
 
 ENTRIES_SHOWN = 10
 """A state has so many entries from the end of the log."""
@@ -53,7 +49,7 @@ def read_fact_events(path: str) -> Iterator[tuple[int, Event]]:
 
 def _open_stream(path: str) -> FactStream:
     """Return the facts of all groups in a file."""
-    reader = FactReader(path, _read_unwrapped(path), Limits())
+    reader = FactReader(path, read_unwrapped(path), Limits())
     return FactStream(reader, chain.from_iterable(reader.batches))
 
 
@@ -79,13 +75,6 @@ def _update_log(terms: dict[int, int], fact: lines.Fact) -> None:
         case lines.Snapshot() if terms.get(fact.index) != fact.term:
             terms.clear()
             terms[fact.index] = fact.term
-
-
-def _read_unwrapped(path: str) -> Iterator[bytes]:
-    """Read the file without the wrapping of a container runtime or logger, which is detected from the first fact."""
-    texts = (view for block in read_blocks(path) for line in block.split(b"\n") for view in list_unwrappings(line))
-    unwrap = next((unwrap for text, unwrap in texts if is_raft_facts_line(text)), None)
-    return extract_events(path, unwrap(read_blocks(path)), FACT_SIGNATURE) if unwrap else iter(())
 
 
 def _advance_state(state: dict[str, Any], fact: lines.Fact, ids: Container[lines.Id]) -> dict[str, Any]:

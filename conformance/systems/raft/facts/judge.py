@@ -7,6 +7,7 @@ account of each property: a violation gets the lines that prove it, and advice i
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.run.decision import Account
@@ -15,9 +16,12 @@ from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.format import CheckedTrace, Recording, stop_at_rejection
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.ndjson import is_regular_file
+from kubeproof.conformance.run.skipped_lines import get_skipped_lines
 from kubeproof.conformance.run.unread import UnreadKey, UnreadKeys, get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.raft.facts import votes
+from kubeproof.conformance.systems.raft.facts.certain import CERTAIN, reopen_with_crashes
 from kubeproof.conformance.systems.raft.facts.cluster import NO_DATA, FactCluster, Unlogged
 from kubeproof.conformance.systems.raft.facts.lines import Fact, Start, Stored, normalize_vote
 from kubeproof.conformance.systems.raft.facts.machines import Clock
@@ -42,6 +46,32 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
 
     With `merges`, the facts of different nodes may be in any order. `clock_skew` replaces that of the version lines.
     """
+    try:
+        trace = _check_groups(recordings, limits, merges=merges, clock_skew=clock_skew)
+    except InvalidInput:
+        if certain := _find_certain_violation(recordings, limits, merges=merges):
+            return certain
+        raise
+    if get_skipped_lines().are_all_after(recordings[0].path, trace.details.line or None):
+        return trace
+    return _find_certain_violation(recordings, limits, merges=merges) or trace
+
+
+def _find_certain_violation(recordings: Sequence[Recording], limits: Limits, *, merges: bool) -> CheckedTrace | None:
+    """Return the account of a violation that no unread line can explain. A pipe cannot be read again for that."""
+    if not get_skipped_lines().unread or not all(is_regular_file(path) for path, _ in recordings):
+        return None
+    with UnreadKeys().collect(), suppress(InvalidInput):  # The first check has reported the keys and the errors.
+        readers = [reopen_with_crashes(path, limits) for path, _ in recordings]
+        for group, streams in split_groups(readers):
+            declared = _collect_declarations(readers, None, merges=merges)
+            result = _GroupCheck(recordings, group, streams, declared, merges=merges).check_partly()
+            if any(finding.property in CERTAIN for finding in result.findings):
+                return result._replace(is_certain=True)
+    return None
+
+
+def _check_groups(recordings: Sequence[Recording], limits: Limits, *, merges: bool, clock_skew: float | None) -> CheckedTrace:
     readers = [FactReader(path, blocks, limits) for path, blocks in recordings]
     results: list[CheckedTrace] = []
     errors: list[InvalidInput] = []
@@ -112,7 +142,7 @@ class _GroupCheck:
             self._unread.dismiss("time")
         if Stored not in self._omissions.hooks:
             self._unread.dismiss("write")
-        return self._check_partly() if self._omissions.hide_state() else self._check_fully()
+        return self.check_partly() if self._omissions.hide_state() else self._check_fully()
 
     def _check_fully(self) -> CheckedTrace:
         order = Order(self._streams, self._declared, merges=self._merges)
@@ -143,7 +173,7 @@ class _GroupCheck:
         cluster = order.cluster
         error = failure.error
         if isinstance(error, Unlogged):
-            return self._check_partly(self._make_gap(failure.number, str(error)))
+            return self.check_partly(self._make_gap(failure.number, str(error)))
         if not isinstance(error, WrongEvent):
             raise InvalidInput(*self._place(failure.number), str(error)) from error
         if error.property == DURABLE_STATE.id and (misnamed := _find_misnamed_state(cluster, failure.fact, self._unread)):
@@ -152,7 +182,7 @@ class _GroupCheck:
         count = order.count + 1 if self._merges else order.count  # `merge` has not counted the failing fact.
         return self._reject(cluster, count, violation, _explain(cluster, violation), _advise(cluster, violation))
 
-    def _check_partly(self, *gaps: Gap) -> CheckedTrace:
+    def check_partly(self, *gaps: Gap) -> CheckedTrace:
         """Check what the facts show. `gaps` has what is missing, if that is less than a whole kind of fact or the past."""
         from kubeproof.conformance.systems.raft.facts.partial import PartialCluster
 

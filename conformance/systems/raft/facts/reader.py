@@ -10,16 +10,16 @@ from collections.abc import Iterator
 from itertools import compress
 from typing import Any, cast
 
-from kubeproof.conformance.run.event_lines import skip_line
+from kubeproof.conformance.run.event_lines import extract_events, skip_line
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.log_lines import parse_leading_object
-from kubeproof.conformance.run.ndjson import LineDecoder
+from kubeproof.conformance.run.log_lines import list_unwrappings, parse_leading_object
+from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks
 from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.facts.lines import Fact, Version
-from kubeproof.conformance.systems.raft.formats import FACT_SIGNATURE
+from kubeproof.conformance.systems.raft.formats import FACT_SIGNATURE, is_raft_facts_line
 
 _SCHEMA = Schema(
     Fact,
@@ -39,6 +39,13 @@ _FURTHER_FACT = re.compile(rb'.*"fact"\s*:')
 _VERSION = Shape(
     "the version line", {"kubeproof": str, "version": int, "ordered": bool, "clock_skew": float, "quorums": None}, ("source",)
 )
+
+
+def read_unwrapped(path: str) -> Iterator[bytes]:
+    """Read the file without the wrapping of a container runtime or logger, which is detected from the first fact."""
+    texts = (view for block in read_blocks(path) for line in block.split(b"\n") for view in list_unwrappings(line))
+    unwrap = next((unwrap for text, unwrap in texts if is_raft_facts_line(text)), None)
+    return extract_events(path, unwrap(read_blocks(path)), FACT_SIGNATURE) if unwrap else iter(())
 
 
 class FactReader(LineDecoder[Fact]):

@@ -128,6 +128,21 @@ def test_a_wrong_image_is_shown_with_its_line_and_diff(check, policy):
     assert '+ spec.containers[0].image: "app:1"' in format_result(result)
 
 
+@pytest.mark.parametrize(("namespace", "verdict"), [(NAMESPACE, Verdict.UNKNOWN), ("other", Verdict.VIOLATED)])
+def test_an_unread_write_puts_only_the_wrong_writes_of_its_namespace_in_doubt(tmp_path, namespace, verdict):
+    events = record()
+    line = plant_image(events)
+    unread = {"auditID": "a", "stage": "ResponseComplete", "requestURI": f"/api/v1/namespaces/{namespace}/pods", "verb": "create"}
+    path = tmp_path / "audit.log"
+    path.write_text("".join(f"{text}\n" for text in (*map(json.dumps, events), unread)))
+    result = check_file(str(path), None, Limits())
+    screen = format_result(result)
+    assert result.verdict is verdict
+    assert ("VIOLATED" in screen) is (verdict is Verdict.VIOLATED)
+    assert f"audit.log:{line}" in screen
+    assert screen.count('+ spec.containers[0].image: "app:1"') == 1
+
+
 def test_random_mutations_are_flagged_at_their_lines():
     events = record()
     assert list_outcomes(check_log(events, is_eks=False, snapshot=None)) == {}
