@@ -102,7 +102,9 @@ def _run_nodes(api):
 
     for number, name in enumerate(NODES, 1):
         create_object(api, "Node", "", name, **make_node(Machine(name, number), time.time()) | {"spec": {}})
-        api.send(create(LEASES.path(LEASE_NAMESPACE), {"metadata": {"name": name}}))
+        # The node lifecycle controller notices no renewal of a Lease that it has first observed without a time.
+        lease = {"metadata": {"name": name}, "spec": {"renewTime": micro_timestamp(time.time())}}
+        assert api.send(create(LEASES.path(LEASE_NAMESPACE), lease)).code == 201
     stopped = threading.Event()
     thread = threading.Thread(target=renew)
     thread.start()
