@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from math import inf
@@ -14,11 +15,19 @@ from benchmarks.plan_choice.coverage import Candidate, Goal
 
 HEADER = "plan\tcost\tgoals that it was the first to cover\n"
 WIDTH = 130
+AMBIGUOUS = re.compile(r"[yYnN]|\d+e\d+")
+"""Kubernetes reads these words as switches and numbers, and PyYAML as texts."""
 
 
 class _Dumper(yaml.SafeDumper):
     def ignore_aliases(self, _data: object) -> bool:
         return True
+
+    def represent_text(self, text: str) -> yaml.ScalarNode:
+        return self.represent_scalar("tag:yaml.org,2002:str", text, "'" if AMBIGUOUS.fullmatch(text) else None)
+
+
+_Dumper.add_representer(str, _Dumper.represent_text)
 
 
 def ship(chosen: Sequence[Candidate], folder: Path) -> None:

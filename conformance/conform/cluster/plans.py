@@ -8,6 +8,8 @@ from http import HTTPStatus
 from pathlib import Path
 from typing import NamedTuple
 
+import yaml
+
 from kubeproof.conformance.conform.cluster.api import KINDS
 from kubeproof.conformance.conform.cluster.isolation import find_obstacle, list_fields
 from kubeproof.conformance.conform.cluster.steps import make_object
@@ -18,7 +20,7 @@ from kubeproof.conformance.operators.harness.cluster import Cluster, Snapshot
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.harness.replacement import BINDER, NODE_LIFECYCLE, TAINT_EVICTION
 from kubeproof.conformance.operators.harness.steps import describe_step, list_requests
-from kubeproof.conformance.operators.plan import Plan, read_plan
+from kubeproof.conformance.operators.plan import Plan, parse_plan, read_plan
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import message_of
@@ -135,9 +137,16 @@ def needs_own_nodes(step: Step) -> bool:
     )
 
 
+def _read_shipped(path: Path) -> Plan:
+    """A generated plan has no mistake whose line a message would name. Finding the lines would delay a run by a second."""
+    if path.parent != GENERATED:
+        return read_plan(str(path))
+    return parse_plan(yaml.load(path.read_bytes(), getattr(yaml, "CSafeLoader", yaml.SafeLoader)), str(path))
+
+
 def load_shipped() -> list[Case]:
     """Return the shipped plans that need only a client."""
-    cases = [Case(name, read_plan(str(path))) for name, path in find_shipped().items()]
+    cases = [Case(name, _read_shipped(path)) for name, path in find_shipped().items()]
     return [case for case in cases if not any(case.list_obstacles())]
 
 
@@ -150,7 +159,7 @@ def load_cases(names: Sequence[str]) -> list[Case]:
     """Return the plans with these names or files. Raises InvalidInput."""
     shipped = find_shipped() | KUBELET_PLANS
     require_known("PLAN", [name for name in names if not (os.path.isfile(name) or Path(name).suffix)], shipped)
-    cases = [Case(name, read_plan(str(shipped.get(name, name)))) for name in dict.fromkeys(names)]
+    cases = [Case(name, _read_shipped(shipped[name]) if name in shipped else read_plan(name)) for name in dict.fromkeys(names)]
     for case in cases:
         for obstacle in case.list_obstacles():
             raise InvalidInput(case.name, None, f"expected a plan that stays in a sandbox of the cluster, but it uses {obstacle}")

@@ -21,7 +21,7 @@ steps:
         spec:
           containers: [{name: app, image: 'pending:1'}]
           nodeSelector: {disk: ssd}
-          tolerations: [{key: b, value: y, effect: PreferNoSchedule}]
+          tolerations: [{key: b, value: 'y', effect: PreferNoSchedule}]
   optional: true
 - patch:
     apiVersion: apps/v1

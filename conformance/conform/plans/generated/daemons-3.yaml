@@ -50,7 +50,7 @@ steps:
             nodeAffinity:
               requiredDuringSchedulingIgnoredDuringExecution:
                 nodeSelectorTerms: [{matchExpressions: [{key: disk, operator: NotIn, values: [ssd]}]}, {matchExpressions: [{key: disk, operator: In, values: [ssd]}]}]
-          tolerations: [{key: b, value: y, effect: NoExecute}]
+          tolerations: [{key: b, value: 'y', effect: NoExecute}]
   optional: true
   rest: false
 - patch: {apiVersion: apps/v1, kind: DaemonSet, metadata: {name: web}, spec: {revisionHistoryLimit: null}}

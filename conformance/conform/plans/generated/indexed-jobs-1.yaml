@@ -54,6 +54,3 @@ steps:
 - patch: {apiVersion: v1, kind: Pod, metadata: {annotations: {kubeproof.io/behavior: succeeds}}}
   select: {labels: {}, index: 0}
   optional: true
-- patch: {apiVersion: v1, kind: Pod, metadata: {annotations: {kubeproof.io/behavior: succeeds}}}
-  select: {labels: {}, index: 1}
-  optional: true

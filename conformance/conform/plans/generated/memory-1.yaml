@@ -92,7 +92,7 @@ steps:
     spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: pending, resources: {requests: {memory: 9e9}}}]
+      containers: [{name: app, image: pending, resources: {requests: {memory: '9e9'}}}]
       initContainers: [{name: init, image: done, resources: {limits: {ephemeral-storage: 50Gi}}}]
   optional: true
   rest: false

@@ -105,35 +105,3 @@ steps:
       containers: [{name: app, image: pending, resources: {limits: {memory: 8500M}}}]
       priorityClassName: high
   optional: true
-- create:
-    apiVersion: v1
-    kind: Pod
-    metadata: {name: pod-9, labels: {app: web}}
-    spec:
-      restartPolicy: Never
-      terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: app}, {name: second, image: app, resources: {limits: {cpu: 1500m}}}]
-      priorityClassName: high
-  optional: true
-- create:
-    apiVersion: v1
-    kind: Pod
-    metadata: {name: pod-10, labels: {app: web}}
-    spec:
-      restartPolicy: Never
-      terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: pending}]
-      initContainers: [{name: sidecar, image: app, restartPolicy: Always, resources: {limits: {memory: 8193Mi}}}]
-      priorityClassName: polite
-  optional: true
-  rest: false
-- create:
-    apiVersion: v1
-    kind: Pod
-    metadata: {name: pod-11, labels: {app: db}}
-    spec:
-      restartPolicy: Never
-      terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: pending, resources: {limits: {cpu: 1500m}}}]
-      priorityClassName: high
-  optional: true
