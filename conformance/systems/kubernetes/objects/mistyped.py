@@ -84,7 +84,8 @@ def guard_mistyped(value: Object, wrong: Mistyped, report: Callable[[], None]) -
         guarded.hidden = {**getattr(parent, "hidden", {}), key: repr(wrong.content)}
         return guarded  # type: ignore[no-any-return]
 
-    return _replace_parent(value, wrong.path, guard)
+    result: Object = _replace_parent(value, wrong.path, guard)
+    return result
 
 
 def _replace_parent(value: Any, path: Path, replace: Callable[[Object, str], Object]) -> Any:
