@@ -36,6 +36,8 @@ _NEVER_CHECKABLE = {NO_PANIC.id: "no sign that a panic would be printed"}
 
 PendingVote = tuple[int, int, str, Evidence]
 """A write that is not durable yet: its number, a term, the vote in that term or "", and its line."""
+PendingLog = tuple[int, Log, int]
+"""A write that is not durable yet: its number, the log after it, and the node's term when it started."""
 Position = tuple[int, int]
 """The term and the index of a log's last entry. The greater one is more up to date."""
 
@@ -75,6 +77,7 @@ class FactServer(Server):
 
     __slots__ = (
         "base",
+        "campaign_members",
         "changed_through",
         "ended_writes",
         "first_members",
@@ -96,17 +99,19 @@ class FactServer(Server):
     def __init__(self, id_: str, log: Log) -> None:
         super().__init__(id_, log)
         self.members = self.first_members = UNKNOWN_MEMBERSHIP
+        # The membership that it had reported when it last voted for itself.
+        self.campaign_members = UNKNOWN_MEMBERSHIP
         # Its earlier memberships, each paired with the term and index of the last entry that it can have counted by them.
         self.superseded: list[tuple[tuple[int, int], Membership]] = []
         # The indexes that its state machine has skipped most recently.
         self.passed = range(0)
         self.base = self.log_line = self.start_line = self.changed_through = 0
-        # By term: the last entry of that term that the node has ever stored, and, if less, the last that it stored in that term.
+        # By term: the last entry of that term that the node has ever stored, and, if less, the last one accepted in that term.
         self.held: dict[int | None, int] = {}
         self.held_in_time: dict[int | None, int] = {}
         # Writes that are not durable yet, each starting with its batch number: terms with their votes, and logs.
         self.unstored: deque[PendingVote] = deque()
-        self.unstored_logs: deque[tuple[int, Log]] = deque()
+        self.unstored_logs: deque[PendingLog] = deque()
         self.unstored_snapshots: dict[int, Log] = {}
         self.stored_write = -1
         self.ended_writes: tuple[int, ...] = ()
@@ -126,7 +131,7 @@ class FactServer(Server):
         return write or 0
 
     def note_held(self, log: Log, term: int) -> None:
-        """Count the node, which is in `term`, as a holder of all entries of `log` from now on."""
+        """Count the node as a holder of all entries of `log` from now on. It has accepted them in `term`."""
         segment, last = log
         held = self.held
         while (held_before := held.get(segment.term, 0)) < last:
@@ -233,7 +238,8 @@ class FactCluster(PaperCluster):
         """Note the membership that a node has now. A commit by its former one may still be printed."""
         if members == node.get_membership():
             return
-        segment = node.log.segment
+        # A leader's own entries may still wait in the queue before its hook.
+        segment = self.segments.get(node.term, node.log.segment) if node.vote == node.id else node.log.segment
         node.superseded = [(last, earlier) for last, earlier in node.superseded if last[1] > self.committed.last]
         node.superseded.append(((segment.term or 0, segment.last), node.get_membership()))
         node.voters, node.outgoing = members

@@ -34,11 +34,17 @@ _FORGET_EVERY = 4096
 def append(cluster: FactCluster, node: FactServer, fact: Append) -> None:
     """Check and apply an append, which extends the node's log or replaces its end."""
     old = node.log
+    index = fact.index
     entries = fact.entries or ()
-    if fact.index == old.last + 1:
+    if index <= node.base:  # A snapshot may overtake the queue of entries, also on a leader. What it covers is not read again.
+        if entries and index + len(entries) <= node.base + 1:
+            return
+        entries = entries[node.base + 1 - index :]
+        index = node.base + 1
+    if index == old.last + 1:
         node.log = log = extend_log(cluster, node, old, entries, node.term)
     else:
-        log = _replace(cluster, node, fact.index, entries)
+        log = _replace(cluster, node, index, entries)
     node.log_line = cluster.line
     cluster.checked.add(LEADER_APPEND_ONLY.id if node.role == "StateLeader" else LOG_MATCHING.id)
     if cluster.defers_writes:
@@ -62,11 +68,6 @@ def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequen
         evidence = (cluster.reigns[node.term].cite_election(), node.cite_last_append())
         violation = WrongEvent(LEADER_APPEND_ONLY, node.id, reason, evidence=evidence)
         raise Premature("a leader of a later term", lambda _: violation) if may_precede_term else violation
-    if index <= node.base:  # what a snapshot covers is not read again
-        if entries and index + len(entries) <= node.base + 1:
-            return old
-        entries = entries[node.base + 1 - index :]
-        index = node.base + 1
     log = extend_log(cluster, node, old.take_prefix(index - 1), entries, node.term)
     if (shared := measure_common_prefix(old, log)) < node.commit:
         reason = Deed(f"truncates entry {shared + 1}, which is committed")

@@ -28,6 +28,9 @@ def list_for_election(cluster: FactCluster, node: FactServer) -> list[Membership
     options = [node.members]
     if Config in cluster.hooks:
         options.append(node.get_membership())
+    segment = node.log.segment
+    if node.vote == node.id and segment.term == node.term:  # Its role is printed late, and it may have changed the voters since.
+        options.append(cluster.find_declared_membership(node.log.take_prefix(segment.start - 1)) or node.campaign_members)
     return _keep_known(cluster, options, node.log)
 
 

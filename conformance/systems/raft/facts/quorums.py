@@ -143,7 +143,7 @@ def is_chosen(cluster: FactCluster, log: Log, *, in_time: bool = False) -> bool:
 def _is_chosen(cluster: FactCluster, log: Log, *, in_time: bool) -> bool:
     """Return whether a quorum has stored the log's last entry, or the first entry of a later term that follows it.
 
-    With `in_time`, a node counts only if it stored that entry during the entry's own term.
+    With `in_time`, a node counts only if it began to store that entry during the entry's own term.
     """
     if _has_quorum(cluster, log, in_time=in_time):
         return True

@@ -22,6 +22,7 @@ def note_vote(cluster: FactCluster, node: FactServer) -> None:
     own = _locate_end(node.log)
     if node.vote == node.id:
         cluster.candidacies[node.term, node.id] = own
+        node.campaign_members = node.get_membership()
         return
     candidate = cluster.nodes.get(node.vote)
     request = node.requests.get((node.vote, node.term))

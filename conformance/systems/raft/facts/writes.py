@@ -35,7 +35,7 @@ def start_vote(cluster: FactCluster, node: FactServer, fact: lines.Term | lines.
 def start_append(cluster: FactCluster, node: FactServer, write: int | None) -> None:
     """Note the write that has given the node its present log."""
     if write is not None and cluster.defers_writes:
-        node.unstored_logs.append((node.validate_write_number(write), node.log))
+        node.unstored_logs.append((node.validate_write_number(write), node.log, node.term))
     elif cluster.lists_writes or not cluster.defers_writes:
         store(cluster, node, node.log)
 
@@ -45,7 +45,7 @@ def start_snapshot(cluster: FactCluster, node: FactServer, write: int | None, co
     if not cluster.lists_writes:
         start_append(cluster, node, write)
     elif write is None:
-        _store_former_log(cluster, node, covered)
+        _store_former_log(cluster, node, covered, node.term)
     else:
         node.unstored_snapshots[node.validate_write_number(write)] = covered
 
@@ -64,12 +64,7 @@ def handle_stored(cluster: FactCluster, node: FactServer, fact: lines.Stored) ->
     queue = node.unstored_logs
     for write in fact.writes:
         # The fast path, which most writes take: the node's only pending write has given it its present log.
-        if (
-            len(queue) == 1
-            and queue[0][0] == write
-            and queue[0][1] is node.log
-            and not (node.unstored or node.unstored_snapshots)
-        ):
+        if len(queue) == 1 and queue[0] == (write, node.log, node.term) and not (node.unstored or node.unstored_snapshots):
             store(cluster, node, queue.pop()[1])
         else:
             _end_write(cluster, node, write)
@@ -80,15 +75,15 @@ def _end_write(cluster: FactCluster, node: FactServer, write: int) -> None:
     for pending in _take_votes(node, write):
         _store_vote(cluster, node, pending, _cite_stored(cluster, node))
     if covered := node.unstored_snapshots.pop(write, None):
-        _store_former_log(cluster, node, covered)
+        _store_former_log(cluster, node, covered, node.term)
     queue = node.unstored_logs
-    position = next((at for at, (number, _) in enumerate(queue) if number == write), None)
+    position = next((at for at, (number, _, _) in enumerate(queue) if number == write), None)
     if position is None:
         return
     for _ in range(position):
-        _store_former_log(cluster, node, queue.popleft()[1])
+        _store_former_log(cluster, node, *queue.popleft()[1:])
     while queue and queue[0][0] == write:
-        _store_former_log(cluster, node, queue.popleft()[1])
+        _store_former_log(cluster, node, *queue.popleft()[1:])
 
 
 def _end_earlier_writes(cluster: FactCluster, node: FactServer, fact: lines.Stored) -> None:
@@ -97,11 +92,11 @@ def _end_earlier_writes(cluster: FactCluster, node: FactServer, fact: lines.Stor
     queue = node.unstored_logs
     if fact.write is not None:
         while queue and queue[0][0] <= fact.write:
-            _store_former_log(cluster, node, queue.popleft()[1])
+            _store_former_log(cluster, node, *queue.popleft()[1:])
         node.stored_write = fact.write
         return
     while queue and (fact.index is None or queue[0][1].last <= fact.index):
-        _store_former_log(cluster, node, queue.popleft()[1])
+        _store_former_log(cluster, node, *queue.popleft()[1:])
     log = node.log if fact.index is None else node.log.take_prefix(min(fact.index, node.log.last))
     if log.last > node.durable.log.last:
         store(cluster, node, log)
@@ -114,9 +109,9 @@ def undo(cluster: FactCluster, node: FactServer, write: int) -> None:
             node.vote = ""
     node.unstored_snapshots.pop(write, None)
     queue = node.unstored_logs
-    if all(number != write for number, _ in queue):
+    if all(number != write for number, _, _ in queue):
         return
-    while any(number == write for number, _ in queue):
+    while any(number == write for number, _, _ in queue):
         queue.pop()
     before = queue[-1][1] if queue else node.durable.log
     kept = max(measure_common_prefix(before, node.log), node.base)
@@ -162,9 +157,12 @@ def store(cluster: FactCluster, node: FactServer, log: Log) -> None:
     node.note_held(log, node.term)
 
 
-def _store_former_log(cluster: FactCluster, node: FactServer, log: Log) -> None:
-    """Record that a log is durable, of which a later write may replace a part."""
-    node.note_held(log, node.term)
+def _store_former_log(cluster: FactCluster, node: FactServer, log: Log, term: int) -> None:
+    """Record that a log is durable, of which a later write may replace a part.
+
+    The write has started in `term`, whose leader may still get the acknowledgement although the node is in a later term now.
+    """
+    node.note_held(log, term)
     if log.segment is not node.log.segment or log.last > node.log.last:
         log = log.take_prefix(measure_common_prefix(log, node.log))
     node.durable.keep_log(log, cluster.line)

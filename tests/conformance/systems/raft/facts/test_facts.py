@@ -512,6 +512,39 @@ FREEDOMS = {
         say(1, "apply", index=2),
     ],
     "entries below a snapshot": [*SECOND, say(3, "snapshot", index=2, term=1), *append(1, A, 3), *append(3, A, 1, 3)],
+    "a leader whose snapshot overtakes its queue of entries": [
+        *ELECTED,
+        *append(1, A, 2, 3),
+        *append(2, B, 2, 3),
+        *write(1, 1, "snapshot", index=1, term=1),
+        *write(1, 2, "append", index=1, entries=[A, B]),
+    ],
+    "a stored entry below a snapshot that is lost": [
+        *SECOND,
+        say(3, "snapshot", index=2, term=1, write=1),
+        *write(3, 2, "append", index=1, entries=[A]),
+        restart(3, vote=""),
+    ],
+    "a role that is printed after the leader has appended other voters": [
+        *without(APPLIED, "role"),
+        *append(2, config(1, 3), 1),
+        say(1, "role", role="leader", term=1),
+    ],
+    "a role that is printed after the leader has applied other voters": [
+        *without(ELECTED, "role"),
+        *append(1, CHANGE, 1, 2),
+        say(1, "config", voters=[1, 3]),
+        say(1, "role", role="leader", term=1),
+    ],
+    "an acknowledgement whose write ends in the next term": [
+        *ELECTED,
+        *write(1, 1, "append", index=1, entries=[A]),
+        say(2, "append", index=1, entries=[A], write=1),
+        say(2, "term", term=2),
+        say(2, "stored", writes=[1]),
+        *elect(1, 2, 3),
+        say(1, "apply", index=1, **A),
+    ],
     "a bootstrap that commits itself": [STARTS[0], *append(1, config(*VOTERS), 1), say(1, "commit", index=1), *STARTS[1:]],
 }
 
@@ -519,6 +552,18 @@ FREEDOMS = {
 @pytest.mark.parametrize("facts", FREEDOMS.values(), ids=FREEDOMS)
 def test_what_raft_allows_holds(facts: list[Fact]) -> None:
     assert outcome([ORDERED, *facts]) == outcome(*by_node(facts)) == ("holds", "")
+
+
+def test_a_leader_may_apply_other_voters_before_its_first_entry_leaves_the_queue() -> None:
+    applied = [say(1, "config", voters=[1, 2]), say(1, "snapshot", index=1, term=1)]
+    assert outcome([ORDERED, *ELECTED, *append(1, CHANGE, 2, 3), *applied]) == ("holds", "")
+    assert outcome([ORDERED, *ELECTED, *append(1, CHANGE, 2), *applied])[0] == "commit_quorum"
+
+
+def test_a_role_that_is_printed_late_still_needs_a_quorum() -> None:
+    terms = [say(each, "term", term=1) for each in VOTERS]
+    late = [*append(1, config(1, 3), 1), say(1, "role", role="leader", term=1)]
+    assert outcome([ORDERED, *STARTS, *terms, say(1, "vote", term=1, vote=1), *late])[0] == "election_quorum"
 
 
 def test_a_leader_may_replace_an_entry_whose_write_has_failed() -> None:
