@@ -239,7 +239,11 @@ def compare_ports(kind: str, service: Object, history: History, release: Release
     published = [value for value in history.objects.all(kind, namespace(service)) if _publishes(kind, value, service)]
     view = StateView(release, history.objects.exclude(kind, published))
     intended = list_intended(PUBLISHERS[kind], view, service, history.now)
-    wanted = collect_ports(write.value for write in intended if write.creates)
+    created = [write.value for write in intended if write.creates]
+    # The rules accept any omission from Endpoints with a named port, since a pod may lack that port.
+    if published and (missing := sorted(_collect_ready(created) - _collect_ready(published))):
+        return Mismatch(f"{kind} with the ready address {missing[0]}, as in the reference", "none", service, f"{kind} addresses")
+    wanted = collect_ports(created)
     got = collect_ports(published)
     shared = sorted(wanted.keys() & got.keys())
     for address in shared:
@@ -247,6 +251,11 @@ def compare_ports(kind: str, service: Object, history: History, release: Release
             ours, theirs = [", ".join(sorted(ports[address])) or "no port" for ports in (wanted, got)]
             return Mismatch(f"{kind} with {ours} for {address}, as in the reference", theirs, service, f"{kind} ports")
     return True if shared else None
+
+
+def _collect_ready(published: Iterable[Object]) -> set[str]:
+    """Return the ready addresses in some Endpoints. EndpointSlices have no subsets."""
+    return {each["ip"] for value in published for subset in items(value, "subsets") for each in items(subset, "addresses")}
 
 
 def _publishes(kind: str, value: Object, service: Object) -> bool:

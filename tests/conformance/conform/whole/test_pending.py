@@ -6,7 +6,7 @@ from functools import cache
 import pytest
 
 from kubeproof.conformance.run.decision import decide
-from kubeproof.impl.client.requests import NODES, PODS, RESOURCE_QUOTAS, Resource, create, delete_by_name, merge
+from kubeproof.impl.client.requests import NODES, PODS, RESOURCE_QUOTAS, SERVICES, Resource, create, delete_by_name, merge
 from tests.conformance.conform.whole.recording import Recording, check_lines, list_objects, start_cluster
 
 DEVICE = {"example.com/device": "1"}
@@ -74,3 +74,15 @@ def test_a_scheduler_need_not_nominate_a_node_while_its_victim_ends():
     pods = [value for value in list_objects(lines) if value["metadata"]["name"] == "urgent"]
     assert any([pod["status"].pop("nominatedNodeName", None) for pod in pods])  # noqa: C419
     assert list_codes(lines) == set()
+
+
+def test_endpoints_with_a_named_port_have_each_ready_pod_that_has_it():
+    container = {"name": "app", "image": "app", "ports": [{"name": "http", "containerPort": 80}]}
+    pod = {"metadata": {"name": "web", "labels": {"app": "web"}}, "spec": {"containers": [container]}}
+    service = {"metadata": {"name": "web"}, "spec": {"selector": {"app": "web"}, "ports": [{"port": 80, "targetPort": "http"}]}}
+    lines = Recording(start_cluster()).step(create(PODS.path("default"), pod), create(SERVICES.path("default"), service)).lines
+    assert list_codes(lines) == set()
+    for value in list_objects(lines):
+        if value["metadata"]["name"] == "web":
+            value.pop("subsets", None)
+    assert list_codes(lines) == {("writes_are_explained", "endpoints addresses")}
