@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
 from math import inf
 
 from kubeproof.conformance.conform.cluster.api import KINDS, Api, get_path
@@ -33,12 +33,19 @@ def remove_objects(api: Api, objects: Iterable[Object]) -> None:
             api.send(merge(get_path(value), {"metadata": {"finalizers": None}}))
 
 
-def remove_all(api: Api, prefix: str, kinds: Collection[str], patience_s: float) -> list[str]:
-    """Remove all that a run has left, for as long as that makes progress. Return the paths of what remains."""
+def remove_all(
+    api: Api, prefix: str, kinds: Collection[str], patience_s: float, has_ended: Callable[[], bool] = lambda: True
+) -> list[str]:
+    """Remove all that a run has left, for as long as that makes progress. Return the paths of what remains.
+
+    Another run may only have been cut off. Once it no longer `has_ended`, its objects are left to it, and none is returned.
+    """
     fewest = inf
     progress_at = time.monotonic()
     while True:
         objects, unlisted = _list_own(api, prefix, kinds)
+        if not has_ended():
+            return []
         left = [*map(get_path, objects), *unlisted]
         if len(left) < fewest:
             fewest = len(left)

@@ -7,6 +7,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -163,9 +164,9 @@ def _require_testable(target: Target, served: Mapping[str, Sequence[Object]]) ->
 def _remove_earlier_runs(lease: RunLease, bed: Testbed, tell: Callable[[str], object]) -> None:
     if lease.failure:
         tell(f"this run has no Lease, so no later one removes its objects if it is killed: {lease.failure}")
-    for prefix in lease.list_expired():
+    for prefix in filter(lease.has_ended, lease.list_expired()):
         tell(f"removing the objects under {prefix}-*, since the Lease of their run has expired")
-        if left := remove_all(bed.api, prefix, bed.kinds, bed.patience_s):
+        if left := remove_all(bed.api, prefix, bed.kinds, bed.patience_s, partial(lease.has_ended, prefix)):
             tell(f"these could not be removed: {join_names(left)}")
 
 

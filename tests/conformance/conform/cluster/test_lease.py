@@ -4,23 +4,26 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 from contextlib import closing
+from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
-from kubeproof.conformance.conform.cluster import cleanup
+from kubeproof.conformance.conform.cluster import cleanup, lease
 from kubeproof.conformance.conform.cluster.isolation import RUN
 from kubeproof.conformance.conform.cluster.lease import NAMESPACE, RunLease
 from kubeproof.conformance.record.kubernetes.client import Client
-from kubeproof.impl.client.requests import LEASES, get, merge
+from kubeproof.impl.client.requests import LEASES, create, get, merge
 from tests.blocks import read_block
 from tests.conformance.conform.cluster.served import conform, list_leftovers, serving
 from tests.timing import TIMEOUT_S, wait_until
 
 
 def list_runs(api):
-    return [lease["metadata"]["name"] for lease in api.send(get(LEASES.path(NAMESPACE))).body["items"]]
+    return [each["metadata"]["name"] for each in api.send(get(LEASES.path(NAMESPACE))).body["items"]]
 
 
 def expire(api, prefix):
@@ -57,6 +60,42 @@ def test_a_later_run_removes_what_a_killed_one_has_left_and_spares_a_live_one():
             assert conform("binding")
         [live] = list_leftovers(api)
     assert "kubeproof-abcdef" in live
+
+
+@pytest.mark.long
+def test_only_the_objects_of_a_run_that_stays_silent_are_removed(monkeypatch):
+    def renew(prefix):
+        assert api.send(merge(LEASES.path(NAMESPACE, prefix), {"spec": {"renewTime": "2020-01-01T00:00:00.000000Z"}})).code == 200
+
+    def list_classes():
+        return {value["metadata"]["name"] for value in api.list_objects("StorageClass")[1]} & {*names}
+
+    ended, late, later, own = (f"kubeproof-{digit * 6}" for digit in "1234")
+    names = {f"{ended}-1-a": ended, f"{late}-1-a": late, f"{later}-1-a": later, "theirs": ended}
+    with serving() as api, closing(RunLease(api, own)) as watcher:
+        for prefix in (ended, late, later):
+            RunLease(api, prefix).close()
+        for name, prefix in names.items():
+            value = {"metadata": {"name": name, "labels": {RUN: prefix}}, "provisioner": "example.com/none"}
+            assert api.send(create("/apis/storage.k8s.io/v1/storageclasses", value)).code == 201
+        # The clock jumps ahead, so that all Leases seem to have expired.
+        monkeypatch.setattr(lease, "time", SimpleNamespace(time=lambda: time.time() + 3600, sleep=lambda _: renew(late)))
+        assert [*filter(watcher.has_ended, watcher.list_expired())] == [ended, later]
+        renew(later)
+        for prefix in (ended, later):
+            assert not cleanup.remove_all(api, prefix, ["StorageClass"], TIMEOUT_S, partial(watcher.has_ended, prefix))
+        assert list_classes() == names.keys() - {f"{ended}-1-a"}
+        assert list_runs(api) == [late, later, own]
+
+
+@pytest.mark.long
+def test_a_run_keeps_no_lease_that_it_cannot_renew():
+    def refuse_renewals(request):
+        return request._replace(path="/none") if request.method == "PATCH" and "/default/leases/" in request.path else request
+
+    with serving(refuse_renewals) as api, closing(RunLease(api, "kubeproof-abcdef")) as own:
+        assert own.failure.startswith("status 404")
+        assert not list_runs(api)
 
 
 @pytest.mark.slow
