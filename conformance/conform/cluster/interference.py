@@ -2,14 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from kubeproof.conformance.conform.cluster.api import OWNERS
 from kubeproof.conformance.conform.cluster.isolation import list_fields
 from kubeproof.conformance.conform.cluster.plans import Case
-from kubeproof.conformance.conform.cluster.refusals import can_forbid, find_refused_dependent, is_refusal
+from kubeproof.conformance.conform.cluster.refusals import (
+    can_forbid,
+    find_refusal_in_events,
+    find_refusal_in_status,
+    find_refused_dependent,
+    is_refusal,
+)
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox
 from kubeproof.conformance.conform.cluster.survey import find_foreign_taints
 from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, node_of
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, name, node_of
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.control_plane.names import SCHEDULER
 
@@ -42,21 +50,22 @@ class Interference:
         return "the scheduler keeps binding its pods to real nodes" if len(sandbox.strays) > STRAYS_MAX else ""
 
     def find_refused_controller(self, *, is_doubtful: bool) -> str:
-        """Return why a controller cannot do its work. Its writes would be missing, or the rules would no longer expect any.
+        """Return why a controller cannot do its work. Its writes would be missing, or the rules would no longer expect any."""
+        return next(filter(None, self._look_for_refusals(is_doubtful=is_doubtful)), "")
 
-        Each spec is tried once, and again if the present state `is_doubtful`.
-        """
+    def _look_for_refusals(self, *, is_doubtful: bool) -> Iterator[str]:
+        """Each spec gets one dry run. If the present state `is_doubtful`, it gets another, and the Events are read."""
         sandbox = self._sandbox
-        if not sandbox.bed.environment.has_dry_run:
-            return ""
+        owners = [value for kind in OWNERS for value in sandbox.list_own(kind) if not is_deleted(value)]
         # A quota of the cluster admits the same pod only until it is used up.
-        is_doubtful |= bool(sandbox.list_own("ResourceQuota")) and "ResourceQuota" not in self._case.kinds
-        for owner in [value for kind in OWNERS for value in sandbox.list_own(kind) if not is_deleted(value)]:
-            if is_doubtful or owner.get("spec") not in self._admitted:
-                if refusal := find_refused_dependent(sandbox.bed.api, owner, may_be_planned=self._can_forbid):
-                    return refusal
+        has_foreign_quota = bool(sandbox.list_own("ResourceQuota")) and "ResourceQuota" not in self._case.kinds
+        for owner in owners if sandbox.bed.environment.has_dry_run else ():
+            if is_doubtful or has_foreign_quota or owner.get("spec") not in self._admitted:
+                yield find_refused_dependent(sandbox.bed.api, owner, may_be_planned=self._can_forbid)
                 self._admitted.append(owner.get("spec"))
-        return ""
+        yield from map(find_refusal_in_status, owners)
+        for namespace in sandbox.list_own("Namespace") if is_doubtful else ():
+            yield find_refusal_in_events(sandbox.bed.api, name(namespace))
 
     def find_influence(self) -> str:
         """Return what may rightly lead to another state than the invariants of the plan describe."""

@@ -9,9 +9,9 @@ from http import HTTPStatus
 from kubeproof.conformance.conform.cluster.api import Api, add_type, describe_response, get_resource
 from kubeproof.conformance.conform.cluster.isolation import list_fields
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items, name, namespace
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, condition, items, name, namespace
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.requests import create
+from kubeproof.impl.client.requests import create, get
 
 POLICIES = re.compile(
     r"admission webhook \"|failed calling webhook|(Validating|Mutating)AdmissionPolicy|violates PodSecurity|cannot \w+ resource"
@@ -47,6 +47,27 @@ def find_refused_dependent(api: Api, owner: Object, *, may_be_planned: bool) -> 
         if is_refusal(response, may_be_planned=may_be_planned):
             return f"the cluster refuses a {kind} of the {owner['kind']} {name(owner)} with {describe_response(response)}"
     return ""
+
+
+def find_refusal_in_status(owner: Object) -> str:
+    """Return the refusal that the controller of a workload reports in its status, or ""."""
+    return _quote_refusal(owner, condition(owner, "ReplicaFailure"))
+
+
+def find_refusal_in_events(api: Api, its_namespace: str) -> str:
+    """Return a refusal that a component reports in an Event, or "". A policy may treat it differently from the test."""
+    for event in items(api.send(get(f"/api/v1/namespaces/{its_namespace}/events")).body, "items"):
+        subject = {"kind": at(event, "involvedObject", "kind"), "metadata": {"name": at(event, "involvedObject", "name")}}
+        if event.get("type") == "Warning" and (refusal := _quote_refusal(subject, event)):
+            return refusal
+    return ""
+
+
+def _quote_refusal(subject: Object, report: Object) -> str:
+    message = str(report.get("message"))
+    if not POLICIES.search(message):
+        return ""
+    return f"the cluster refuses a write for the {subject['kind']} {name(subject)}: {message:.300}"
 
 
 def _list_templates(owner: Object) -> Iterator[tuple[str, Object]]:

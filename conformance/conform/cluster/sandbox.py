@@ -174,6 +174,12 @@ class Sandbox:
         self._record_watch(kind, kind="LIST", items=[*listed.values()])
         self._listed[kind] = self._observed[kind] = _read_version(response.body)
         self._written.pop(kind, None)
+        # A fault may lose an object, for which the cluster is to blame.
+        has_fault = any(action == "fault" for action, _ in self.lines)
+        for value in self.list_own(kind):
+            now = listed.get(get_path(value))
+            if is_deleted(now) if now else not has_fault:
+                self._note_deletion(value)
         for path in (*map(get_path, self.list_own(kind)), *listed):
             self._store(path, listed.get(path))
         return True
@@ -226,8 +232,12 @@ class Sandbox:
             method = "DELETE" if is_deletion else "PUT"
             self.record("request", t0=event.time, t1=event.time, method=method, path=path, resourceVersion=version)
             self.kubelets.observe_foreign_pod(event.value, is_removed=event.type == "DELETED")
-        elif event.kind in ("Node", "Namespace") and is_deletion and self._is_own(event.value) and path not in self._deleted:
-            self.loss = self.loss or f"the {event.kind} {name(event.value)}"
+        elif is_deletion and self._is_own(event.value):
+            self._note_deletion(event.value)
+
+    def _note_deletion(self, value: Object) -> None:
+        if value["kind"] in ("Node", "Namespace") and get_path(value) not in self._deleted:
+            self.loss = self.loss or f"the {value['kind']} {name(value)}"
 
     def _is_removal(self, event: Event) -> bool:
         """Whether an event removes a cached object. Some servers give it the version before the removal."""

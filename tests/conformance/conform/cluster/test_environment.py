@@ -12,9 +12,11 @@ from kubeproof.conformance.conform.cluster.learning import learn_environment
 from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.cluster.player import Pace, play
 from kubeproof.conformance.conform.cluster.refusals import is_refusal
+from kubeproof.conformance.conform.cluster.sandbox import Sandbox
+from kubeproof.conformance.conform.cluster.steps import furnish
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
 from kubeproof.impl.apiserver.messages import Response
-from kubeproof.impl.client.requests import create, get
+from kubeproof.impl.client.requests import create, delete_by_name, get
 from tests.conformance.conform.cluster.served import conform, list_features, open_testbed, serving
 from tests.timing import wait_until
 
@@ -105,6 +107,15 @@ def test_pods_that_a_policy_refuses_earn_a_controller_no_pass():
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("plan", "kind"), [("scaling.yaml", "ReplicaSet"), ("job", "Job")])
+def test_a_policy_that_refuses_only_the_controllers_is_no_difference(plan, kind):
+    with open_testbed() as bed:
+        forbid_pods(bed.api, "has(object.metadata.ownerReferences)")
+        played = play_after_learning(bed._replace(patience_s=8), plan)
+    assert_unknown(played, f"refuses a write for the {kind}")
+
+
+@pytest.mark.slow
 def test_a_step_that_a_policy_refuses_ends_its_plan():
     with open_testbed() as bed:
         forbid_pods(bed.api, "has(object.spec.containers[0].ports)")
@@ -130,6 +141,19 @@ def test_a_node_that_another_client_deletes_ends_the_plan():
     with open_testbed(delete_with_a_step) as bed:
         played = play(bed, WHOLE, *load_cases(["scaling.yaml"]), Pace(0.3))
     assert_unknown(played, "another client has deleted the Node node-1")
+
+
+@pytest.mark.long
+def test_a_deletion_that_only_a_list_shows_is_that_of_another_client_unless_a_fault_explains_it():
+    with open_testbed() as bed:
+        undisturbed, faulty = Sandbox(bed), Sandbox(bed)
+        faulty.record("fault", command="restore")
+        for sandbox in (undisturbed, faulty):
+            furnish(sandbox, 1, creates_account=True)
+            assert sandbox.relist("Node")
+            assert bed.api.send(delete_by_name(f"/api/v1/nodes/{sandbox.name}-node-1")).code == 200
+            assert sandbox.relist("Node")
+    assert (undisturbed.loss, faulty.loss) == (f"the Node {undisturbed.name}-node-1", "")
 
 
 @pytest.mark.slow
