@@ -104,6 +104,9 @@ class Client:
         response = self._send_once(self._access.get_settings(), method, path, headers, body)
         if response.status == UNAUTHORIZED and "Authorization" not in headers:  # a token may have been rotated
             response.close()
+            if self._access.withholds_credentials:
+                problem = "status 401: like kubectl, kubeproof sends no credentials to an http:// server, so serve it with TLS"
+                raise InvalidInput(self._access.url, None, problem)
             response = self._send_once(self._access.get_settings(rejected=self._settings), method, path, headers, body)
         return response
 
@@ -124,9 +127,8 @@ class Client:
             if not location or (method != "GET" and response.status not in KEEPING_METHOD):
                 break
             url = urljoin(url, location)
-            if (
-                urlsplit(url).scheme != urlsplit(settings.url).scheme
-            ):  # Credentials go only to servers with a trusted certificate.
+            # Credentials go only to servers with a trusted certificate.
+            if urlsplit(url).scheme != urlsplit(settings.url).scheme:
                 break
             response.close()
             response = self._send_to(url, method, all_headers, body)

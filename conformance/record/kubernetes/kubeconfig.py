@@ -50,8 +50,10 @@ class Settings(NamedTuple):
 class Access:
     """The access to one API server, named after its context. It reloads credentials that have expired or were rejected."""
 
-    def __init__(self, name: str, source: str, load: Callable[[], Settings]) -> None:
+    def __init__(self, name: str, source: str, load: Callable[[], Settings], *, withholds_credentials: bool = False) -> None:
         self.name = name
+        self.withholds_credentials = withholds_credentials
+        """Whether the kubeconfig has credentials that are not sent, since the server has no TLS."""
         self._source = source
         self._load = load
         self._lock = Lock()  # all streams are rejected at once, and a plugin may ask the user to log in
@@ -95,9 +97,10 @@ def read_kubeconfig(path: str | None, context: str | None = None, *, needs_choic
         cluster, user = config.resolve(name)
     if cluster.server and "://" not in cluster.server:  # kubectl does so even if the entry has a certificate authority.
         cluster = msgspec.structs.replace(cluster, server=f"http://{cluster.server}")
+    sent = user
     if not cluster.server.lower().startswith("https://"):  # Anybody on the way could read credentials.
-        user = User(as_user=user.as_user, as_uid=user.as_uid, as_groups=user.as_groups, as_user_extra=user.as_user_extra)
-    return Access(name, source, partial(load_settings, cluster, user))
+        sent = User(as_user=user.as_user, as_uid=user.as_uid, as_groups=user.as_groups, as_user_extra=user.as_user_extra)
+    return Access(name, source, partial(load_settings, cluster, sent), withholds_credentials=sent != user)
 
 
 def _load_in_cluster() -> Settings:

@@ -229,6 +229,13 @@ def test_plain_requests_go_through_the_proxy_with_impersonation_and_without_a_to
     assert (sent.headers.get_all("Impersonate-Group"), sent.headers["Impersonate-Extra-a%2Fb"]) == (["x", "y"], "c")
 
 
+def test_a_plain_server_that_demands_the_token_is_explained(tmp_path: Path) -> None:
+    with api_server(lambda it: it.reject(401)) as server:
+        access = read_kubeconfig(kubeconfig(tmp_path, {"token": "secret"}, a={"server": server.url}))
+        with closing(Client(access)) as client, pytest.raises(InvalidInput, match=r"401: .* no credentials to an http:// server"):
+            client.send("GET", "/pods", {})
+
+
 def test_a_rotated_token_is_read_again(tmp_path: Path) -> None:
     (tmp_path / "token").write_text("old")
     (tmp_path / "both.pem").write_bytes(b"".join(create_certificate()))
