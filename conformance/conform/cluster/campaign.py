@@ -29,6 +29,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET
+from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER, pods_that_fit_are_bound
 from kubeproof.impl.control_plane.names import SCHEDULER
 
 T = TypeVar("T")
@@ -116,6 +117,7 @@ class Campaign:
 
     def _find_shortest(self, key: str) -> Played:
         runs = [played for played in self.played if key in played.differences]
+        runs = [run for run in runs if key not in run.hurried] or runs
         return min(runs, key=lambda run: (bool(run.case.generated), run.count_before(run.differences[key])[1], run.case.name))
 
     def _run_all(self, noun: str, tasks: Sequence[Callable[[], T]], jobs: int, keep: Callable[[T], None]) -> None:
@@ -188,9 +190,9 @@ class Campaign:
         if is_straying and SCHEDULER in (*case.features, *case.needs):
             self._deferred.append(case)
             return None
-        return self._test(case)
+        return self._test(case, is_alone=self._agenda.jobs == 1)
 
-    def _test(self, case: Case, *, is_fenced: bool = False) -> Played | None:
+    def _test(self, case: Case, *, is_fenced: bool = False, is_alone: bool = True) -> Played | None:
         if delayed := (DELAYS_S.keys() & case.features) - self._survey.present - self.absent:
             survey = survey_cluster(self._bed, delayed)
             with self._lock:
@@ -201,10 +203,18 @@ class Campaign:
             self.skipped[case.name] = lack
             return None
         first = self._play(case, Pace(QUICK_S, self._confirmed, is_fenced))
+        if not is_alone and self._may_wait_for_other_plans(first):
+            self._deferred.append(case)
+            return None
         replay = partial(self._play, case, Pace(CAREFUL_S, is_fenced=is_fenced))
         played, unrepeated = repeat_plan(first, replay, self._confirmed, self._bed.release)
         self.unrepeated.extend(unrepeated)
         return played
+
+    def _may_wait_for_other_plans(self, played: Played) -> bool:
+        """Whether a pod may be pending for lack of capacity in a queue. Volcano has one for all nodes, and so for all plans."""
+        is_pending = any(finding.property == pods_that_fit_are_bound.id for finding in played.differences.values())
+        return is_pending and self.environment.scheduler != DEFAULT_SCHEDULER
 
     def _play(self, case: Case, pace: Pace, failover: Failover | None = None) -> Played:
         # Only the plans about the delayed controllers wait for them.

@@ -87,6 +87,8 @@ class Played(NamedTuple):
     strays: Sequence[str] = ()
     """The pods that were bound to real nodes."""
     is_fenced: bool = False
+    hurried: Collection[str] = ()
+    """The keys of the missing writes for which it has not waited the whole patience, so that they may only have been slow."""
 
     @property
     def is_complete(self) -> bool:
@@ -145,6 +147,7 @@ def play(bed: Testbed, survey: Survey, case: Case, pace: Pace, failover: Failove
         player.skipped,
         [*sandbox.strays.values()],
         pace.is_fenced,
+        player.hurried,
     )
 
 
@@ -160,6 +163,7 @@ class _Player:
         self.skipped: list[str] = []
         self.rests: list[tuple[int, int]] = []
         self.reported_steps: dict[tuple[str, str], int] = {}
+        self.hurried: set[str] = set()
         self.lack = ""
         self.outage: MeasuredOutage | None = None
         self._sandbox = sandbox
@@ -320,13 +324,17 @@ class _Player:
                 findings = list_unmet(sandbox.trace, now, self._bed.release) or [*self._check_invariants()]
                 unmet = set(map(make_key, findings))
                 if sandbox.is_current and (quiet_s >= self._choose_patience_s(unmet) or is_overdue):
+                    if quiet_s < self._bed.patience_s:
+                        self.hurried |= unmet - self._outlasted
                     self._outlasted |= unmet
                     return now, findings
 
     def _choose_patience_s(self, unmet: Collection[str]) -> float:
         if not unmet:
             return min(UNSEEN_S, self._bed.patience_s) if self._awaits_scheduler() else 0
-        if all(key in self._outlasted or key in self._pace.known for key in unmet):
+        # Another plan's difference says nothing about a pod to which the scheduler has not reacted yet.
+        known = () if self._awaits_scheduler() else self._pace.known
+        if all(key in self._outlasted or key in known for key in unmet):
             return min(KNOWN_S, self._bed.patience_s)
         return self._bed.patience_s
 

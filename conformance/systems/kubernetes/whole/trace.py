@@ -29,7 +29,9 @@ from kubeproof.conformance.systems.kubernetes.whole.mistypings import Mistypings
 
 TEST = "the test"
 IGNORED_KINDS = ("leases", "events")
-POD_SPECS = (("spec",), ("spec", "template", "spec"), ("spec", "jobTemplate", "spec", "template", "spec"))
+TEMPLATE = ("spec", "template", "spec")
+POD_SPECS = (("spec",), TEMPLATE, ("spec", "jobTemplate", *TEMPLATE), ("data", *TEMPLATE))
+"""Where a pod, a workload, a CronJob and a ControllerRevision have the spec of a pod."""
 ESSENTIAL = (("metadata",), ("metadata", "name"), ("metadata", "namespace"), ("spec",))
 """If one of these has a wrong type, a line has no object."""
 BRIEF_S = 0.5
