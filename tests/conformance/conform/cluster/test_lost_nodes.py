@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.impl.scheduler.cache import Cache
 from tests.conformance.conform.cluster.served import conform, list_leftovers, serving
 
 PLAN = """
@@ -21,23 +20,17 @@ steps:
 - lose-node: {name: node-1}
 - create: {apiVersion: v1, kind: Pod, metadata: {name: b}, spec: *heavy}
 - revive-node: {name: node-1}
+  assert: objects("pods").exists(p, p.metadata.name == "b" && !has(p.spec.nodeName))
 - delete: {apiVersion: v1, kind: Pod, metadata: {name: a}}
   assert: objects("pods").map(p, [p.metadata.name, p.status.phase]) == [["b", "Running"]]
 """
 
 
 @pytest.mark.slow
-def test_a_scheduler_must_count_the_pods_of_a_node_that_comes_back(monkeypatch):
+def test_the_pods_of_a_node_that_comes_back_still_count():
     Path("plan.yaml").write_text(PLAN)
-    remove_node = Cache.remove_node
-
-    def forget_its_pods(cache, node):
-        for pod in [*cache._pods.get(node.name, {}).values()]:
-            cache.remove_pod(pod)
-        remove_node(cache, node)
-
     with serving() as api:
-        assert conform("plan.yaml")
+        tested = conform("plan.yaml")
         assert not list_leftovers(api)
-        monkeypatch.setattr(Cache, "remove_node", forget_its_pods)
-        assert conform("plan.yaml", no_shrink=True).properties["capacity_is_kept"] == "violated"
+    assert tested
+    assert tested.properties["invariants_of_plans_hold"] == "holds"
