@@ -81,11 +81,12 @@ class Component(NamedTuple):
         return {path.stem: path for path in sorted((PLANS / self.name).glob("*.yaml"))}
 
     def find_further_plans(self) -> dict[str, Path]:
-        """Return the other chosen plans that are about it alone. A survey runs them without faults."""
-        shipped = find_shipped()
-        further = {name: shipped[name] for name in sorted({*list_chosen()} - self.find_plans().keys())}
-        replaced = {name: read_plan(str(path)).replaces for name, path in further.items()}
-        return {name: path for name, path in further.items() if replaced[name] and all(map(self.can_replace, replaced[name]))}
+        """Return the chosen generated plans about it, which a survey runs without faults.
+
+        The assertions of the written plans for clusters count on real time, and the clock of a component's cluster jumps.
+        """
+        paths = sorted(GENERATED.glob("*.yaml"))
+        return {path.stem: path for path in paths if all(map(self.can_replace, read_plan(str(path)).replaces))}
 
     def require_command(self, command: Sequence[str], *, has_own_flags: bool = False) -> list[str]:
         """Return the user's command, or else the executable on the PATH. Raises InvalidInput."""
