@@ -285,8 +285,8 @@ def _describe_doubt(write: PropertyViolation) -> Gap:
 def _explain_unchecked(property_: Property, checker: LogChecker) -> str:
     """Return why a property could not be checked, or "" if it was."""
     findings = checker.findings
-    if why := _explain_disorder(property_, checker):
-        return why
+    if disorder := _explain_disorder(property_, checker):
+        return disorder
     if findings.is_violated(property_.id):
         return ""
     if why := findings.obstacles.get(property_.id):

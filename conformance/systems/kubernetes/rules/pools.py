@@ -98,6 +98,11 @@ def sum_pod_requests(pod: Object) -> Amounts:
     return requests
 
 
+def has_pending_resize(pod: Object) -> bool:
+    """Whether a pod's kubelet has not granted its new size. Only its full status then tells what it uses."""
+    return bool(condition(pod, "PodResizePending"))
+
+
 def _sum_granted(pod: Object, part: str) -> Amounts:
     """Return the `requests` or `limits` that count for a pod.
 
@@ -180,7 +185,7 @@ def compute_demand(kind: str, value: Object) -> Amounts:
 def _is_in_scope(pod: Object, scope: Object) -> bool:
     """Whether a pod is in a quota's scope. No pod is counted for a scope that is not implemented here."""
     spec = pod.get("spec") or {}
-    name = scope.get("scopeName")
+    name: str = scope.get("scopeName") or ""
     if name in ("Terminating", "NotTerminating"):
         return (spec.get("activeDeadlineSeconds") is not None) == (name == "Terminating")
     if name in ("BestEffort", "NotBestEffort"):

@@ -163,7 +163,7 @@ def _start_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log
             violation.happened = f"node {holder.id} appends entries of term {term}, in which it is not the leader"
             raise violation
         reason = Deed(f"has entry {index} of term {term} {how} than the leader of that term has written")
-        raise WrongEvent(LOG_MATCHING, node.id, reason, evidence=(holder and holder.cite_last_append(),))
+        raise WrongEvent(LOG_MATCHING, node.id, reason, evidence=(holder.cite_last_append() if holder else None,))
 
 
 def _is_sole_author(cluster: FactCluster, node: FactServer, rival_entry: Log) -> bool:

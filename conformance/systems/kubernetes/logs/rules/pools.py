@@ -9,11 +9,12 @@ the known causes for which Kubernetes allows one.
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
-from kubeproof.conformance.systems.kubernetes.logs.facts.findings import make_finding
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Findings, make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import TERMINAL, Lease, Node, Pod, Quota, Service, VolumeClaim
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import RECOUNTED, Excess, match_hazards
@@ -23,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.recounts import is_reco
 from kubeproof.conformance.systems.kubernetes.logs.rules.rivals import Rivals
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, format_amount, parse_amounts, take_maxima
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.rules import pools
 from kubeproof.conformance.systems.kubernetes.rules.checker import describe
 from kubeproof.conformance.systems.kubernetes.rules.pools import Pool, Shortage
@@ -39,6 +41,15 @@ def _get_generation(version: Version) -> int:
 def _may_be_resized(version: Version) -> bool:
     """Whether a pod's spec has ever changed. Then its status may show at any time that a resize is infeasible."""
     return type(version.object) is Pod and _get_generation(version) > 1
+
+
+def _measure_pod(measure: Callable[[Object], Amounts], pod: Version, id_: str, findings: Findings) -> Amounts:
+    """Return the least that a pod uses. If it may use more, the property `id_` cannot hold."""
+    is_suspect = _may_be_resized(pod) and pod.fullest.form == facts.REDUCED
+    if is_suspect and apply_to_plain(pools.has_pending_resize, pod, id_, findings):
+        lack = f"a recording without --all-fields omits what pod {pod.life.name} uses while its resize is pending"
+        findings.obstacles.setdefault(id_, lack)
+    return apply_to_plain(measure, pod, id_, findings) or {}
 
 
 class Capacity(Rule):
@@ -97,7 +108,7 @@ class Capacity(Rule):
                     self._check(version, node, requests)
 
     def _measure(self, pod: Version) -> Amounts:
-        return apply_to_plain(pools.sum_pod_requests, pod, CAPACITY, self.findings) or {}
+        return _measure_pod(pools.sum_pod_requests, pod, CAPACITY, self.findings)
 
     def _shrink(self, ledger: Ledger, pod: Version) -> None:
         claim = ledger.claims[pod.life]
@@ -233,7 +244,9 @@ class Quotas(Rule):
 
     def _measure(self, pool: Pool, version: Version) -> Amounts:
         measure = partial(pool.measure, version.life.resource)
-        if isinstance(version.object, Pod | Service | VolumeClaim):
+        if isinstance(version.object, Pod):
+            return _measure_pod(measure, version, QUOTA, self.findings)
+        if isinstance(version.object, Service | VolumeClaim):
             return apply_to_plain(measure, version, QUOTA, self.findings) or {}
         return measure({})
 

@@ -142,6 +142,18 @@ def test_a_recording_that_omits_claims_cannot_tell_whether_a_device_is_missing(t
     assert "--all-fields" in details.not_judged["bind_within_capacity"]
 
 
+@pytest.mark.parametrize(
+    ("id_", "versions"),
+    [
+        ("bind_within_capacity", [resize("Deferred"), *bind({"cpu": "1"})]),
+        ("quota_never_exceeded", [resize("Deferred"), quota({"cpu": "4"}), pod("a", {"cpu": "3"})]),
+    ],
+)
+def test_a_recording_that_omits_the_size_of_a_pod_does_not_hold(tmp_path, id_, versions):
+    details = check_logs(tmp_path, [NODE, *versions], is_reduced=True).details
+    assert "what pod shop/old uses while its resize is pending" in details.not_judged[id_]
+
+
 def test_an_unknown_device_hides_no_lack_of_processors(tmp_path):
     [violation] = check_logs(tmp_path, [NODE, *bind({GPU: "1", "cpu": "5"})], is_reduced=True).details.violations
     assert violation.message.endswith("pod shop/new overcommits n: expected requests of at most 4 cpu, got 5")

@@ -114,9 +114,9 @@ class _Quotas(Quotas):
     def check_usage(self, account: Account, version: Version, added: Amounts) -> None:
         exceeded = account.pool.find_shortages(added, account.ledger.totals)
         if added and (error := self._judge.check(_explain_creation(is_address=False, is_held=bool(exceeded)))):
-            self._suspect(error, account, version, exceeded[0])
+            self._suspect_step(error, account, version, exceeded[0])
 
-    def _suspect(self, error: NotAllowed, account: Account, version: Version, shortage: Shortage) -> None:
+    def _suspect_step(self, error: NotAllowed, account: Account, version: Version, shortage: Shortage) -> None:
         resource, total, limit = shortage
         amounts = f"{format_amount(total)} of {format_amount(limit)} {resource}"
         what = f"{name_sender(version.write)} writes {version.what}, with which {account.since.what} counts {amounts}"
