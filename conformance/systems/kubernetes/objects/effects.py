@@ -71,8 +71,8 @@ def _choose_grace_period(value: Object, plural: str, requested_s: int | None) ->
 
 def mark_deleted(value: Object, time: float, grace_s: int) -> Object:
     """Return an object that is being deleted since a time. An earlier deletion keeps its start, and may only be shortened."""
-    running_s = at(value, *GRACE_PERIOD)
-    if is_deleted(value) and running_s is not None:
+    if is_deleted(value):
+        running_s = at(value, *GRACE_PERIOD) or 0  # A namespace has none.
         if running_s <= grace_s:
             return value
         time = parse_epoch_seconds(at(value, *DELETION)) - running_s

@@ -33,3 +33,11 @@ def test_deletions_of_a_pod(node, grace_periods):
 
 def test_a_grace_period_may_outlast_the_calendar():
     assert mark_deleted({"metadata": {}}, 0, 2**63 - 1)["metadata"]["deletionTimestamp"].startswith("9999")
+
+
+def test_a_terminating_namespace_has_the_effect_of_its_deletion():
+    cluster = Cluster()
+    cluster.send(requests.create(NAMESPACES.path(""), {"metadata": {"name": "shop"}}))
+    terminating = cluster.send(Request("DELETE", NAMESPACES.path("", "shop"))).body
+    assert "deletionTimestamp" in terminating["metadata"]
+    assert start_deletion(terminating, "namespaces", cluster.now + 5, None) is terminating
