@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Bound, Difference
 from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_write, name_items
-from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import Evidence, Undetermined
+from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import Evidence, Undetermined, index_by_uid
 from kubeproof.conformance.systems.kubernetes.explain.fields.isolation import choose_nearest, create_alone
 from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import has_named_ports
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
@@ -170,12 +170,8 @@ def _selects(service: Object, pod: Object) -> bool:
     return bool(service["spec"]["selector"].items() <= labels_of(pod).items())
 
 
-def _index_by_uid(pod: Object) -> list[str]:
-    return [pod["metadata"]["uid"]]
-
-
 def _check_identity(endpoint: _Endpoint) -> Iterator[Difference]:
-    if keys := endpoint.evidence.select_keys(PODS, _index_by_uid, at(endpoint.value, "targetRef", "uid")):
+    if keys := endpoint.evidence.select_keys(PODS, index_by_uid, at(endpoint.value, "targetRef", "uid")):
         yield from endpoint.expect(("targetRef", "name"), [key.name for key in keys])
     for name in ("kind", "namespace", "uid"):
         yield from endpoint.expect(("targetRef", name), [services.reference(pod)[name] for pod in endpoint.list_pods()])

@@ -219,6 +219,11 @@ class Evidence:
         return bool(key.namespace) and all(state["metadata"]["uid"] in self.store.created for state in states if state)
 
 
+def index_by_uid(value: Object) -> list[str]:
+    """The index for an object of which a write names only the uid."""
+    return [value["metadata"].get("uid", "")]
+
+
 def _have_first_spec(states: Sequence[Object | None], fields: Iterable[Field]) -> bool:
     """Whether some fields have not changed since the creation of a workload, whose generation counts the changes of its spec."""
     are_first = all((at(state, *TEMPLATE) or at(state, *JOB_TEMPLATE)) and at(state, *GENERATION) == 1 for state in states)

@@ -7,13 +7,15 @@ later snapshot has the earlier value, and the search cannot decide. But the requ
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from itertools import product
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Bound, Difference
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.changes import list_patched
-from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import Evidence, Undetermined
+from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import Evidence, Undetermined, index_by_uid
 from kubeproof.conformance.systems.kubernetes.explain.fields.targets import has_stayed
-from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, items, uid
+from kubeproof.conformance.systems.kubernetes.objects.masks import find_masked_input
 from kubeproof.conformance.systems.kubernetes.objects.partial import DELETION, FINALIZERS, LABELS, OWNERS
 from kubeproof.conformance.systems.kubernetes.rules.authority import WRITABLE
 from kubeproof.impl.client.requests import Object, Resource
@@ -23,11 +25,17 @@ from kubeproof.impl.controllers.adoption import selects
 def check_release(
     resource: Resource, evidence: Evidence, matches: Callable[[Object, Object], bool] = selects
 ) -> Iterator[Difference]:
-    """Check that a workload releases only an object that it may not have matched. Its selector must be immutable."""
+    """Check that a workload releases only an object that it may not have matched. Its selector must be immutable.
+
+    Other labels in any response, such as that to the release itself, may come from an edit that the logs lack.
+    """
     call = evidence.call
     for owner in _find_dropped_owners(evidence, [resource]):
         values = evidence.list_values(call.resource, call.key, LABELS, uid=at(call.body, "metadata", "uid") or "")
-        if at(owner, "spec", "selector") and all(matches(owner, value) for value in values):
+        values += evidence.list_shown(call.resource, call.key)
+        if not at(owner, "spec", "selector") or find_masked_input(call.sender, owner, values):
+            raise Undetermined
+        if all(matches(owner, value) for value in values):
             yield Difference(OWNERS, None, Bound(f"the owner {_name(owner)}, whose selector matches"))
 
 
@@ -35,13 +43,15 @@ def check_orphaning(evidence: Evidence) -> Iterator[Difference]:
     """Check that the garbage collector removes the last reference of an object only if that owner is being deleted.
 
     Beside another owner, it also removes a reference with the right uid and a wrong name, which the patch does not show.
+    If the owner never appears again, the logs may just omit its deletion.
     """
     response = evidence.call.response
     if not at(response, "metadata", "uid") or items(response, *OWNERS):
         raise Undetermined
-    for owner in _find_dropped_owners(evidence, [resource for resource, _ in evidence.store.kinds.values()]):
-        if has_stayed(evidence, owner["metadata"] | {"apiVersion": owner["apiVersion"], "kind": owner["kind"]}):
-            yield Difference(OWNERS, None, Bound(f"the owner {_name(owner)}, which is not deleted"))
+    owners = [*_find_dropped_owners(evidence, [resource for resource, _ in evidence.store.kinds.values()])]
+    references = [owner["metadata"] | {"apiVersion": owner["apiVersion"], "kind": owner["kind"]} for owner in owners]
+    if owners and all(has_stayed(evidence, reference, must_reappear=True) for reference in references):
+        yield Difference(OWNERS, None, Bound(f"the owner {_name(owners[0])}, which is not deleted"))
 
 
 def check_protection(finalizer: str, evidence: Evidence) -> Iterator[Difference]:
@@ -62,13 +72,11 @@ def check_patched(evidence: Evidence) -> Iterator[Difference]:
 
 def _find_dropped_owners(evidence: Evidence, resources: Iterable[Resource]) -> Iterator[Object]:
     """Yield a state, from any time, of each known owner among some collections whose reference a patch removes."""
-    dropped = _list_dropped_uids(evidence.call)
-    store = evidence.store
-    for resource in resources if dropped else ():
-        for key in store.list_keys(resource, evidence.call.key.namespace):
-            values = (version.value for version in store.list_versions(resource, key))
-            if owner := next((value for value in values if at(value, "metadata", "uid") in dropped), None):
-                yield owner
+    for dropped, resource in product(_list_dropped_uids(evidence.call), resources):
+        for key in evidence.select_keys(resource, index_by_uid, dropped):
+            if key.namespace == evidence.call.key.namespace:
+                values = (version.value for version in evidence.store.list_versions(resource, key))
+                yield next(value for value in values if value and uid(value) == dropped)
 
 
 def _list_dropped_uids(patch: Call) -> list[str]:

@@ -89,7 +89,7 @@ SUSPICIONS: Table = {
         "PUT replicasets": (templates.list_oversized,),
         "PUT deployments/status": (counts.list_vanished, counts.check_updated),
     },
-    "generic-garbage-collector": {"DELETE": (targets.check_garbage,)},
+    "generic-garbage-collector": {"DELETE": (targets.check_garbage,), "PATCH": (metadata.check_orphaning,)},
     "node-controller": {"DELETE pods": (targets.check_marked,)},
 }
 """These presume something anywhere in a log: that a neighbouring write is right, or that there was no rare race."""

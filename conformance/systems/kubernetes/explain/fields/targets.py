@@ -138,8 +138,11 @@ def _name_owners(value: Object) -> list[str] | None:
     return [f"{owner['kind']} {owner['name']}" for owner in items(value, *OWNERS)] or None
 
 
-def has_stayed(evidence: Evidence, owner: Object) -> bool:
-    """Whether an owner was not deleted before the write. A deletion is final, so any later state proves that."""
+def has_stayed(evidence: Evidence, owner: Object, *, must_reappear: bool = False) -> bool:
+    """Whether an owner was not deleted before the write. A deletion is final, so any later state proves that.
+
+    For an owner that `must_reappear`, only such a state or a snapshot is proof, and not the lack of a logged deletion.
+    """
     call = evidence.call
     kind = BY_NAME.get((owner["apiVersion"], owner["kind"]))
     if kind is None or evidence.store.settings.lack:
@@ -152,6 +155,7 @@ def has_stayed(evidence: Evidence, owner: Object) -> bool:
     later = [version for version in evidence.store.list_versions(kind.resource, key) if version.began > call.ended]
     if any(is_intact(version.value) and not version.lack for version in later):
         return True
-    if not evidence.is_presumed and evidence.store.settings.filter.find_hidden_deletion([owner["uid"]], call.began):
+    is_lost = must_reappear and not evidence.is_unchanged(kind.resource, key)
+    if not evidence.is_presumed and (is_lost or evidence.store.settings.filter.find_hidden_deletion([owner["uid"]], call.began)):
         return False
     return all(map(is_intact, evidence.list_states(kind.resource, key, DELETION)))

@@ -3,6 +3,9 @@
 The oracles are planted writes, and the same writes where the reference's controllers have a reason to send them.
 """
 
+import json
+import re
+
 import pytest
 
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template
@@ -63,6 +66,7 @@ def test_a_dependent_is_not_released_without_a_reason(workload, resource, sender
     dropped = [{"$patch": "delete", "uid": value["metadata"]["ownerReferences"][0]["uid"]}]
     patch = {"metadata": {"uid": value["metadata"]["uid"], "ownerReferences": dropped}}
     line = cluster.send_as(sender, requests.patch_by_name(path, patch))
+    cluster.audit(requests.merge(workload.path(NAMESPACE, "web"), {"metadata": {"labels": {"team": "b"}}}))
     assert reason in list_proven(cluster.end_log())[line]
 
 
@@ -78,12 +82,40 @@ def test_a_relabelled_pod_is_released(prove, is_reverted):  # noqa: F811
     assert prove(cluster.end_log()) == []
 
 
+@pytest.mark.parametrize("is_masked", [False, True])
+def test_a_release_is_not_wrong_if_the_logs_hide_the_new_label(is_masked):
+    cluster = RunningCluster(REPLICA_SETS)
+    _, path = cluster.find(PODS)
+    cluster.audit(requests.merge(path, {"metadata": {"annotations": {"team": "a"}}}))
+    cluster.run_for(20)
+    position = len(cluster.events)
+    cluster.audit(requests.merge(path, {"metadata": {"labels": {"app": "debug"}}}))
+    events = cluster.end_log()
+    assert events[position + 1]["requestObject"]["metadata"]["ownerReferences"][0]["$patch"] == "delete"
+    if is_masked:
+        events = json.loads(re.sub(r'"app": "\w+"', '"app": "[REDACTED]"', json.dumps(events)))
+    else:
+        del events[position]
+    assert list_proven(events) == {}
+
+
 def test_the_collector_orphans_the_pods_of_a_deleted_owner(prove):  # noqa: F811
     cluster = RunningCluster(REPLICA_SETS)
     cluster.audit(Request("DELETE", REPLICA_SETS.path(NAMESPACE, "web"), body=b'{"propagationPolicy": "Orphan"}'))
     events = cluster.end_log()
     assert any(event["userAgent"].endswith(COLLECTOR) and event["objectRef"]["resource"] == "pods" for event in events)
     assert prove(events) == []
+
+
+def test_an_orphaning_is_only_suspect_if_its_owner_never_appears_again():
+    cluster = RunningCluster(REPLICA_SETS)
+    position = len(cluster.events)
+    cluster.audit(Request("DELETE", REPLICA_SETS.path(NAMESPACE, "web"), body=b'{"propagationPolicy": "Orphan"}'))
+    events = cluster.end_log()
+    events[position:] = [event for event in events[position:] if event["objectRef"]["resource"] != "replicasets"]
+    [write] = [write for write in check(events).details.unexplained_writes if write.controller == COLLECTOR]
+    assert write.status == "unexplained"
+    assert write.doubt
 
 
 def test_a_replica_set_does_not_label_its_pods():
