@@ -17,7 +17,8 @@ The way of one write. Say that the ReplicaSet controller has created a pod:
 
 This store is not the `History` of the rules. That one is filled while a log is read, in one order, and forgets old states. An
 exact comparison needs more: rejected requests, each order of the writes that have no revision, and later responses, which tell
-the earlier fields. So a version here has a range of times and of revisions instead of a number.
+the earlier fields. So a version here has a range of times and of revisions instead of a number. Its patches are also applied
+by impl/, with which the rules must share no code.
 
 omissions.py looks for the opposite: a write of the reference that never came. screening.py removes invalid objects, and
 accounts.py defines the output.
