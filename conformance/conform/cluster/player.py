@@ -36,13 +36,17 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     condition,
+    finalizers,
     has,
     is_active,
     is_deleted,
     is_healthy,
     name,
     node_of,
+    owners,
+    uid,
 )
+from kubeproof.conformance.systems.kubernetes.rules.ownership import FOREGROUND
 from kubeproof.conformance.systems.kubernetes.whole.failovers import BACKOFF_S, DURABLE
 from kubeproof.impl.client.times import micro_timestamp
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
@@ -56,7 +60,7 @@ LOOP_MIN = 200
 AFTERMATH_S = 1.2
 """Nothing waits for a write that should not happen, so the sandbox is watched a little longer."""
 UNSEEN_S = 3.0
-"""The patience with a pod that fits nowhere. Not every scheduler reports that it has rejected one."""
+"""The patience with a write that is likely but not demanded. Not every scheduler reports that a pod fits nowhere."""
 KNOWN_S = 3.0
 """The patience with a difference that has already outlasted the whole patience."""
 
@@ -149,6 +153,17 @@ def play(bed: Testbed, survey: Survey, case: Case, pace: Pace, failover: Failove
         pace.is_fenced,
         player.hurried,
     )
+
+
+def awaits_collector(objects: Collection[Object]) -> bool:
+    """Whether an owner in foreground deletion has a dependent that is not being deleted yet.
+
+    No rule demands that deletion, since Kubernetes may overlook a dependent that is created after its owner was deleted.
+    """
+    waiting = {uid(value) for value in objects if is_deleted(value) and FOREGROUND in finalizers(value)}
+    if not waiting:
+        return False
+    return any(owner.get("uid") in waiting for value in objects if not is_deleted(value) for owner in owners(value))
 
 
 def _has_started(pod: Object) -> bool:
@@ -331,7 +346,8 @@ class _Player:
 
     def _choose_patience_s(self, unmet: Collection[str]) -> float:
         if not unmet:
-            return min(UNSEEN_S, self._bed.patience_s) if self._awaits_scheduler() else 0
+            is_busy = self._awaits_scheduler() or awaits_collector(self._sandbox.objects.values())
+            return min(UNSEEN_S, self._bed.patience_s) if is_busy else 0
         # Another plan's difference says nothing about a pod to which the scheduler has not reacted yet.
         known = () if self._awaits_scheduler() else self._pace.known
         if all(key in self._outlasted or key in known for key in unmet):

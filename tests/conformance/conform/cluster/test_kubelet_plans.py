@@ -7,10 +7,12 @@ import pytest
 import kubeproof
 from kubeproof.conformance.conform.cluster.features import list_features as tabulate
 from kubeproof.conformance.conform.cluster.plans import KUBELET_PLANS, load_cases
-from kubeproof.conformance.conform.cluster.player import Pace, play
+from kubeproof.conformance.conform.cluster.player import Pace, awaits_collector, play
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
 from kubeproof.impl.node import pod_status
 from tests.conformance.conform.cluster.served import conform, list_features, open_testbed, serving
+
+DELETED = {"deletionTimestamp": "2025-01-01T00:00:00Z"}
 
 
 @pytest.mark.long
@@ -35,3 +37,13 @@ def test_a_kubelet_that_ignores_readiness_gates_differs():
 def test_a_plan_about_kubelets_is_not_run_on_simulated_nodes():
     with pytest.raises(kubeproof.InvalidInput, match="kubelet-start: expected --cluster-nodes"):
         conform("kubelet-start")
+
+
+@pytest.mark.parametrize(
+    ("finalizer", "of_pod", "is_awaited"),
+    [("foregroundDeletion", {}, True), ("foregroundDeletion", DELETED, False), ("example.com/hold", {}, False)],
+)
+def test_a_step_waits_for_a_foreground_deletion_although_no_invariant_is_evaluated(finalizer, of_pod, is_awaited):
+    owner = {"metadata": {"uid": "owner", "finalizers": [finalizer], **DELETED}}
+    pod = {"metadata": {"uid": "pod", "ownerReferences": [{"uid": "owner", "controller": True}], **of_pod}}
+    assert awaits_collector([owner, pod]) == is_awaited
