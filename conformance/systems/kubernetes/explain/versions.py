@@ -15,6 +15,7 @@ from math import inf, nextafter
 from operator import attrgetter
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
+from kubeproof.conformance.systems.kubernetes.explain.changes import list_changed
 from kubeproof.conformance.systems.kubernetes.explain.effects import (
     PARTS,
     apply_call,
@@ -22,7 +23,8 @@ from kubeproof.conformance.systems.kubernetes.explain.effects import (
     mark_evicted,
 )
 from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect, is_final
-from kubeproof.conformance.systems.kubernetes.objects.partial import ANYTHING, EVERYTHING, Field, Knowledge
+from kubeproof.conformance.systems.kubernetes.objects.fields import labels
+from kubeproof.conformance.systems.kubernetes.objects.partial import ANYTHING, EVERYTHING, OWNERS, Field, Knowledge
 from kubeproof.impl.client.requests import CONFIG_MAPS, PODS, SECRETS, Object, Resource
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.controllers.kinds import BY_NAME
@@ -313,6 +315,9 @@ def shows_unlogged_write(old: Object, call: Call) -> bool:
     """Whether a response differs from the version before it in something that its own request cannot have changed."""
     new = call.response or {}
     if old["metadata"].get("uid") != new["metadata"].get("uid"):
+        return True
+    # Labels decide an adoption or a release, whose patch leaves them. A binding may have added some.
+    if call.method == "PATCH" and not labels(old).items() <= labels(new).items() and list_changed(call) == {OWNERS}:
         return True
     # In a journal, an update without a body stands for any request.
     if call.resource != PODS or (call.method == "PUT" and call.body is None):

@@ -99,6 +99,15 @@ def test_a_release_is_not_wrong_if_the_logs_hide_the_new_label(is_masked):
     assert list_proven(events) == {}
 
 
+def test_the_response_to_a_release_reveals_a_lost_edit_of_a_new_pod():
+    cluster = RunningCluster(REPLICA_SETS)
+    cluster.create(REPLICA_SETS, "new", selector={"matchLabels": {"app": "new"}}, template=build_template("new", "app:1"))
+    cluster.run_for(20)
+    [pod] = cluster.send(Request("GET", PODS.path(NAMESPACE), {"labelSelector": "app=new"})).body["items"]
+    cluster.send(requests.merge(PODS.path(NAMESPACE, pod["metadata"]["name"]), {"metadata": {"labels": {"app": "debug"}}}))
+    assert check(cluster.end_log()).verdict == "holds"
+
+
 def test_the_collector_orphans_the_pods_of_a_deleted_owner(prove):  # noqa: F811
     cluster = RunningCluster(REPLICA_SETS)
     cluster.audit(Request("DELETE", REPLICA_SETS.path(NAMESPACE, "web"), body=b'{"propagationPolicy": "Orphan"}'))
