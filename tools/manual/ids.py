@@ -10,6 +10,7 @@ import yaml
 from kubeproof.conformance.conform.apiserver.hazards import OF_ETCD
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.excuses.bugs import KNOWN_BUGS
+from kubeproof.conformance.conform.excuses.races import RACES
 from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS as OF_COMPONENTS
 from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCRIPT
 from kubeproof.conformance.conform.excuses.hazards.shipped import HAZARDS_BY_PLAN
@@ -58,7 +59,7 @@ def tabulate_real_hazards() -> str:
 
 def tabulate_real_bugs() -> str:
     """Return the bugs of releases that `conform` recognises."""
-    return _tabulate_excuses("bug", KNOWN_BUGS)
+    return _tabulate_excuses("bug", (*KNOWN_BUGS, *RACES))
 
 
 def _tabulate_excuses(kind: str, excuses: Iterable[Excuse[Any]]) -> str:

@@ -8,6 +8,7 @@ from dataclasses import replace
 from http import HTTPStatus
 from math import inf
 
+from kubeproof.conformance.conform.excuses.races import RACES
 from kubeproof.conformance.conform.excuses.scene import Scene, parse_version
 from kubeproof.conformance.conform.generated.excusing import EXCUSES
 from kubeproof.conformance.conform.whole.cluster import ReplayedCluster
@@ -112,7 +113,7 @@ def check_trace(
         step = finding.step or 1
         for possible in settings.releases:
             scene = _ClusterScene(cluster, step, parse_version(possible), has_race=len(periods[step - 1].requests) > 1)
-            finding = apply_excuses(finding, EXCUSES, scene.release, scene)
+            finding = apply_excuses(finding, (*EXCUSES, *RACES), scene.release, scene)
         general: AnyFinding = finding
         advice = "" if finding.excuse else ADVICE
         account.findings.append(general._replace(evidence=[*found.evidence, *finding.evidence], advice=advice))
