@@ -13,8 +13,7 @@ import msgspec
 from benchmarks.mutants.statements import ROOT
 from benchmarks.plan_choice.branches import Branches
 from benchmarks.plan_choice.coverage import Candidate
-from benchmarks.plan_choice.races import cut_before_race
-from benchmarks.plan_choice.selection import select
+from benchmarks.plan_choice.selection import keep_settings, select
 from benchmarks.plan_choice.shipping import ship
 from kubeproof.conformance.run.collector import throttle_collector
 
@@ -28,8 +27,8 @@ REWRITTEN = (
 )
 """The modules whose branches count. No test compares Events, or the hashes of templates."""
 ROUNDS = 4
-BUDGET = 1300
-"""`conform_cluster_speed` says how long the chosen plans take on a real cluster."""
+BUDGET = 1200
+"""`keep_settings` adds about 100. `conform_cluster_speed` says how long the chosen plans take on a real cluster."""
 
 
 def measure(rounds: range, families: Sequence[str]) -> Iterator[Candidate]:
@@ -78,7 +77,7 @@ def main() -> None:
             file.write(msgspec.json.encode(candidate) + b"\n")
             print(f"{time.process_time():.1f} s: {candidate.name} has {len(candidate.periods)} rests", flush=True)
     candidates = msgspec.json.Decoder(Candidate).decode_lines(options.measured.read_bytes())
-    chosen = select([*map(cut_before_race, candidates)], options.budget)
+    chosen = keep_settings(select(candidates, options.budget), candidates)
     ship(chosen, options.out)
     print_coverage(candidates, chosen)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence, Set
 from typing import NamedTuple
 
@@ -11,6 +12,8 @@ WEIGHTS = {BRANCH: 1.0, FIELD: 1.0, CHANGE: 0.5, CLAUSE: 0.3, ASSERTION: 3.0, FE
 """A clause counts although nothing may depend on it. Each feature must have a plan."""
 FACTORS = {"kube-scheduler": 1.5}
 """The scheduler has a quarter of the goals, but is one of the two programs that are tested."""
+SETTING = re.compile(r"\w+ spec\.")
+"""How the text of a goal starts if its field is in the spec of an object."""
 
 
 class Offer(NamedTuple):
@@ -38,6 +41,20 @@ def select(candidates: Sequence[Candidate], budget: float) -> list[Candidate]:
         lengths[number] = best.length
         covered |= candidates[number].cut(best.length).goals
         budget -= best.cost
+
+
+def keep_settings(chosen: Sequence[Candidate], candidates: Sequence[Candidate]) -> list[Candidate]:
+    """Return the chosen plans, and each written one that shows the effect of a field of a spec which they do not.
+
+    Such a field, like the partition of a StatefulSet, has too few branches to pay for a plan. But it is a feature that users set.
+    """
+    kept = [*chosen]
+    covered = {goal for plan in chosen for goal in plan.goals}
+    for plan in candidates:
+        if not plan.document and any(goal.sort == FIELD and SETTING.match(goal.text) for goal in plan.goals - covered):
+            kept.append(plan)
+            covered |= plan.goals
+    return kept
 
 
 def _list_offers(candidate: Candidate, taken: int, covered: Set[Goal]) -> Iterator[Offer]:

@@ -7,8 +7,8 @@ import pytest
 
 from benchmarks.mutants.statements import ROOT
 from benchmarks.plan_choice.branches import BRANCHES, Branches
-from benchmarks.plan_choice.coverage import BRANCH, FEATURE, Candidate, Goal, Period
-from benchmarks.plan_choice.selection import select
+from benchmarks.plan_choice.coverage import BRANCH, FEATURE, FIELD, Candidate, Goal, Period
+from benchmarks.plan_choice.selection import keep_settings, select
 from kubeproof.conformance.conform.cluster.plans import load_cases
 
 SOURCE = """
@@ -55,6 +55,13 @@ def test_the_choice_has_each_feature_and_then_the_steps_that_pay():
         Candidate("needed", [make_period(4, "i", FEATURE)]),
     ]
     assert [(plan.name, len(plan.periods)) for plan in select(candidates, 10)] == [("needed", 1), ("fades", 2)]
+
+
+def test_a_written_plan_is_kept_for_a_field_of_a_spec_that_no_other_covers():
+    chosen = [Candidate("chosen", [make_period(1, ["jobs spec.suspend"], FIELD)], document={"steps": []})]
+    fields = {"covered": "spec.suspend", "status": "status.active", "first": "spec.parallelism", "second": "spec.parallelism"}
+    written = [Candidate(name, [make_period(9, [f"jobs {field}"], FIELD)]) for name, field in fields.items()]
+    assert [plan.name for plan in keep_settings(chosen, written)] == ["chosen", "first"]
 
 
 @pytest.mark.slow

@@ -29,3 +29,17 @@ steps:
     metadata: {name: web, labels: {team: a}, finalizers: [example.com/hold]}
     spec: {selector: {app: web}, publishNotReadyAddresses: true, ports: [{name: a, port: 80, targetPort: http}]}
   optional: true
+- patch: {apiVersion: v1, kind: Pod, metadata: {name: pod-1, annotations: {kubeproof.io/behavior: succeeds}}}
+  optional: true
+- delete: {apiVersion: v1, kind: Pod, metadata: {name: pod-2}}
+  optional: true
+- delete: {apiVersion: v1, kind: Pod, metadata: {name: pod-1}}
+  optional: true
+- patch: {apiVersion: v1, kind: Pod, metadata: {name: pod-3, annotations: {kubeproof.io/behavior: unready}}}
+  optional: true
+- patch: {apiVersion: v1, kind: Pod, metadata: {name: pod-3, labels: {app: web}}}
+  optional: true
+- patch: {apiVersion: v1, kind: Pod, metadata: {name: pod-3, annotations: {kubeproof.io/behavior: runs}}}
+  optional: true
+- delete: {apiVersion: v1, kind: Service, metadata: {name: web}, propagationPolicy: Orphan}
+  optional: true

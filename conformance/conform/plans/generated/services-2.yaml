@@ -71,7 +71,3 @@ steps:
   optional: true
 - patch: {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {publishNotReadyAddresses: null}}
   optional: true
-- patch: {apiVersion: v1, kind: Pod, metadata: {name: pod-6, annotations: {kubeproof.io/behavior: runs}}}
-  optional: true
-- patch: {apiVersion: v1, kind: Pod, metadata: {name: pod-6, annotations: {kubeproof.io/behavior: unready}}}
-  optional: true
