@@ -32,6 +32,7 @@ from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 OF_PLACEMENT = ("nodes", "pods", "namespaces")
 OF_STORAGE = (CLAIMS, VOLUMES, "storageclasses", "csinodes", ATTACHMENTS)
 NO_PROVISIONER = "kubernetes.io/no-provisioner"
+RESOURCES = "NodeResourcesFit"
 
 
 def compare_pending(pod: Object, history: History, release: Release, _fields: Fields) -> Check:
@@ -52,6 +53,10 @@ def compare_pending(pod: Object, history: History, release: Release, _fields: Fi
     # The scheduler may have chosen other victims, which have not ended yet.
     if not victims or decide(pod, lists | {"pods": staying}, release).node:
         return True
+    # Kubernetes tries a pod again only after a change that concerns the first filter that has rejected it. So a pod that waits
+    # for a port overlooks that the room for a preemption has become free.
+    if RESOURCES not in decision.rejected_by and _has_later_change(pod, history):
+        return None
     expected = f"the preemption of pods such as {', '.join(victims)}, as in the reference"
     return Mismatch(expected, "none", pod, "pods preemption")
 
@@ -85,8 +90,15 @@ def _may_be_overlooked(pod: Object, history: History) -> bool:
     pods = history.store.latest["pods"]
     own = pods[namespace(pod), name(pod)]
     is_relabelled = own.write.old and own.write.old["metadata"].get("labels") != pod["metadata"].get("labels")
-    later = [version for version in (*pods.values(), *history.store.latest["nodes"].values()) if version.number > own.number]
-    return bool(later or is_relabelled) and any(_depends_on_peers(version.write.value) for version in pods.values())
+    has_changed = bool(is_relabelled) or _has_later_change(pod, history)
+    return has_changed and any(_depends_on_peers(version.write.value) for version in pods.values())
+
+
+def _has_later_change(pod: Object, history: History) -> bool:
+    """Whether a pod or a node has changed since the last write of a pod."""
+    latest = history.store.latest
+    own = latest["pods"][namespace(pod), name(pod)]
+    return any(version.number > own.number for kind in ("pods", "nodes") for version in latest[kind].values())
 
 
 def _depends_on_peers(pod: Object) -> bool:

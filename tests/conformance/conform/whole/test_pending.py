@@ -76,6 +76,21 @@ def test_a_scheduler_need_not_nominate_a_node_while_its_victim_ends():
     assert list_codes(lines) == set()
 
 
+def test_a_pod_that_waits_for_a_port_may_overlook_later_room_for_a_preemption():
+    def create_user(name, cpu, ports, **spec):
+        containers = [{"name": "app", "image": "app", "resources": {"requests": {"cpu": cpu}}, "ports": ports}]
+        return create_pod(name, containers=containers, nodeSelector={"kubernetes.io/hostname": "node-1"}, **spec)
+
+    ports = [{"containerPort": 80, "hostPort": 80}]
+    recording = Recording(start_cluster())
+    recording.step(create(CLASSES.path(""), {"metadata": {"name": "high"}, "value": 1}), create_user("low", "1", ports))
+    recording.step(create_user("large", "3", [], priorityClassName="high"))
+    recording.step(create_user("urgent", "2", ports, priorityClassName="high"))
+    recording.step(delete_by_name(PODS.path("default", "large"), gracePeriodSeconds=0))
+    assert not any(value.get("status", {}).get("nominatedNodeName") for value in list_objects(recording.lines))
+    assert list_codes(recording.lines) == set()
+
+
 def test_endpoints_with_a_named_port_have_each_ready_pod_that_has_it():
     container = {"name": "app", "image": "app", "ports": [{"name": "http", "containerPort": 80}]}
     pod = {"metadata": {"name": "web", "labels": {"app": "web"}}, "spec": {"containers": [container]}}
