@@ -72,14 +72,14 @@ class ComponentCampaign(Campaign):
         self.hazards = {name: hazard for name, hazard in hazards.items() if name not in subject.forbidden}
         self.expected = {name: entry for name, entry in plan.hazards.items() if name not in subject.forbidden}
         """The user's own hazards."""
+        self.bugs: dict[str, Excuse[Scene]] = {}
+        """By property, the known bugs that have occurred and are tolerated."""
         self.comparisons: dict[Case, Comparison] = {}
         self.timer_s = get_batching_s(plan.replaces)
         operator = make_operator(plan, subject, options.upgrade_from)
         require_features(operator)
         tester = ComponentTester(operator, plan.invariants, plan.accepted, has_pairs=options.has_pairs)
-        tester.hazards = [*hazards.values()]
-        if Path(plan.file).parent == GENERATED:  # Its hasty steps may meet a known bug, although they have not on the reference.
-            tester.hazards = [*tester.hazards, *KNOWN_BUGS]
+        tester.hazards = [*hazards.values(), *select_bugs(plan)]
         tester.custom = subject.custom
         tester.compares_passes = not subject.is_survey
         super().__init__(plan, tester, options, limits)
@@ -96,6 +96,7 @@ class ComponentCampaign(Campaign):
         account = Account(checked=names if self.samples else [], outside=dict(self.unchecked_rules))
         release = identify_release(self.operator, self.probe) if self.probe else None
         effects = {name: hazard.effect for name, hazard in self.hazards.items() if hazard.releases.include(release)}
+        effects |= {name: bug.effect for name, bug in self.bugs.items()}
         effects |= {name: entry.effect for name, entry in self.expected.items()}
         for name, effect in effects.items():
             if name in names or name in account.outside:
@@ -109,7 +110,7 @@ class ComponentCampaign(Campaign):
 
     def list_hazards(self) -> Iterator[KnownHazard]:
         """Yield the known hazards that have occurred, each with its simplest test."""
-        for name, hazard in (self.hazards | self.expected).items():
+        for name, hazard in (self.hazards | self.bugs | self.expected).items():
             if cases := self._list_cases_with_hazard(name):
                 yield KnownHazard(
                     id=name,
@@ -140,6 +141,9 @@ class ComponentCampaign(Campaign):
             self.gaps.setdefault((gap.kind, gap.properties), gap)
         if outcome.comparison:
             self.comparisons[entry.case] = outcome.comparison
+        for finding in outcome.findings:
+            if finding.excuse and finding.excuse in KNOWN_BUGS and self._is_tolerated(finding):
+                self.bugs[finding.property] = finding.excuse
         super()._decide(entry, outcome, is_replay=is_replay)
 
     def _list_starved_gaps(self, outcome: Outcome) -> Iterator[Gap]:
@@ -221,6 +225,11 @@ def select_hazards(plan: Plan, component: Component) -> dict[str, Excuse[Scene]]
         if path.resolve() == Path(plan.file).resolve():
             hazards += HAZARDS_BY_PLAN.get(name, ())
     return {hazard.id: hazard for hazard in hazards if hazard.id not in plan.hazards}
+
+
+def select_bugs(plan: Plan) -> Sequence[Excuse[Scene]]:
+    """Return the known bugs that a plan tolerates. The hasty steps of a generated one may meet any of them."""
+    return KNOWN_BUGS if Path(plan.file).parent == GENERATED else ()
 
 
 def make_operator(plan: Plan, subject: ComponentUnderTest, older: tuple[str, ...] = ()) -> Operator:

@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
 
-from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest, select_hazards
+from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest, select_bugs, select_hazards
 from kubeproof.conformance.conform.components import Component, find_shipped, find_version
 from kubeproof.conformance.conform.reference import choose_release
 from kubeproof.conformance.conform.scripts import make_script_plan
@@ -63,6 +63,7 @@ def require_hazards(names: Iterable[str], plans: Iterable[str], component: Compo
         with suppress(InvalidInput):
             plan = _read(name, component)
             known += [*select_hazards(plan, component), *plan.hazards]
+            known += [violated for bug in select_bugs(plan) for violated in bug.properties]
             if plan.script:
                 known += [rule.id for rule in load_script(plan.script).hazards]
     require_known("--forbid", names, dict.fromkeys(known))

@@ -10,10 +10,10 @@ import yaml
 from kubeproof.conformance.conform.apiserver.hazards import OF_ETCD
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.excuses.bugs import KNOWN_BUGS
-from kubeproof.conformance.conform.excuses.races import RACES
 from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS as OF_COMPONENTS
 from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCRIPT
 from kubeproof.conformance.conform.excuses.hazards.shipped import HAZARDS_BY_PLAN
+from kubeproof.conformance.conform.excuses.races import RACES
 from kubeproof.conformance.conform.store import needs, progress
 from kubeproof.conformance.explore.system import DEADLOCK
 from kubeproof.conformance.manifests import traffic

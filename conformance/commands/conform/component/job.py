@@ -46,7 +46,7 @@ def make_jobs(options: ComponentOptions, execution: Execution, name: str) -> lis
         job = _make_generating_job(subject, options.generate, options, campaign)
         return add_acceptance([job], options.accepted, updates=options.update_accepted)
     subject = subject._replace(is_survey=not (plans or campaign.only or campaign.replay or campaign.has_pairs))
-    further = component.find_further_plans() if subject.is_survey else {}
+    further = component.find_further_plans() if subject.is_survey and not campaign.upgrade_from else {}
     plans = plans or [*component.find_plans(), *further]
     if options.forbid:
         require_hazards(options.forbid, plans, component)

@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
-from kubeproof.conformance.conform.campaign import ComponentUnderTest
-from kubeproof.conformance.conform.components import COMPONENTS
+from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest
+from kubeproof.conformance.conform.components import COMPONENTS, GENERATED
 from kubeproof.conformance.conform.excuses.bugs import KNOWN_BUGS
 from kubeproof.conformance.conform.excuses.scene import identify_release
 from kubeproof.conformance.conform.generated.accounting import account_for_campaign
@@ -21,7 +21,10 @@ from kubeproof.conformance.conform.generated.result import _explain
 from kubeproof.conformance.conform.generated.runner import Run, Runner
 from kubeproof.conformance.conform.generated.trial import Investigator
 from kubeproof.conformance.operators.harness.inputs import REFERENCE, Fault, Point
+from kubeproof.conformance.operators.ledger import Case
 from kubeproof.conformance.operators.options import Options
+from kubeproof.conformance.operators.plan import read_plan
+from kubeproof.conformance.operators.tester import Outcome
 from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
@@ -111,6 +114,17 @@ def test_a_forbidden_bug_is_a_hazard_only_in_a_release_that_has_it(is_fixed, tmp
     campaign = run_one_test(make_plan(name), recording, frozenset(BUGS[name].properties))
     [group] = campaign.groups.values()
     assert bool(_explain(campaign, group, name, tmp_path / "plan.yaml").is_hazard) != is_fixed
+
+
+def test_a_shipped_generated_plan_reports_the_known_bug_that_it_tolerates():
+    bug = BUGS["repelling_pod_leaves"]
+    plan = read_plan(str(GENERATED / "pod-affinities-1.yaml"))
+    subject = ComponentUnderTest(COMPONENTS["scheduler"], ("fork",), has_own_flags=True)
+    campaign = ComponentCampaign("pod-affinities-1", plan, subject, Options(), Limits())
+    test = Recording.load(bug.id).replay()
+    [entry] = campaign.ledger.add([Case((), "forward")])
+    campaign._decide(entry, Outcome(test[-1], {}, findings=check_record(*test, campaign._tester.hazards)), is_replay=False)
+    assert [(hazard.id, hazard.effect) for hazard in campaign.list_hazards()] == [(*bug.properties, bug.effect)]
 
 
 def test_a_bug_of_the_baseline_hides_no_later_violation():
