@@ -27,8 +27,8 @@ REWRITTEN = (
 )
 """The modules whose branches count. No test compares Events, or the hashes of templates."""
 ROUNDS = 4
-BUDGET = 1200
-"""`keep_settings` adds about 100. `conform_cluster_speed` says how long the chosen plans take on a real cluster."""
+BUDGET = 1180
+"""`keep_settings` adds about 130. `conform_cluster_speed` says how long the chosen plans take on a real cluster."""
 
 
 def measure(rounds: range, families: Sequence[str]) -> Iterator[Candidate]:

@@ -44,17 +44,24 @@ def select(candidates: Sequence[Candidate], budget: float) -> list[Candidate]:
 
 
 def keep_settings(chosen: Sequence[Candidate], candidates: Sequence[Candidate]) -> list[Candidate]:
-    """Return the chosen plans, and each written one that shows the effect of a field of a spec which they do not.
+    """Return the chosen plans, and each written one that shows the effect of a setting which they do not.
 
-    Such a field, like the partition of a StatefulSet, has too few branches to pay for a plan. But it is a feature that users set.
+    A setting, such as the partition of a StatefulSet, has too few goals to pay for a plan. But users rely on it.
     """
     kept = [*chosen]
     covered = {goal for plan in chosen for goal in plan.goals}
     for plan in candidates:
-        if not plan.document and any(goal.sort == FIELD and SETTING.match(goal.text) for goal in plan.goals - covered):
+        if not plan.document and any(map(_is_setting, plan.goals - covered)):
             kept.append(plan)
             covered |= plan.goals
     return kept
+
+
+def _is_setting(goal: Goal) -> bool:
+    """Whether a goal is a field of a spec, or a branch of the scheduler, such as that which counts a sidecar."""
+    if goal.sort == FIELD:
+        return bool(SETTING.match(goal.text))
+    return (goal.sort, goal.component) == (BRANCH, "kube-scheduler")
 
 
 def _list_offers(candidate: Candidate, taken: int, covered: Set[Goal]) -> Iterator[Offer]:

@@ -107,3 +107,15 @@ steps:
       containers: [{name: app, image: stays, resources: {limits: {example.com/device: '2'}}}]
       priorityClassName: high
   optional: true
+- delete: {apiVersion: v1, kind: Pod, metadata: {name: pod-8}}
+  optional: true
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-2, labels: {app: web, version: v2}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: app, resources: {limits: {example.com/device: '1'}}}]
+      priorityClassName: high
+  optional: true
