@@ -206,10 +206,14 @@ class Campaign:
         if not is_alone and self._may_wait_for_other_plans(first):
             self._deferred.append(case)
             return None
-        replay = partial(self._play, case, Pace(CAREFUL_S, is_fenced=is_fenced))
+        replay = partial(self._play, case, Pace(self._choose_careful_s(first), is_fenced=is_fenced))
         played, unrepeated = repeat_plan(first, replay, self._confirmed, self._bed.release)
         self.unrepeated.extend(unrepeated)
         return played
+
+    def _choose_careful_s(self, played: Played) -> float:
+        """Return how long a repetition must be quiet. A controller whose write waits for a slow store only seems to be idle."""
+        return max(CAREFUL_S, min(2 * played.slowest_write_s, self._bed.patience_s))
 
     def _may_wait_for_other_plans(self, played: Played) -> bool:
         """Whether a pod may be pending for lack of capacity in a queue. Volcano has one for all nodes, and so for all plans."""
@@ -237,7 +241,7 @@ class Campaign:
         smaller = shrink_case(example, key, partial(self._play, pace=Pace(QUICK_S, self._confirmed, example.is_fenced)))
         if smaller is None:
             return {}
-        played = self._play(smaller, Pace(CAREFUL_S, self._confirmed - {key}, example.is_fenced))
+        played = self._play(smaller, Pace(self._choose_careful_s(example), self._confirmed - {key}, example.is_fenced))
         return {key: played} if key in played.differences else {}
 
     def _list_failovers(self) -> Iterator[Callable[[], Played | None]]:

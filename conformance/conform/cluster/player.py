@@ -44,6 +44,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     name,
     node_of,
     owners,
+    parse_epoch_seconds,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.rules.ownership import FOREGROUND
@@ -98,6 +99,12 @@ class Played(NamedTuple):
     def is_complete(self) -> bool:
         """Whether it has come to the end of its plan."""
         return STEPS_ACCEPTED in self.account.checked
+
+    @property
+    def slowest_write_s(self) -> float:
+        """The longest time that the test has waited for the response to one of its writes."""
+        requests = [args for action, args in self.lines if action == "request" and "code" in args]
+        return max((parse_epoch_seconds(args["t1"]) - parse_epoch_seconds(args["t0"]) for args in requests), default=0)
 
     @property
     def differences(self) -> dict[str, AnyFinding]:

@@ -1,4 +1,4 @@
-"""A scheduler with another name, a period or a queue of its own is blamed only for what one plan can reproduce."""
+"""A slow store, or a scheduler with a name, a period or a queue of its own, is no difference by itself."""
 
 import threading
 from collections import Counter
@@ -28,12 +28,12 @@ def make_played(case, *properties, commands=0, hurried=()):
 
 
 def run_campaign(play, jobs, scheduler="batch"):
-    """Run two plans. `play` gets a plan and the number of its earlier runs, and stands in for the cluster."""
+    """Run two plans. `play` gets a plan with the number of its earlier runs and its pace, and stands in for the cluster."""
     runs = Counter()
 
-    def count_and_play(_bed, _survey, case, *_):
+    def count_and_play(_bed, _survey, case, pace, _failover):
         runs[case.name] += 1
-        return play(case, runs[case.name] - 1)
+        return play(case, runs[case.name] - 1, pace)
 
     bed = sandbox.Testbed(None, None, ["Pod", "Node"], DEFAULT_RELEASE, None, 25, threading.Event())
     agenda = campaign.Agenda(load_cases(["capacity", "taints"]), 0, 0, [], {}, 1, jobs, shrinks=False)
@@ -48,7 +48,7 @@ def run_campaign(play, jobs, scheduler="batch"):
 
 
 def test_the_example_of_a_difference_has_waited_the_whole_patience():
-    def play(case, _):
+    def play(case, *_):
         if case.name == "capacity":
             return make_played(case, PENDING, commands=4)
         return make_played(case, PENDING, commands=1, hurried=[PENDING])
@@ -61,7 +61,7 @@ def test_a_pending_pod_counts_only_if_it_is_pending_without_the_other_plans(is_p
     other_has_ended = threading.Event()
     first_has_ended = threading.Event()
 
-    def play(case, earlier_runs):
+    def play(case, earlier_runs, _):
         if case.name == "taints":
             first_has_ended.wait()
             other_has_ended.set()
@@ -72,6 +72,20 @@ def test_a_pending_pod_counts_only_if_it_is_pending_without_the_other_plans(is_p
 
     tested = run_campaign(play, jobs=2)
     assert ([*tested.examples], tested.unrepeated) == (reported, [])
+
+
+@pytest.mark.parametrize(("end", "quiet_s"), [("00.1", 1.5), ("04.0", 8), ("50.0", 25)])
+def test_a_repetition_waits_longer_than_a_write_has_taken(end, quiet_s):
+    request = {"t0": "2025-01-01T00:00:00Z", "t1": f"2025-01-01T00:00:{end}Z", "method": "POST", "path": "/api/v1/nodes"}
+    repetitions = set()
+
+    def play(case, earlier_runs, pace):
+        if earlier_runs:
+            repetitions.add(pace.quiet_s)
+        return make_played(case, PENDING)._replace(lines=[("request", request | {"code": 201})])
+
+    run_campaign(play, jobs=1)
+    assert repetitions == {quiet_s}
 
 
 def rename_scheduler(value):
