@@ -7,11 +7,12 @@ the entries that each node has ever stored, from which quorums are counted when 
 
 from __future__ import annotations
 
+import sys
 from collections import deque
 from collections.abc import Callable, Container, Sequence, Set
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.raft.facts.lines import Id, Ids, QuorumSizes, ReadRequest, Receive, Send, Stored
+from kubeproof.conformance.systems.raft.facts.lines import Commit, Id, Ids, QuorumSizes, ReadRequest, Receive, Send, Stored
 from kubeproof.conformance.systems.raft.facts.machines import Clock, StateMachines
 from kubeproof.conformance.systems.raft.facts.streams import LISTED_WRITES
 from kubeproof.conformance.systems.raft.paper.cluster import UNKNOWN_MEMBERSHIP, PaperCluster, Server, is_quorum
@@ -59,6 +60,15 @@ class Doubt(NamedTuple):
     violation: WrongEvent
 
 
+class Discarded(NamedTuple):
+    """A log that contradicted a snapshot, with the membership that it gave its node, and the snapshot's entries and line."""
+
+    log: Log
+    members: Membership
+    covered: Log
+    snapshot: Evidence
+
+
 class Premature(Exception):
     """Raised when a fact depends on a fact of another node that has not been read yet. It has had no effect, and can be
     retried.
@@ -79,6 +89,8 @@ class FactServer(Server):
         "base",
         "campaign_members",
         "changed_through",
+        "discarded",
+        "early_acknowledgements",
         "ended_writes",
         "first_members",
         "held",
@@ -86,6 +98,7 @@ class FactServer(Server):
         "log_line",
         "members",
         "passed",
+        "received_votes",
         "stale_appends",
         "start_line",
         "stored_write",
@@ -119,6 +132,10 @@ class FactServer(Server):
         self.stale_appends: dict[int, tuple[int, Evidence]] = {}
         # The terms in which it has a vote for an unknown node.
         self.unnamed_votes: set[int] = set()
+        # By term, since a response may arrive before the node has printed that term: the senders, and the lines of arrival.
+        self.received_votes: dict[int, list[tuple[str, int]]] = {}
+        self.early_acknowledgements: dict[int, dict[str, tuple[int, int]]] = {}
+        self.discarded: Discarded | None = None
 
     def validate_write_number(self, write: int | None) -> int:
         """Return the number of a new write batch, or 0 if it has none. It must be above those already stored."""
@@ -234,17 +251,28 @@ class FactCluster(PaperCluster):
         """Return whether an entry that these nodes have stored may be committed."""
         return _has_size(nodes, members, self.commit_sizes) if self.commit_sizes else is_quorum(nodes, members)
 
+    def may_queue_entries(self) -> bool:
+        """Return whether a node may act on entries that it has not printed yet. Such a library must not print its commits."""
+        return Commit not in self.hooks
+
     def set_membership(self, node: FactServer, members: Membership) -> None:
         """Note the membership that a node has now. A commit by its former one may still be printed."""
         if members == node.get_membership():
             return
-        # A leader's own entries may still wait in the queue before its hook.
-        segment = self.segments.get(node.term, node.log.segment) if node.vote == node.id else node.log.segment
         node.superseded = [(last, earlier) for last, earlier in node.superseded if last[1] > self.committed.last]
-        node.superseded.append(((segment.term or 0, segment.last), node.get_membership()))
+        node.superseded.append((self._locate_last_counted(node), node.get_membership()))
         node.voters, node.outgoing = members
         self.known_memberships.add(members)
         self.settled = None
+
+    def _locate_last_counted(self, node: FactServer) -> Position:
+        """Return the last entry whose holders the node can have counted so far."""
+        segment = node.log.segment
+        if node.vote == node.id:  # A leader's own entries may still wait in the queue before its hook.
+            if self.may_queue_entries() and not self.has_real_order:  # The followers' facts about them may be unread too.
+                return node.term, sys.maxsize
+            segment = self.segments.get(node.term, segment)
+        return segment.term or 0, segment.last
 
     def find_declared_membership(self, log: Log) -> Membership | None:
         """Return the membership of the last change in a log, if the entry states it."""

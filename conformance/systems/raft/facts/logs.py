@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubeproof.conformance.systems.raft.facts import damage, memberships, quorums, votes, writes
-from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature, Unlogged, membership
+from kubeproof.conformance.systems.raft.facts.cluster import Discarded, FactCluster, FactServer, Premature, Unlogged, membership
 from kubeproof.conformance.systems.raft.facts.lines import Append, Entry, Snapshot
 from kubeproof.conformance.systems.raft.paper import rules
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
@@ -251,9 +251,14 @@ def update_members(cluster: FactCluster, node: FactServer) -> None:
 def apply_snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> None:
     """Check that a snapshot covers only committed entries. It replaces a log that lacks its last entry."""
     covered = find_committed_log(cluster, node, fact.index, fact.term)
+    is_kept = node.log.has_prefix(covered)
+    if is_kept and fact.restored is False:
+        memberships.note_reached(cluster, node, fact.index)
     if fact.voters:
         _require_membership(cluster, node, covered, membership(fact.voters, fact.outgoing))
-    is_kept = node.log.has_prefix(covered)
+    if not is_kept and not covered.has_prefix(node.log):
+        what = f"node {node.id} installs a snapshot of entry {fact.index} of term {fact.term}, which contradicts its log"
+        node.discarded = Discarded(node.log, node.members, covered, Evidence(cluster.line, what))
     members = cluster.find_membership_after(covered) if fact.voters is None else membership(fact.voters, fact.outgoing)
     if members is not None and (not is_kept or fact.index > (node.applied or 0)):
         cluster.set_membership(node, members)
@@ -287,6 +292,25 @@ def _require_membership(cluster: FactCluster, node: FactServer, covered: Log, ow
     if own != expected:
         voters = f"the voters {format_voters(*own)}, but entry {change} has made them {format_voters(*expected)}"
         raise WrongEvent(CONFIG_CHANGE, node.id, Deed(f"has a snapshot of entry {covered.last} with {voters}"))
+
+
+def require_tail_discarded(cluster: FactCluster, node: FactServer, base: Log, entries: Sequence[Entry]) -> None:
+    """A snapshot replaces the whole of a log that contradicts it (Raft paper, figure 13, rule 7).
+
+    Only a restart shows what the node has kept, but the wrong step is the installation.
+    """
+    discarded = node.discarded
+    if discarded is None or discarded.covered != base or discarded.log.last <= base.last or not entries:
+        return
+    tail = discarded.log.take_prefix(base.last + 1)
+    if entries[0].term != tail.get_last_term():
+        return
+    entry = f"entry {tail.last} of term {entries[0].term}"
+    reason = Deed(f"keeps {entry} behind a snapshot that contradicts its log, instead of discarding the whole log")
+    restart = Evidence(cluster.line, f"node {node.id} restarts with that snapshot and {entry}")
+    violation = WrongEvent(LOG_MATCHING, node.id, reason, evidence=(restart,))
+    violation.line, violation.happened = discarded.snapshot
+    raise violation
 
 
 def find_committed_log(cluster: FactCluster, node: FactServer, index: int, term: int) -> Log:

@@ -1,7 +1,8 @@
 """The rules about membership changes in a `raft-facts` trace (Raft paper, section 6; thesis, chapter 4).
 
 The first half tells `quorums` which voters count for an election or a commit. A trace often leaves several possibilities, so
-the functions return all of them. The second half checks that successive memberships have overlapping quorums.
+the functions return all of them. The second half checks that successive memberships have overlapping quorums,
+and that the nodes report those that their logs give them.
 
 Libraries differ in when a change takes effect. A membership that an entry states in `config` counts as soon as it is appended.
 One that results from an entry's `changes` counts once the node reports it.
@@ -9,10 +10,11 @@ One that results from an entry's `changes` counts once the node reports it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Set
 
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature
 from kubeproof.conformance.systems.raft.facts.lines import Config
+from kubeproof.conformance.systems.raft.paper import rules
 from kubeproof.conformance.systems.raft.paper.cluster import UNKNOWN_MEMBERSHIP
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
@@ -57,6 +59,21 @@ def list_for_commit(cluster: FactCluster, entry: Log) -> list[Membership]:
     return _keep_known(cluster, options, entry)
 
 
+def list_queued(cluster: FactCluster, entry: Log, holders: Set[str]) -> list[Membership]:
+    """Return the memberships that the leader of an entry may have appended since, and that no hook has seen yet."""
+    if not (cluster.declared and cluster.defers_writes and cluster.may_queue_entries()):
+        return []
+    if Log(entry.segment, entry.segment.last).find_last_change() > cluster.committed.last:  # The next change has to wait.
+        return []
+    queued = []
+    for voters, outgoing in list_for_commit(cluster, entry):
+        if outgoing:
+            queued.append(Membership(voters, ()))
+        else:
+            queued += [Membership(tuple(sorted({*voters} ^ {changed})), ()) for changed in sorted({*voters, *holders})]
+    return queued
+
+
 def _find_leaders(cluster: FactCluster, term: int) -> Iterable[FactServer]:
     """Return the leader of a term or, without a fact about it, the nodes that may have been elected."""
     if reign := cluster.reigns.get(term):
@@ -92,6 +109,39 @@ def find_membership(cluster: FactCluster, node: FactServer, log: Log) -> Members
     if log.find_last_change():
         return cluster.find_membership_after(log) or UNKNOWN_MEMBERSHIP
     return node.first_members
+
+
+def note_reached(cluster: FactCluster, node: FactServer, index: int) -> None:
+    """Compare the membership of a node whose state machine has reached an entry, without an `apply` of the last change.
+
+    A `config` fact names no entry. It is the result of that change only if no later one exists, which may count already.
+    """
+    if Config not in cluster.hooks or node.get_membership() == UNKNOWN_MEMBERSHIP:
+        return
+    change = node.log.take_prefix(node.log.take_prefix(index).find_last_change())
+    if change.last <= max(node.changed_through, node.base) or change in cluster.declared:
+        return
+    has_seen_all_entries = cluster.is_one_ordered_file or not cluster.may_queue_entries()
+    ends = (Log(segment, segment.last) for segment in cluster.segments.values())
+    if has_seen_all_entries and all(end.find_last_change() <= index for end in ends):
+        node.changed_through = change.last
+        rules.require_agreement(cluster, node, change)
+
+
+def require_not_discarded(cluster: FactCluster, node: FactServer, reported: Membership) -> None:
+    """Raise Premature if a follower counts by the membership of an entry that its snapshot has just discarded."""
+    discarded = node.discarded
+    if discarded is None or node.log != discarded.covered or node.vote == node.id or reported == node.members:
+        return
+    change = discarded.log.take_prefix(discarded.log.find_last_change())
+    if reported != cluster.declared.get(change) or node.log.has_prefix(change):
+        return
+    if any(members == reported and entry.has_prefix(node.log) for entry, members in cluster.declared.items()):
+        return
+    voters = format_voters(*reported)
+    reason = Deed(f"counts by the voters {voters} of entry {change.last}, which its snapshot has discarded")
+    violation = WrongEvent(CONFIG_CHANGE, node.id, reason, evidence=(discarded.snapshot,))
+    raise Premature(f"a later entry with the voters {voters}", lambda _: violation)
 
 
 # ---- which one follows

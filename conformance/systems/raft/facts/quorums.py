@@ -9,7 +9,7 @@ decides whether an incomplete trace can explain that. Only otherwise is it a vio
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container
+from collections.abc import Callable, Container, Iterator
 
 from kubeproof.conformance.systems.raft.facts import memberships
 from kubeproof.conformance.systems.raft.facts.cluster import (
@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.raft.facts.lines import Config, Vote
 from kubeproof.conformance.systems.raft.trace import safety
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
+from kubeproof.conformance.systems.raft.trace.node import format_quorum, format_voters
 from kubeproof.conformance.systems.raft.trace.properties import COMMIT_QUORUM, ELECTION_QUORUM, STATE_MACHINE_SAFETY
 from kubeproof.conformance.systems.raft.trace.violation import Deed, Evidence, WrongEvent
 
@@ -36,11 +37,11 @@ def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
         return
     cluster.checked.add(ELECTION_QUORUM.id)
     if has_messages:
-        votes = {voter: Evidence(line, f"node {node.id} receives the vote of node {voter}") for voter, line in node.votes.items()}
+        votes = [*_cite_received_votes(node, term)]
     else:
         cast = {voter: cluster.votes.get((term, voter)) for voter in cluster.nodes}
-        votes = {voter: vote[1] for voter, vote in cast.items() if vote is not None and vote[0] == node.id}
-    voters = {*votes}
+        votes = [(voter, vote[1]) for voter, vote in cast.items() if vote is not None and vote[0] == node.id]
+    voters = {voter for voter, _ in votes}
     if _counts_own_vote(cluster, node, term, options):
         voters.add(node.id)
     if any(cluster.can_elect(voters, members) for members in options):
@@ -54,16 +55,42 @@ def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
             return
 
     def build_violation() -> WrongEvent:
-        if size := cluster.election_sizes.get(len(options[0].voters)):
-            reason = Deed(f"becomes leader without the {size} votes that the trace declares as a quorum")
-            return WrongEvent(ELECTION_QUORUM, node.id, reason, evidence=votes.values())
-        return safety.explain_too_few_votes(node, options[0], tuple(sorted(voters)), votes.values())
+        return _explain_too_few_votes(cluster, node, options[0], voters, [shown for _, shown in votes])
 
     needs = f"the votes of a majority in term {term}"
     raise Premature(
         needs,
         lambda incomplete: _blame_trace(cluster, node, options, voters, incomplete, needs, is_election=True) or build_violation(),
     )
+
+
+def _cite_received_votes(node: FactServer, term: int) -> Iterator[tuple[str, Evidence]]:
+    """Yield each voter with the arrival of its vote, and once more if that has arrived again."""
+    arrivals: dict[str, list[int]] = {}
+    for voter, line in node.received_votes.get(term, ()):
+        arrivals.setdefault(voter, []).append(line)
+    for voter, (first, *repeated) in arrivals.items():
+        what = f"node {node.id} receives the vote of node {voter}"
+        yield voter, Evidence(first, what)
+        if repeated:
+            yield voter, Evidence(repeated[-1], f"{what} again, which counts only once")
+
+
+def _explain_too_few_votes(
+    cluster: FactCluster, node: FactServer, members: Membership, voters: set[str], shown: list[Evidence]
+) -> WrongEvent:
+    if (discarded := node.discarded) and cluster.can_elect(voters, discarded.members):
+        line, what = discarded.snapshot
+        shown = [*shown, Evidence(line, f"{what}; the votes are a quorum of that log's voters")]
+    if size := cluster.election_sizes.get(len(members.voters)):
+        lack = f"becomes leader without the {size} votes that the trace declares as a quorum"
+        expected = f"votes of {size} of {format_voters(*members)}"
+    else:
+        lack = "becomes leader without a quorum of votes"
+        expected = f"votes of {format_quorum(*members)}"
+    others = [f"node {other} is not a voter" for other in sorted(voters.difference(*members))]
+    reason = Deed("; ".join([lack, *others]))
+    return WrongEvent(ELECTION_QUORUM, node.id, reason, "votes", expected, format_voters(tuple(sorted(voters))), shown)
 
 
 def _counts_own_vote(cluster: FactCluster, node: FactServer, term: int, options: list[Membership]) -> bool:
@@ -194,18 +221,36 @@ def _explain_too_few_holders(
         members = options[0]
         others = (cluster.nodes[voter] for voter in sorted({*members.voters, *members.outgoing} & cluster.nodes.keys()))
         shown = safety.cite_acknowledgements(node) or [*filter(None, (other.cite_last_append() for other in others))]
+        seen = f"it on {format_voters(tuple(sorted(holders))) if holders else 'no node'}"
         if size := cluster.commit_sizes.get(len(members.voters)):
             reason = Deed(f"commits entry {log.last} without the {size} voters that the trace declares as a quorum")
-            return WrongEvent(COMMIT_QUORUM, node.id, reason, evidence=shown)
-        return safety.explain_too_few_holders(node, members, log.last, holders, shown)
+            expected = f"entry {log.last} on {size} of {format_voters(*members)}"
+            return WrongEvent(COMMIT_QUORUM, node.id, reason, "state.commit", expected, seen, shown)
+        violation = safety.explain_too_few_holders(node, members, log.last, holders, shown)
+        violation.expected = f"entry {log.last} on {format_quorum(*members)}"
+        violation.seen = seen
+        return violation
 
     needs = f"entry {log.last} on a majority"
     return Premature(
         needs,
         lambda incomplete: (
-            _blame_trace(cluster, node, options, holders, incomplete, needs, is_election=False) or build_violation()
+            _blame_trace(cluster, node, options, holders, incomplete, needs, is_election=False)
+            or _blame_queue(cluster, log, holders, needs)
+            or build_violation()
         ),
     )
+
+
+def _blame_queue(cluster: FactCluster, log: Log, holders: set[str], needs: str) -> Unlogged | None:
+    """Return an error about the trace, if the holders are a quorum of a membership that may still wait for the leader's disk."""
+    for members in memberships.list_queued(cluster, log, holders):
+        if cluster.can_commit(holders, members):
+            return Unlogged(
+                f"expected {needs}, but the leader may count by the voters {format_voters(*members)} of an entry that is not "
+                "printed yet: print `append` where entries enter its memory, and also print `commit`"
+            )
+    return None
 
 
 def _blame_trace(

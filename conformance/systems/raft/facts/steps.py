@@ -100,6 +100,7 @@ def _build_stored_log(cluster: FactCluster, node: FactServer, fact: lines.Start,
         base = logs.resolve_first_snapshot(cluster, node, fact.base, fact.base_term)
     else:
         base = logs.find_committed_log(cluster, node, fact.base, fact.base_term)
+        logs.require_tail_discarded(cluster, node, base, fact.entries or ())
     return logs.extend_log(cluster, node, base, fact.entries or (), None)
 
 
@@ -122,6 +123,8 @@ def _reset_node(cluster: FactCluster, node: FactServer, fact: lines.Start, log: 
     node.unstored_logs.clear()
     node.unstored_snapshots.clear()
     node.stale_appends.clear()
+    node.received_votes.clear()
+    node.early_acknowledgements.clear()
     node.start_line = node.term_line = node.vote_line = node.log_line = node.applied_line = line
     node.applied = max(fact.applied, fact.base)
     node.voters, node.outgoing = membership(fact.voters, fact.outgoing)
@@ -160,6 +163,8 @@ def _handle_term(cluster: FactCluster, node: FactServer, fact: lines.Term | line
 
 def _enter_term(cluster: FactCluster, node: FactServer, term: int) -> None:
     rules.enter_term(cluster, node, term)
+    node.matched.update(node.early_acknowledgements.pop(term, ()))
+    node.received_votes = {later: voters for later, voters in node.received_votes.items() if later >= term}
     cluster.highest_term = max(cluster.highest_term, term)
 
 
@@ -191,6 +196,10 @@ def _handle_role(cluster: FactCluster, node: FactServer, fact: lines.Role) -> No
         return
     if not term:
         raise Unlogged(f"term: expected node {node.id} to be leader in a term above 0: the hook for term is probably missing")
+    _become_leader(cluster, node, term)
+
+
+def _become_leader(cluster: FactCluster, node: FactServer, term: int) -> None:
     safety.require_no_other_leader(cluster, node, term)
     if term < node.term:
         return
@@ -205,6 +214,7 @@ def _handle_role(cluster: FactCluster, node: FactServer, fact: lines.Role) -> No
 def _handle_config(cluster: FactCluster, node: FactServer, fact: lines.Config) -> None:
     cluster.hooks.add(lines.Config)
     members = membership(fact.voters, fact.outgoing)
+    memberships.require_not_discarded(cluster, node, members)
     memberships.require_reported_follows(cluster, node, members)
     cluster.set_membership(node, members)
     logs.update_members(cluster, node)
@@ -250,6 +260,7 @@ def _apply(cluster: FactCluster, node: FactServer, fact: lines.Apply) -> None:
     if index - 1 != node.applied or node.snapshots:
         rules.require_next(node, index)
         node.passed = range((node.applied or 0) + 1, 0 if node.base > (node.applied or 0) else index)
+        memberships.note_reached(cluster, node, index)
     segment = log.segment
     if index < segment.start or fact.term != segment.term or not segment.match_payload(index, fact.data):
         segment = safety.require_own_entry(node, index, fact.term, fact.data, node.cite_last_append()).segment
@@ -272,7 +283,7 @@ def _is_replaced(cluster: FactCluster, log: Log, fact: lines.Apply) -> bool:
     """Return whether a write that still waits in a queue may replace the log's entry by the applied one."""
     if fact.term == log.segment.term and fact.index >= log.segment.start:
         return False
-    return lines.Commit not in cluster.hooks and log.take_prefix(fact.index).get_last_term() not in (None, fact.term)
+    return cluster.may_queue_entries() and log.take_prefix(fact.index).get_last_term() not in (None, fact.term)
 
 
 def _apply_unwritten(cluster: FactCluster, node: FactServer, fact: lines.Apply, log: Log) -> None:
@@ -344,7 +355,7 @@ def _send(cluster: FactCluster, node: FactServer, fact: lines.Send) -> None:
         return
     message = convert_message(fact.message)
     if message.type in messages.FROM_LEADER and lines.Role in cluster.hooks:
-        messages.require_leader(cluster, node, message)
+        _require_leader(cluster, node, message)
     if (
         message.type == "MsgAppResp"
         and not message.reject
@@ -355,6 +366,22 @@ def _send(cluster: FactCluster, node: FactServer, fact: lines.Send) -> None:
     if message.type in messages.RESPONSES and not message.reject:
         votes.note_response(cluster, node, message)
     messages.send(cluster, node, message)
+
+
+def _require_leader(cluster: FactCluster, node: FactServer, message: Message) -> None:
+    """Require that the sender was elected. A candidate that has won may send before a listener prints its role."""
+    if message.term not in cluster.reigns and (node.term, node.vote) == (message.term, node.id):
+        try:
+            _become_leader(cluster, node, message.term)
+        except Premature as election:
+            explain_election = election.explain
+
+            def explain(incomplete: Container[str]) -> WrongEvent | CannotBeJudged:
+                error = explain_election(incomplete)
+                return messages.explain_not_elected(cluster, node, message) if isinstance(error, WrongEvent) else error
+
+            raise Premature(election.needs, explain) from None
+    messages.require_leader(cluster, node, message)
 
 
 def _receive(cluster: FactCluster, node: FactServer, fact: lines.Receive) -> None:
@@ -379,6 +406,17 @@ def _receive(cluster: FactCluster, node: FactServer, fact: lines.Receive) -> Non
     elif cluster.lists_writes and message.type in messages.RESPONSES and not message.reject:
         writes.require_stored_before_response(cluster, sender, message)
     messages.receive(cluster, node, sender, message)
+    if message.type in messages.RESPONSES and not message.reject:
+        _keep_response(cluster, node, message)
+
+
+def _keep_response(cluster: FactCluster, node: FactServer, response: Message) -> None:
+    """Keep a response for its term. SOFAJRaft, for example, requests votes before it writes that term."""
+    if response.type == "MsgVoteResp":
+        node.received_votes.setdefault(response.term, []).append((response.from_, cluster.line))
+    elif response.term > node.term:
+        matched = node.early_acknowledgements.setdefault(response.term, {})
+        matched[response.from_] = max(matched.get(response.from_, (0, 0)), (response.index, cluster.line))
 
 
 STEPS: Mapping[type, Callable[[FactCluster, FactServer, Any], None]] = {

@@ -55,8 +55,13 @@ def require_leader(cluster: PaperCluster, node: Server, message: Message) -> Non
     """Only the node that was elected in a term sends entries, heartbeats and snapshots of that term."""
     cluster.checked.add(LEADER_ONLY.id)
     if not rules.was_elected(cluster, node, message.term):
-        reason = Deed(f"sends a {message.type} of term {message.term}, in which it was not elected")
-        raise WrongEvent(LEADER_ONLY, node.id, reason, evidence=(cluster.cite_election(message.term),))
+        raise explain_not_elected(cluster, node, message)
+
+
+def explain_not_elected(cluster: PaperCluster, node: Server, message: Message) -> WrongEvent:
+    """Return the violation for a leader's message from a node that was not elected."""
+    reason = Deed(f"sends a {message.type} of term {message.term}, in which it was not elected")
+    return WrongEvent(LEADER_ONLY, node.id, reason, evidence=(cluster.cite_election(message.term),))
 
 
 def _request_vote(cluster: PaperCluster, node: Server, message: Message) -> None:

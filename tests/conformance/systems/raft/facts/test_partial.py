@@ -9,9 +9,9 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.systems.raft.facts import streams
+from tests.conformance.systems.raft.facts.planted import APPLIED, STARTS, A, B, append, say, write
 from tests.conformance.systems.raft.facts.samples import ORDERED, Fact, by_node, outcome, text, without
 from tests.conformance.systems.raft.facts.slow_disks import SEEDS, record_run
-from tests.conformance.systems.raft.facts.test_facts import APPLIED, STARTS, A, B, append, say, write
 
 KINDS = ("start", "vote", "role", "append", "stored", "commit", "apply", "snapshot", "config", "crash", "send", "receive")
 KINDS += ("read_request", "read_served")

@@ -11,8 +11,8 @@ import pytest
 from kubeproof.models.membership import membership
 from kubeproof.models.raft import raft
 from kubeproof.models.reads import reads
+from tests.conformance.systems.raft.facts.planted import BUGS, CAUSES
 from tests.conformance.systems.raft.facts.samples import ORDERED, outcome
-from tests.conformance.systems.raft.facts.test_facts import BUGS, CAUSES
 
 GUARDS = [
     (spec.name, action.name, guard)
