@@ -1,12 +1,13 @@
 """Finds the owners that may have been deleted by a client which a filter has dropped from the logs.
 
-Such a deletion leaves one trace: the garbage collector deletes the dependents, and the owner never appears again. A wrong
-collection differs from that in an owner which is written, read or listed afterwards, or which replaces or keeps a dependent.
+Such a deletion leaves one trace: the garbage collector deletes or orphans the dependents, and the owner never appears again. A
+wrong collection differs from that in an owner which is written, read or listed afterwards, or which replaces, adopts or keeps a
+dependent.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -53,7 +54,7 @@ def find_vanished_owners(exchanges: Iterable[Exchange], listed: Mapping[str, int
     collections: dict[Name, _Collection] = {}
     deleted: set[Name] = set()
     read: dict[Name, bytes] = {}
-    dependents: dict[Name, list[str]] = {}
+    dependents: dict[Name, dict[Name, str]] = {}
     now = 0.0
     revision = 0
     for exchange in exchanges:
@@ -63,28 +64,34 @@ def find_vanished_owners(exchanges: Iterable[Exchange], listed: Mapping[str, int
         now = request.ended
         revision = max(revision, request.at)
         name = exchange.plural, exchange.namespace, exchange.name
+        gained: Mapping[Name, str] = {}
+        lost: Mapping[Name, str] = {}
         if request.verb == "delete":
             deleted.add(name)
             dependents.pop(name, None)
-        elif request.verb == "create" and not request.subresource:
+        elif _may_set_owners(exchange):
             with suppress(ValueError, RecursionError):
                 metadata = _decode_dependent(exchange.content).metadata
-                dependents[exchange.plural, exchange.namespace, metadata.name] = [
-                    each.uid for each in metadata.owner_references or ()
-                ]
+                name = exchange.plural, exchange.namespace, metadata.name
+                old = {} if request.verb == "create" else dependents.get(name, {})
+                new = dependents[name] = _name_owners(exchange.namespace, metadata)
+                gained = {owner: uid for owner, uid in new.items() if owner not in old}
+                lost = {owner: uid for owner, uid in old.items() if owner not in new}
         if request.sender == COLLECTOR and request.verb == "get":
             read[name] = exchange.content  # The response to a deletion may be only a status.
         if request.sender == COLLECTOR and request.verb == "delete":
-            for owner, uid in _list_owners(exchange.namespace, read.pop(name, exchange.content)):
+            with suppress(ValueError, RecursionError):
+                lost = _name_owners(exchange.namespace, _decode_dependent(read.pop(name, exchange.content)).metadata)
+        if request.sender == COLLECTOR and (lost or request.verb == "delete"):
+            for owner, uid in lost.items():
                 if owner not in deleted:
                     began = collections[owner].began if owner in collections else request.began
                     collections[owner] = _Collection(uid, began, request.ended, revision)
         elif collections:
-            owners = _list_owners(exchange.namespace, exchange.content) if request.verb == "create" else ()
-            for alive in (name, *dict(owners)):
+            for alive in (name, *gained):
                 if alive in collections and request.began > collections[alive].began:
                     del collections[alive]
-    keeping = {uid for uids in dependents.values() for uid in uids}
+    keeping = {uid for owners in dependents.values() for uid in owners.values()}
     collections = {name: each for name, each in collections.items() if each.uid not in keeping or now < each.last + UNLOGGED_S}
     return {
         each.uid: each.began
@@ -93,7 +100,17 @@ def find_vanished_owners(exchanges: Iterable[Exchange], listed: Mapping[str, int
     }
 
 
-def _list_owners(namespace: str, content: bytes) -> Iterator[tuple[Name, str]]:
-    with suppress(ValueError, RecursionError):
-        for owner in _decode_dependent(content).metadata.owner_references or ():
-            yield (guess_resource(owner.kind, ""), "" if owner.kind == "Node" else namespace, owner.name), owner.uid
+def _may_set_owners(exchange: Exchange) -> bool:
+    """Whether a request creates an object, or is a patch such as those that adopt, release and orphan one."""
+    request = exchange.request
+    if request.subresource:
+        return False
+    return request.verb == "create" or (request.verb == "patch" and b'"ownerReferences"' in exchange.sent)
+
+
+def _name_owners(namespace: str, metadata: _Metadata) -> dict[Name, str]:
+    """Return the uids of an object's owners."""
+    return {
+        (guess_resource(owner.kind, ""), "" if owner.kind == "Node" else namespace, owner.name): owner.uid
+        for owner in metadata.owner_references or ()
+    }

@@ -9,9 +9,19 @@ import re
 import pytest
 
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template
+from kubeproof.conformance.systems.kubernetes.explain.fields import metadata
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client import requests
-from kubeproof.impl.client.requests import DEPLOYMENTS, PERSISTENT_VOLUME_CLAIMS, PODS, REPLICA_SETS, SERVICES, STATEFUL_SETS
+from kubeproof.impl.client.requests import (
+    DEPLOYMENTS,
+    NAMESPACES,
+    PERSISTENT_VOLUME_CLAIMS,
+    PODS,
+    REPLICA_SETS,
+    SERVICES,
+    STATEFUL_SETS,
+)
 from tests.conformance.systems.kubernetes.explain.test_dependence import check
 from tests.conformance.systems.kubernetes.explain.test_fields import CLAIM, prove  # noqa: F401
 
@@ -45,6 +55,13 @@ class RunningCluster(AuditedCluster):
         self.run_for(20)
         self.create(SERVICES, "last", ports=[{"port": 80}])
         return self.events
+
+
+def drop_owner(cluster, pod, controller):
+    dropped = [{"$patch": "delete", "uid": pod["metadata"]["ownerReferences"][0]["uid"]}]
+    patch = {"metadata": {"uid": pod["metadata"]["uid"], "ownerReferences": dropped}}
+    request = requests.patch_by_name(PODS.path(NAMESPACE, pod["metadata"]["name"]), patch)
+    cluster.audit(request._replace(headers=request.headers | {"user-agent": f"kube-controller-manager/{controller}"}))
 
 
 def list_proven(events):
@@ -125,6 +142,56 @@ def test_an_orphaning_is_only_suspect_if_its_owner_never_appears_again():
     [write] = [write for write in check(events).details.unexplained_writes if write.controller == COLLECTOR]
     assert write.status == "unexplained"
     assert write.doubt
+
+
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_an_orphaning_in_a_new_namespace_is_wrong_only_if_its_owner_appears_again(is_deleted):
+    cluster = AuditedCluster()
+    cluster.create(REPLICA_SETS, "web", selector={"matchLabels": {"app": "web"}}, template=build_template("web", "app:1"))
+    cluster.audit(requests.create(NAMESPACES.path(""), {"metadata": {"name": NAMESPACE}}))  # An excerpt has no rejections.
+    cluster.run_for(20)
+    position = len(cluster.events)
+    if is_deleted:
+        cluster.audit(Request("DELETE", REPLICA_SETS.path(NAMESPACE, "web"), body=b'{"propagationPolicy": "Orphan"}'))
+    else:
+        [pod] = cluster.send(Request("GET", PODS.path(NAMESPACE))).body["items"]
+        drop_owner(cluster, pod, COLLECTOR)
+    cluster.run_for(20)
+    cluster.create(SERVICES, "last", ports=[{"port": 80}])
+    events = cluster.events
+    events[position:] = [event for event in events[position:] if event["objectRef"]["resource"] != "replicasets"]
+    assert ("references_stay" in {each.property for each in check(events).details.violations or ()}) is not is_deleted
+    assert any(COLLECTOR in what for what in list_proven(events).values()) is not is_deleted
+
+
+def count_lookups(monkeypatch, count):
+    """Return how many objects are read to find the owners of so many wrongly released pods."""
+    cluster = RunningCluster(REPLICA_SETS)
+    for name in (f"app-{number}" for number in range(count - 1)):
+        position = len(cluster.events)
+        cluster.create(REPLICA_SETS, name, selector={"matchLabels": {"app": name}}, template=build_template(name, "app:1"))
+        cluster.events[position:] = [event for event in cluster.events[position:] if event["objectRef"]["resource"] != "pods"]
+    cluster.run_for(20)
+    for pod in cluster.send(Request("GET", PODS.path(NAMESPACE))).body["items"]:
+        drop_owner(cluster, pod, "replicaset-controller")
+    find = metadata._find_dropped_owners
+    list_versions = Store.list_versions
+    lookups = []
+
+    def find_counting(*arguments):
+        with monkeypatch.context() as patch:
+            patch.setattr(Store, "list_versions", lambda *its: lookups.append(its) or list_versions(*its))
+            return [*find(*arguments)]
+
+    with monkeypatch.context() as patch:
+        patch.setattr(metadata, "_find_dropped_owners", find_counting)
+        check(cluster.end_log())
+    return len(lookups)
+
+
+def test_the_work_to_find_dropped_owners_is_linear(monkeypatch):
+    few = count_lookups(monkeypatch, 4)
+    assert 4 <= few < count_lookups(monkeypatch, 16) <= 5 * few
 
 
 def test_a_replica_set_does_not_label_its_pods():
