@@ -39,6 +39,7 @@ from kubeproof.conformance.run.format import (
     AnyFormat,
     CannotBeJudged,
     CheckedTrace,
+    Checker,
     Claim,
     CollectingChecker,
     DescribingChecker,
@@ -215,7 +216,19 @@ def _choose_rules(path: str, row: Format | WholeFormat, rules: str) -> Format:
 
 def _open_trace(row: Format, path: str, first: bytes, blocks: Iterator[bytes], limits: Limits) -> OpenedTrace | CheckedTrace:
     opened = row.open(path, blocks, limits)
-    return opened if isinstance(opened, CheckedTrace) else OpenedTrace(*opened, lambda line: (path, line), row.remark(first))
+    if isinstance(opened, CheckedTrace):
+        return opened
+    trace = OpenedTrace(*opened, lambda line: (path, line), row.remark(first))
+    if row.make_certain_checker and is_regular_file(path):
+        return trace._replace(reopen=partial(_reopen_trace, row, path, row.make_certain_checker, limits))
+    return trace
+
+
+def _reopen_trace(row: Format, path: str, make_checker: Callable[[], Checker], limits: Limits) -> OpenedTrace:
+    _, first, blocks = _recognise(path, row.name, limits)
+    trace = _open_trace(row, path, first, blocks, limits)
+    assert isinstance(trace, OpenedTrace)
+    return trace._replace(checker=make_checker())
 
 
 def check_merged(
@@ -308,7 +321,7 @@ def _reach_verdict(
         details.format, open_ = detect()
         trace = open_()
         if isinstance(trace, OpenedTrace):
-            trace = _check_stream(subject, trace, limits, details, all_violations=all_violations or is_accepting())
+            trace = _check_despite_unread(subject, trace, limits, details, all_violations=all_violations or is_accepting())
             trace = add_unread_lines(subject, trace, get_skipped_lines().unread)
         else:
             _require_content(subject, trace, details.format)
@@ -401,6 +414,32 @@ def _describe_finding(finding: TraceFinding) -> PropertyViolation:
         is_hazard=finding.is_hazard or UNSET,
         sentence=UNSET if sentence == message else sentence,
     )
+
+
+def _check_despite_unread(
+    subject: str, opened: OpenedTrace, limits: Limits, progress: CheckDetails, *, all_violations: bool
+) -> CheckedTrace:
+    """Check a stream. If that ends after an unread line, prefer a violation that no such line can explain."""
+    try:
+        trace = _check_stream(subject, opened, limits, progress, all_violations=all_violations)
+    except InvalidInput:
+        if certain := _find_certain_violation(subject, opened, limits, progress):
+            return certain
+        raise
+    if get_skipped_lines().are_all_after(subject, trace.details.line or None):
+        return trace
+    return _find_certain_violation(subject, opened, limits, progress) or trace
+
+
+def _find_certain_violation(subject: str, opened: OpenedTrace, limits: Limits, progress: CheckDetails) -> CheckedTrace | None:
+    if not opened.reopen or not get_skipped_lines().unread:
+        return None
+    with UnreadKeys().collect(), suppress(InvalidInput):  # The first check has reported the keys and the errors.
+        trace = _check_stream(subject, opened.reopen(), limits, CheckDetails(), all_violations=False)
+        if trace.findings:
+            progress.events = trace.events
+            return trace._replace(is_certain=True)
+    return None
 
 
 def _check_stream(

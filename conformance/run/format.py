@@ -110,6 +110,8 @@ class OpenedTrace(NamedTuple):
     checker: Checker
     place: Callable[[int], tuple[str, int]]
     remark: str = ""
+    reopen: Callable[[], OpenedTrace] | None = None
+    """Opens the file again, with a checker of only those violations that no unread line can explain."""
 
 
 class Format(NamedTuple):
@@ -138,6 +140,8 @@ class Format(NamedTuple):
     """What replaces `open` with `--cache-lag`, in seconds."""
     with_release: Callable[[Release], Format] | None = None
     """Returns this format with the reference standing in for that Kubernetes."""
+    make_certain_checker: Callable[[], Checker] | None = None
+    """Returns a checker of only those violations that no unread line can explain."""
 
 
 class LogOptions(NamedTuple):

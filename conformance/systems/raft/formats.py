@@ -59,6 +59,12 @@ def _open_trace(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Re
     return reader, RaftChecker(review=reader.times.review)
 
 
+def _make_certain_checker() -> Checker:
+    from kubeproof.conformance.systems.raft.trace.certain import CertainChecker
+
+    return CertainChecker()
+
+
 def _merge_traces(recordings: Sequence[Recording], _limits: Limits) -> OpenedTrace:
     from kubeproof.conformance.systems.raft.trace.merge import open_merged
 
@@ -98,7 +104,9 @@ def is_raft_facts_line(line: bytes) -> bool:
 
 
 FORMATS = (
-    make_run_format("raft", open_run)._replace(open_by_rules={name: partial(open_run, rules=name) for name in RULES}),
+    make_run_format("raft", open_run)._replace(
+        open_by_rules={name: partial(open_run, rules=name) for name in RULES}, make_certain_checker=_make_certain_checker
+    ),
     Format(
         "etcd-raft",
         _is_etcd_trace_line,
@@ -106,6 +114,7 @@ FORMATS = (
         '"tag":"trace" (a trace of etcd-io/raft)',
         ETCD_RAFT_SIGNATURE,
         merge=_merge_traces,
+        make_certain_checker=_make_certain_checker,
     ),
     Format(
         "raft-facts",

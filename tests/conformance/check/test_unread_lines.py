@@ -15,7 +15,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import BLOCK_BYTES
 from kubeproof.conformance.run.verdict import Verdict
 from tests.commands import run
-from tests.conformance.check.small_traces import FACTS, TRACES, check_text, join_lines
+from tests.conformance.check.small_traces import FACTS, RAFT_RUN, TRACES, check_text, join_lines
 from tests.sampling import sample
 
 TIME = "2026-01-02T03:04:05.678901Z"
@@ -224,6 +224,42 @@ def test_a_violation_that_no_fact_could_explain_stands_after_an_unread_line(tmp_
     result = check_with_unread_fact(tmp_path, facts, 0)
     assert (result.verdict, result.property, result.details["line"]) == (Verdict.VIOLATED, property_, 13)
     assert list_named_lines(result) == [11, 13]
+
+
+def make_step(actor, action, **parts):
+    return {"action": action, "actor": actor, **parts}
+
+
+@pytest.mark.parametrize(
+    ("last", "property_"),
+    [
+        (make_step("2", "become_leader", state={"term": 4}), "election_safety"),
+        (make_step("2", "become_leader", state={"term": 5}), None),
+        (make_step("2", "become_leader"), None),
+        (make_step("2", "apply", args={"index": 1, "term": 4, "payload": "02"}), "state_machine_safety"),
+        (make_step("2", "apply", args={"index": 1, "term": 4}), None),
+        (make_step("1", "panic", args={"reason": "out of range"}), "no_panic"),
+    ],
+)
+@pytest.mark.parametrize("rules", ["raft", "etcd"])
+def test_a_violation_that_no_event_could_explain_stands_in_a_run(tmp_path, last, property_, rules):
+    unread = make_step("1", "become_candidate", state={"term": 4, "vote": "1"})
+    leading = make_step("1", "become_leader", state={"term": 4})
+    applying = make_step("1", "apply", args={"index": 1, "term": 4, "payload": "01"})
+    start = "".join(RAFT_RUN.replace('"rules":"raft"', f'"rules":"{rules}"').splitlines(keepends=True)[:2])
+    result = check_text(tmp_path, f"{start}{unread}\n{join_lines([leading, applying, last])}")
+    if property_:
+        assert (result.verdict, result.property, result.details["line"]) == (Verdict.VIOLATED, property_, 6)
+    else:
+        assert result.verdict in (Verdict.UNKNOWN, Verdict.INVALID)
+    assert 3 in list_named_lines(result)
+
+
+def test_two_leaders_in_a_trace_of_etcd_raft_stand_after_an_unread_line(tmp_path):
+    first = json.loads(TRACES["etcd-raft"][0].splitlines()[0])
+    leaders = [first | {"event": first["event"] | {"name": "BecomeLeader", "nid": node}} for node in "12"]
+    result = check_text(tmp_path, f"{json.dumps(first)}\n{first}\n{join_lines(leaders)}")
+    assert (result.verdict, result.property, result.details["line"]) == (Verdict.VIOLATED, "election_safety", 4)
 
 
 RIGHT_ENDINGS = {
