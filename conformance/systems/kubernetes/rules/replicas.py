@@ -154,6 +154,7 @@ def find_foreign_owner(write: Write, history: History) -> Mismatch | None:
 @on(
     "pods",
     "replicasets",
+    "controllerrevisions",
     by=WORKLOADS,
     when=UPDATES,
     reads=REPLICA_CONTROLLERS.values(),

@@ -74,6 +74,8 @@ class Request(Struct, array_like=True, gc=False):
     """The body of an accepted deletion or eviction, if the audit policy logs it."""
     brings_version: bool = False
     """Whether it creates an object whose body has a resourceVersion."""
+    names_node: bool = False
+    """Whether it is an update or a patch of a pod itself whose body has a nodeName."""
 
 
 class Sighting(Struct, array_like=True, gc=False, tag=0):

@@ -367,7 +367,10 @@ class WriteReconstructor:
                 outcome.result != facts.UNKNOWN,
             )
             return
-        if not version.is_watched and not _is_explained(version, request, old, new, is_inferred=bool(inferred)):
+        may_bind = request is not None and self._may_bind_by_edit(request)
+        if not version.is_watched and not _is_explained(
+            version, request, old, new, is_inferred=bool(inferred), may_bind=may_bind
+        ):
             if (
                 parse_resource_version(old["metadata"].get("resourceVersion", "")) < self._begin
             ):  # it may have changed before the logs start
@@ -379,6 +382,15 @@ class WriteReconstructor:
         else:
             is_whole = new is None or (bool(version.content) and version.form != facts.PARTIAL)
             self._add(kind, old, new, request, _find_place(version, request), version.at, is_whole=is_whole)
+
+    def _may_bind_by_edit(self, request: facts.Request) -> bool:
+        """Whether a request may have set a nodeName, as the scheduler of another implementation may do by editing the pod.
+
+        Kubernetes allows that only by a binding. So beside its components, an unnamed client merely repeats a lost one.
+        """
+        if request.sender == SCHEDULER:
+            return not request.subresource
+        return request.names_node and (bool(self._profiles) or not self._store.audited.has_controllers)
 
     def _add_overtaken(
         self, version: Changed, request: facts.Request | None, old: Object, new: Object, inferred: list[Outcome]
@@ -636,7 +648,9 @@ def _make_request(verb: str, subresource: str) -> Request:
     return Request(METHODS.get(verb, ""), f"/{subresource}")
 
 
-def _is_explained(version: Changed, request: facts.Request | None, old: Object, new: Object | None, *, is_inferred: bool) -> bool:
+def _is_explained(
+    version: Changed, request: facts.Request | None, old: Object, new: Object | None, *, is_inferred: bool, may_bind: bool
+) -> bool:
     """Whether the request alone can have turned `old` into `new`. If not, the logs lack a write in between."""
     if request is None:
         return is_inferred or (new is None and _is_deleted_by_server(version.resource))
@@ -647,10 +661,8 @@ def _is_explained(version: Changed, request: facts.Request | None, old: Object, 
     if request.verb == "delete" or new is None:
         return version.node_and_phase in (None, (node_of(old), at(old, "status", "phase") or ""))
     steps: int = new["metadata"].get("generation", 0) - old["metadata"].get("generation", 0)
-    # Kubernetes changes a nodeName only by a binding, but the scheduler of another implementation may edit the pod instead.
-    may_bind = request.sender == SCHEDULER and not request.subresource and not node_of(old)
     has_same_node = version.node_and_phase is None or node_of(old) == node_of(new)
-    is_same = is_deleted(old) == is_deleted(new) and (has_same_node or may_bind)
+    is_same = is_deleted(old) == is_deleted(new) and (has_same_node or (may_bind and not node_of(old)))
     # The request may raise the generation by one unless it writes the status, and so may an inferred write before it.
     allowed_steps = 0 if request.subresource == "status" else 1
     if is_inferred:

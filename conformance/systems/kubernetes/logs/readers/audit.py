@@ -226,6 +226,8 @@ class AuditReader:
             return _read_delete_collection(event, reference, request, resource, response, body)
         if verb == "delete" or reference.subresource == "eviction":
             request.options = bytes(event.request_object)
+        if resource == "pods" and verb in ("update", "patch") and not reference.subresource:
+            request.names_node = b'nodeName"' in bytes(event.request_object)
         if is_mutated(annotations := bytes(event.annotations)):
             request.admission = Admission(bytes(event.request_object), annotations)
         may_be_early = verb == "delete" and reference.resource in self._audited.trials.early_deletions

@@ -12,7 +12,7 @@ from collections.abc import Generator, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial
 from itertools import chain
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import msgspec
 from msgspec import Raw
@@ -34,7 +34,6 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.etcd import EtcdReade
 from kubeproof.conformance.systems.kubernetes.logs.readers.exports import Export, is_export
 from kubeproof.conformance.systems.kubernetes.logs.readers.lines import KeepingSieve, Lines, Lost, is_logger_record
 from kubeproof.conformance.systems.kubernetes.logs.readers.runs import RunReader, is_header
-from kubeproof.conformance.systems.kubernetes.logs.readers.unread_requests import could_explain
 from kubeproof.conformance.systems.kubernetes.logs.readers.watches import (
     ListReader,
     StreamReader,
@@ -45,6 +44,9 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.watches import (
 )
 from kubeproof.conformance.systems.kubernetes.logs.readers.yaml_events import convert_yaml_events, has_yaml_events
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.systems.kubernetes.logs.readers.unread_requests import UnreadRequests
 
 LINES_PER_FILE = 1 << 32
 """More lines than any file has. A `place` is the file's number times this, plus the line number."""
@@ -234,6 +236,7 @@ class Sources:
         self.remarks: list[str] = []
         self._lost: dict[int, Lost] = {}
         """The events that cannot be read in the current file."""
+        self._unread: UnreadRequests | None = None
 
     @property
     def paths(self) -> list[str]:
@@ -298,18 +301,23 @@ class Sources:
         finally:
             self.events += lines.events
             for place, lost in lines.lost.items():
-                self._report_lost(source, place, lost)
+                self._report_lost(source, place, lost, context)
 
-    def _report_lost(self, source: Source, place: int, lost: Lost) -> None:
+    def _report_lost(self, source: Source, place: int, lost: Lost, context: Context) -> None:
         """Report an event that cannot be read. If a rotation has cut it, the log merely starts later or ends earlier."""
         if lost.ends_file:
             self.remarks.append(f"{source.path}: the last line is truncated and was skipped")
         elif lost.is_truncated and place % LINES_PER_FILE == 1 and not lost.start.startswith(b"{"):
             self.remarks.append(f"{source.path}: line 1 is incomplete and skipped")
         else:
+            # Recognising a trace of any format imports this module, and needs no rules.
+            from kubeproof.conformance.systems.kubernetes.logs.readers import unread_requests
+
+            self._unread = self._unread or unread_requests.UnreadRequests(context, self.locate)
+            could_explain = partial(self._unread.could_explain, place, lost.start)
             advice = _RESTORE if lost.is_truncated else NOT_JSON
             # The lack of an event of a watch explains nothing, since the checker forgets what the watch has delivered.
-            explains = partial(could_explain, lost.start) if source.reader in _OF_REQUESTS else lambda _: False
+            explains = could_explain if source.reader in _OF_REQUESTS else lambda _: False
             get_skipped_lines().note_unread(UnreadLine(*self.locate(place), advice, explains))
 
 

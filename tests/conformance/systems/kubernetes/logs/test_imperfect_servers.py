@@ -49,14 +49,16 @@ class Server:
         reference = {"resource": f"{stored['kind'].lower()}s", "namespace": metadata["namespace"], "name": metadata["name"]}
         event = {"kind": "Event", "apiVersion": "audit.k8s.io/v1", "level": "RequestResponse", "stage": "ResponseComplete"}
         event |= {"auditID": str(number), "verb": verb, "user": {"username": user}, "objectRef": reference}
-        event |= {"requestURI": f"/{reference['resource']}", "responseStatus": {"code": 201 if verb == "create" else 200}}
+        scope = f"/namespaces/{metadata['namespace']}" if metadata["namespace"] else ""
+        event |= {"requestURI": f"{scope}/{reference['resource']}", "responseStatus": {"code": 201 if verb == "create" else 200}}
         event |= {"requestObject": sent, "responseObject": stored, "requestReceivedTimestamp": time, "stageTimestamp": time}
         self.events.append(event)
         return stored
 
-    def check(self, folder):
+    def check(self, folder, unread=None):
+        """The event at the position `unread` is printed as a dict of Python."""
         path = folder / "audit.log"
-        path.write_text("".join(json.dumps(event) + "\n" for event in self.events))
+        path.write_text("".join(f"{event if at == unread else json.dumps(event)}\n" for at, event in enumerate(self.events)))
         return kubeproof.check(path)
 
 
@@ -64,10 +66,10 @@ def list_violated(result):
     return {id_ for id_, verdict in result.properties.items() if verdict == "violated"}
 
 
-def bind(server, verb="patch", *, unschedulable=True, **parts):
+def bind(server, verb="patch", *, unschedulable=True, user=SCHEDULER, **parts):
     server.create("Node", "node", spec={"unschedulable": unschedulable})
     pod = server.create("Pod", "web", "default", **{"spec": POD_SPEC} | parts)
-    server.edit(SCHEDULER, verb, pod, "spec", nodeName="node")
+    server.edit(user, verb, pod, "spec", nodeName="node")
     return server
 
 
@@ -81,9 +83,44 @@ def create_owner(server, kind="ReplicaSet"):
 
 @pytest.mark.parametrize("verb", ["update", "patch"])
 @pytest.mark.parametrize("is_cordoned", [False, True])
-def test_a_binding_may_be_an_edit_of_the_pod(tmp_path, verb, is_cordoned):
-    result = bind(Server(), verb, unschedulable=is_cordoned).check(tmp_path)
+@pytest.mark.parametrize("user", [SCHEDULER, "placer"])
+def test_a_binding_may_be_an_edit_of_the_pod(tmp_path, verb, is_cordoned, user):
+    result = bind(Server(), verb, unschedulable=is_cordoned, user=user).check(tmp_path)
     assert result.properties["taints_are_tolerated"] == ("violated" if is_cordoned else "holds")
+
+
+def test_an_edit_that_only_reveals_a_lost_binding_is_not_blamed_for_it(tmp_path):
+    server = Server()
+    node = server.create("Node", "node")
+    pod = server.create("Pod", "web", "default", spec=POD_SPEC)
+    server.edit("admin", "patch", node, "spec", unschedulable=True)
+    server.edit("placer", "patch", pod | {"spec": POD_SPEC | {"nodeName": "node"}}, "metadata", labels={"team": "a"})
+    assert not list_violated(server.check(tmp_path))
+
+
+@pytest.mark.parametrize("is_reversed", [False, True])
+@pytest.mark.parametrize(("later_writes", "verdict"), [(1, "unknown"), (6, "violated")])
+def test_an_unread_write_does_not_explain_a_much_earlier_violation(tmp_path, later_writes, verdict, is_reversed):
+    server = bind(Server())
+    for number in range(later_writes + 2):
+        server.create("Pod", f"later-{number}", "default", spec=POD_SPEC)
+    if is_reversed:
+        server.events.reverse()
+    result = server.check(tmp_path, unread=1 if is_reversed else len(server.events) - 2)
+    assert result.properties["taints_are_tolerated"] == ("unknown" if is_reversed else verdict)
+
+
+@pytest.mark.parametrize("is_unread", [False, True])
+def test_an_unread_write_in_another_namespace_may_have_freed_a_port(tmp_path, is_unread):
+    server = Server()
+    server.create("Node", "node")
+    spec = {"containers": [{"name": "app", "image": "app:1", "ports": [{"containerPort": 80, "hostPort": 80}]}]}
+    holder = server.create("Pod", "holder", "kube-system", spec=spec | {"nodeName": "node"})
+    server.edit("admin", "patch", holder, "metadata", labels={"team": "a"})
+    position = len(server.events) - 1
+    server.edit(SCHEDULER, "patch", server.create("Pod", "web", "default", spec=spec), "spec", nodeName="node")
+    result = server.check(tmp_path, unread=position if is_unread else None)
+    assert result.properties["ports_are_exclusive"] == ("unknown" if is_unread else "violated")
 
 
 @pytest.mark.parametrize("verb", ["update", "patch"])
@@ -104,6 +141,8 @@ def test_a_replica_set_adopts_only_in_its_namespace(tmp_path, verb, namespace, v
         ("ReplicaSet", "replicaset-controller", "Pod"),
         ("StatefulSet", "statefulset-controller", "Pod"),
         ("Deployment", "deployment-controller", "ReplicaSet"),
+        ("StatefulSet", "statefulset-controller", "ControllerRevision"),
+        ("DaemonSet", "daemon-set-controller", "ControllerRevision"),
     ],
 )
 def test_no_workload_adopts_across_namespaces(tmp_path, kind, account, dependent, namespace, is_creation_logged):
@@ -152,6 +191,30 @@ def test_a_shared_uid_is_reported_instead_of_the_collector(tmp_path, uid, violat
     pod = server.create("Pod", "web", "default", {"ownerReferences": [reference]}, spec=POD_SPEC)
     server.edit(COLLECTOR, "update", pod, "metadata", ownerReferences=[])
     assert list_violated(server.check(tmp_path)) - {"writes_are_explained"} == {violated}
+
+
+@pytest.mark.parametrize("uid", ["other", "Namespace-default"])
+def test_the_rules_of_the_collector_do_not_hold_with_shared_uids(tmp_path, uid):
+    server = Server()
+    reference = create_owner(server)
+    owner = server.events[-1]["responseObject"]
+    server.create("Node", "node", metadata={"uid": uid})
+    pod = server.create("Pod", "web", "default", {"ownerReferences": [reference]}, spec=POD_SPEC)
+    deleted = owner["metadata"] | {"deletionTimestamp": "2026-01-01T00:03:00Z", "finalizers": ["orphan"]}
+    server.log("admin", "delete", {"propagationPolicy": "Orphan"}, owner | {"metadata": deleted})
+    server.edit(COLLECTOR, "patch", pod, "metadata", ownerReferences=[])
+    assert (server.check(tmp_path).properties.get("references_stay") == "holds") is (uid == "other")
+
+
+def test_aggregated_apis_that_count_from_one_leave_the_rest_to_check(tmp_path):
+    server = bind(Server())
+    for name in "first", "second":
+        server.create("View", name, "default")["metadata"]["resourceVersion"] = "1"
+        server.events[-1]["objectRef"]["apiGroup"] = "views.example.com"
+    server.events = [*server.events[-2:], *server.events[:-2]]
+    for event in server.events[:2]:
+        event["requestReceivedTimestamp"] = event["stageTimestamp"] = START.isoformat()
+    assert "taints_are_tolerated" in list_violated(server.check(tmp_path))
 
 
 def test_a_shared_uid_does_not_excuse_the_scheduler(tmp_path):
