@@ -19,7 +19,15 @@ from kubeproof.conformance.conform.cluster.player import Pace, Played, play
 from kubeproof.conformance.conform.cluster.repeating import Sighting, repeat_plan
 from kubeproof.conformance.conform.cluster.sandbox import Testbed
 from kubeproof.conformance.conform.cluster.shrinking import shrink_case
-from kubeproof.conformance.conform.cluster.survey import DELAYS_S, OF_NODES, Survey, load_probes, survey_cluster
+from kubeproof.conformance.conform.cluster.survey import (
+    DELAYS_S,
+    OF_NODES,
+    SWEEPER,
+    Survey,
+    await_sweeps,
+    load_probes,
+    survey_cluster,
+)
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.record.interruption import defer_signals
@@ -92,7 +100,8 @@ class Campaign:
         tasks = [partial(self._test_or_defer, case) for case in slowest_first]
         tasks += [partial(self._test_generated, empty) for empty in self._choose_generated()]
         self._run_all("plans", tasks, agenda.jobs, self._keep)
-        self._run_all("plans for the scheduler", [partial(self._test, case) for case in self._deferred], 1, self._keep)
+        self._reconsider_sweeper()
+        self._run_all("plans that run alone", [partial(self._test, case) for case in self._deferred], 1, self._keep)
         # The pods on real nodes have met no full or tainted node, so the scheduler's other bugs could not show.
         fenced = [partial(self._test, run.case, is_fenced=True) for run in self.played if run.strays]
         self._run_all("plans with pods on real nodes", fenced, 1, self._keep)
@@ -151,6 +160,15 @@ class Campaign:
         self.hindered |= survey.hindered
         self.strays += survey.strays
 
+    def _reconsider_sweeper(self) -> None:
+        """Resume the plans of a namespace controller that has missed its survey, but has removed a namespace by now."""
+        if SWEEPER in self.absent and self._bed.watches.has_removed_namespace:
+            self.absent.remove(SWEEPER)
+            self._survey = self._survey._replace(present=self._survey.present | {SWEEPER})
+            self._deferred += [
+                case for case in self._agenda.cases if SWEEPER in case.features and self.skipped.pop(case.name, "")
+            ]
+
     def _keep(self, played: Played | None) -> None:
         if played is None:
             return
@@ -202,6 +220,8 @@ class Campaign:
         if lack := self._find_lack(case):
             self.skipped[case.name] = lack
             return None
+        if is_alone and SWEEPER in self._survey.present.intersection(case.features):
+            await_sweeps(self._bed)
         first = self._play(case, Pace(QUICK_S, self._confirmed, is_fenced))
         if not is_alone and self._may_wait_for_other_plans(first):
             self._deferred.append(case)
@@ -216,7 +236,9 @@ class Campaign:
         return max(CAREFUL_S, min(2 * played.slowest_write_s, self._bed.patience_s))
 
     def _may_wait_for_other_plans(self, played: Played) -> bool:
-        """Whether a pod may be pending for lack of capacity in a queue. Volcano has one for all nodes, and so for all plans."""
+        """Whether a difference may come from a queue that all plans share: that of deleted namespaces, or Volcano's for pods."""
+        if played.differences and SWEEPER in self._survey.present.intersection(played.case.features):
+            return True
         is_pending = any(finding.property == pods_that_fit_are_bound.id for finding in played.differences.values())
         return is_pending and self.environment.scheduler != DEFAULT_SCHEDULER
 

@@ -57,6 +57,8 @@ SIMULATED_FIELDS = (
     "runtimeClassName",
     f"{stand_in.PREFIX}behavior",
 )
+HOST_FIELDS = ("hostPort", "hostNetwork", "hostPID", "hostIPC", "hostPath", "privileged", "ephemeralContainers")
+"""With these, a pod would take the traffic of a real node, reach into that node, or run an image that the user has not chosen."""
 KUBELET_PLANS = {path.stem: path for path in sorted(Path(__file__).with_name("kubelet_plans").glob("*.yaml"))}
 """These test the cluster's own kubelets. They count only on containers that keep running, and start their pods in the setup."""
 
@@ -130,9 +132,11 @@ class Case(NamedTuple):
 
 
 def needs_own_nodes(step: Step) -> bool:
-    """Whether a step works only with simulated kubelets."""
+    """Whether a step works, or is harmless, only with simulated kubelets."""
     return step.value.get("kind") in ("Node", "DaemonSet", "Job", "CronJob") or any(
-        key in SIMULATED_FIELDS or (key == "image" and images.name_of(str(value)) in images.BEHAVIOURS)
+        key in SIMULATED_FIELDS
+        or (key in HOST_FIELDS and bool(value))
+        or (key == "image" and images.name_of(str(value)) in images.BEHAVIOURS)
         for key, value in list_fields(step.value)
     )
 

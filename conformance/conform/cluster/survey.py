@@ -6,6 +6,7 @@ import time
 from collections.abc import Collection, Mapping
 from contextlib import closing
 from functools import cache
+from math import inf
 from pathlib import Path
 from typing import NamedTuple
 
@@ -13,16 +14,18 @@ from kubeproof.conformance.conform.cluster.api import describe_response
 from kubeproof.conformance.conform.cluster.isolation import SANDBOX
 from kubeproof.conformance.conform.cluster.refusals import is_refusal
 from kubeproof.conformance.conform.cluster.retries import RETRY_S
-from kubeproof.conformance.conform.cluster.sandbox import Sandbox, Testbed
+from kubeproof.conformance.conform.cluster.sandbox import RELIST_S, Sandbox, Stopped, Testbed
 from kubeproof.conformance.conform.cluster.steps import furnish, take_step
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.plan import Plan, read_plan
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.objects.fields import at, items, name, node_of, selects_node
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, is_deleted, items, name, node_of, selects_node
 from kubeproof.impl.control_plane.names import SCHEDULER
 
-DELAYS_S = {"namespace-controller": 5, "pod-garbage-collector-controller": 20}
+SWEEPER = "namespace-controller"
+"""It searches all resources for the content of each deleted namespace, so those of ended sandboxes can keep it busy for long."""
+DELAYS_S = {SWEEPER: 5, "pod-garbage-collector-controller": 20}
 """These react only after some time, so only the plans about them wait for that."""
 OF_NODES = ("daemonset-controller", "node-lifecycle-controller", "taint-eviction-controller")
 """These can only be tested with the test's own nodes."""
@@ -112,6 +115,22 @@ def survey_cluster(bed: Testbed, awaited: Collection[str]) -> Survey:
             taints=find_foreign_taints(sandbox, ["leave"]),
             strays=tuple(sandbox.strays.values()),
         )
+
+
+def await_sweeps(bed: Testbed) -> None:
+    """Wait until the deleted namespaces of the test are removed, for as long as that makes progress. Raises Stopped."""
+    fewest = inf
+    progress_at = time.monotonic()
+    while time.monotonic() < progress_at + bed.patience_s + DELAYS_S[SWEEPER]:
+        _, namespaces = bed.api.list_objects("Namespace", RETRY_S)
+        left = sum(is_deleted(value) for value in namespaces if bed.watches.find_sandbox(value))
+        if not left:
+            return
+        if left < fewest:
+            fewest = left
+            progress_at = time.monotonic()
+        if bed.stopped.wait(RELIST_S):
+            raise Stopped
 
 
 def _require_usable(sandbox: Sandbox) -> None:

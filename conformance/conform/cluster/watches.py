@@ -38,6 +38,8 @@ class Watches:
         self.prefix = f"kubeproof-{secrets.token_hex(3)}"
         self.polled = set(kinds)
         """The kinds that have no open watch now."""
+        self.has_removed_namespace = False
+        """Whether the cluster has removed a namespace of the test."""
         self._pattern = re.compile(rf"{self.prefix}-\d+")
         self._numbers = count(1)
         self._queues: dict[str, SimpleQueue[Event]] = {}
@@ -97,6 +99,8 @@ class Watches:
                 queue.put(Event(kind, RELIST, {}, format_now()))
         elif fields["type"] in CHANGES and at(fields["object"], "metadata", "name"):
             event = Event(kind, fields["type"], add_type(kind, fields["object"]), format_now())
+            if (kind, event.type) == ("Namespace", "DELETED") and self.find_sandbox(event.value):
+                self.has_removed_namespace = True
             for sandbox, queue in self._queues.copy().items():
                 if self.is_visible(event.value, sandbox):
                     queue.put(event)
