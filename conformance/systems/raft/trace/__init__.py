@@ -8,6 +8,7 @@ implementation.
   `application`, and `shown_state` compares the result with the state that each event reports.
 - State: `cluster`, `node`, `stable_storage`, `sent_messages`, and `log_trie` for all logs.
 - Results: `properties`, `violation`, `guards` (links to the specifications), and `lacking` (what could not be checked).
+- `certain` is a second checker, for the violations that stand although a line was not read.
 
 `ledger` and `safety` are independent of etcd, and are shared with the checkers in ../paper and ../facts.
 """
