@@ -162,7 +162,7 @@ def play(bed: Testbed, survey: Survey, case: Case, pace: Pace, failover: Failove
     )
 
 
-def awaits_collector(objects: Collection[Object]) -> bool:
+def _awaits_collector(objects: Collection[Object]) -> bool:
     """Whether an owner in foreground deletion has a dependent that is not being deleted yet.
 
     No rule demands that deletion, since Kubernetes may overlook a dependent that is created after its owner was deleted.
@@ -353,7 +353,7 @@ class _Player:
 
     def _choose_patience_s(self, unmet: Collection[str]) -> float:
         if not unmet:
-            is_busy = self._awaits_scheduler() or awaits_collector(self._sandbox.objects.values())
+            is_busy = self._awaits_scheduler() or _awaits_collector(self._sandbox.objects.values())
             return min(UNSEEN_S, self._bed.patience_s) if is_busy else 0
         # Another plan's difference says nothing about a pod to which the scheduler has not reacted yet.
         known = () if self._awaits_scheduler() else self._pace.known

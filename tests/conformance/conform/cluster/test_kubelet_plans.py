@@ -6,13 +6,13 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.conform.cluster.features import list_features as tabulate
-from kubeproof.conformance.conform.cluster.plans import KUBELET_PLANS, load_cases
-from kubeproof.conformance.conform.cluster.player import Pace, awaits_collector, play
+from kubeproof.conformance.conform.cluster.plans import KUBELET_PLANS, load_cases, needs_own_nodes
+from kubeproof.conformance.conform.cluster.player import Pace, play
+from kubeproof.conformance.conform.cluster.steps import make_object
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
+from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.impl.node import pod_status
 from tests.conformance.conform.cluster.served import conform, list_features, open_testbed, serving
-
-DELETED = {"deletionTimestamp": "2025-01-01T00:00:00Z"}
 
 
 @pytest.mark.long
@@ -40,10 +40,16 @@ def test_a_plan_about_kubelets_is_not_run_on_simulated_nodes():
 
 
 @pytest.mark.parametrize(
-    ("finalizer", "of_pod", "is_awaited"),
-    [("foregroundDeletion", {}, True), ("foregroundDeletion", DELETED, False), ("example.com/hold", {}, False)],
+    ("of_pod", "of_container", "is_skipped"),
+    [
+        ({"hostNetwork": False}, {"ports": [{"containerPort": 80}]}, False),
+        ({}, {"ports": [{"containerPort": 80, "hostPort": 80}]}, True),
+        ({}, {"securityContext": {"privileged": True}}, True),
+        ({"hostNetwork": True}, {}, True),
+        ({"volumes": [{"name": "root", "hostPath": {"path": "/"}}]}, {}, True),
+        ({"priorityClassName": "high"}, {}, True),
+    ],
 )
-def test_a_step_waits_for_a_foreground_deletion_although_no_invariant_is_evaluated(finalizer, of_pod, is_awaited):
-    owner = {"metadata": {"uid": "owner", "finalizers": [finalizer], **DELETED}}
-    pod = {"metadata": {"uid": "pod", "ownerReferences": [{"uid": "owner", "controller": True}], **of_pod}}
-    assert awaits_collector([owner, pod]) == is_awaited
+def test_no_pod_on_a_real_node_reaches_into_it_or_preempts_another(of_pod, of_container, is_skipped):
+    spec = {"containers": [{"name": "web", "image": "web", **of_container}], **of_pod}
+    assert needs_own_nodes(Step("create", make_object("Pod", "web", spec=spec))) == is_skipped
