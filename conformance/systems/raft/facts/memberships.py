@@ -63,8 +63,6 @@ def list_queued(cluster: FactCluster, entry: Log, holders: Set[str]) -> list[Mem
     """Return the memberships that the leader of an entry may have appended since, and that no hook has seen yet."""
     if not (cluster.declared and cluster.defers_writes and cluster.may_queue_entries()):
         return []
-    if Log(entry.segment, entry.segment.last).find_last_change() > cluster.committed.last:  # The next change has to wait.
-        return []
     queued = []
     for voters, outgoing in list_for_commit(cluster, entry):
         if outgoing:

@@ -244,6 +244,9 @@ def _explain_too_few_holders(
 
 def _blame_queue(cluster: FactCluster, log: Log, holders: set[str], needs: str) -> Unlogged | None:
     """Return an error about the trace, if the holders are a quorum of a membership that may still wait for the leader's disk."""
+    written = Log(log.segment, log.segment.last)
+    if not is_chosen(cluster, written.take_prefix(written.find_last_change())):  # The next change has to wait for that one.
+        return None
     for members in memberships.list_queued(cluster, log, holders):
         if cluster.can_commit(holders, members):
             return Unlogged(

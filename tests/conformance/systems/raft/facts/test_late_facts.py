@@ -10,6 +10,7 @@ from tests.conformance.systems.raft.facts.planted import (
     append,
     config,
     elect,
+    joint,
     message,
     restart,
     say,
@@ -69,3 +70,11 @@ def test_a_quorum_of_a_membership_that_may_be_queued_is_unknown() -> None:
     found, explanation = outcome([*committed, say(1, "commit", index=4)])
     assert found == "commit_quorum"
     assert "expected entry 4 on a majority of (1, 2, 3, 4), got it on (1, 2)" in explanation
+
+
+def test_a_joint_membership_is_left_only_after_a_quorum_has_stored_it() -> None:
+    def check(*holders: int) -> str:
+        stored = [fact for node in holders for fact in write(node, 1, "append", index=1, entries=[joint([1], VOTERS)])]
+        return outcome([ORDERED, *ELECTED, *stored, *write(1, 2, "append", index=2, entries=[A]), say(1, "apply", index=2)])[0]
+
+    assert (check(1, 2), check(1)) == ("unknown", "commit_quorum")
