@@ -7,10 +7,21 @@ from collections.abc import Callable, Collection, Iterable
 from math import inf
 
 from kubeproof.conformance.conform.cluster.api import KINDS, Api, get_path
+from kubeproof.conformance.conform.cluster.foreign import is_stranded
 from kubeproof.conformance.conform.cluster.lease import NAMESPACE
 from kubeproof.conformance.conform.cluster.retries import NO_RESPONSE
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, is_deleted, items, name, namespace
-from kubeproof.impl.client.requests import LEASES, delete_by_name, get, merge, replace
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    finalizers,
+    is_deleted,
+    items,
+    name,
+    namespace,
+    node_of,
+    uid,
+)
+from kubeproof.impl.client.requests import LEASES, PODS, delete, delete_by_name, get, merge, replace
 from kubeproof.impl.node.heartbeats import LEASE_NAMESPACE
 
 POLL_S = 0.5
@@ -31,6 +42,19 @@ def remove_objects(api: Api, objects: Iterable[Object]) -> None:
                 return
         if finalizers(value):
             api.send(merge(get_path(value), {"metadata": {"finalizers": None}}))
+        if value["kind"] == "Node":
+            _free_stranded_pods(api, name(value))
+
+
+def _free_stranded_pods(api: Api, node: str) -> None:
+    """Delete the pods of others on a removed node, so that their controllers replace them.
+
+    The pod garbage collector would do the same, but only after a minute (gcOrphaned).
+    """
+    request = get(PODS.everywhere)._replace(query={"fieldSelector": f"spec.nodeName={node}"})
+    for pod in items(api.send(request).body, "items"):
+        if node_of(pod) == node and is_stranded(pod):  # A server may ignore the selector.
+            api.send(delete(PODS.path(namespace(pod), name(pod)), uid(pod), gracePeriodSeconds=0))
 
 
 def remove_all(

@@ -7,7 +7,7 @@ from fnmatch import fnmatchcase
 
 from kubeproof.conformance.conform.cluster.api import OWNERS
 from kubeproof.conformance.conform.cluster.isolation import NO_SCHEDULER, PREFIX
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items, labels, name, namespace, node_of
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items, labels, name, namespace, node_of, owners
 
 SYSTEM_NAMESPACES = (
     "kube-*",
@@ -40,6 +40,12 @@ def list_user_workloads(served: Mapping[str, Sequence[Object]]) -> Iterator[Obje
             is_system = within in managed or any(fnmatchcase(within, pattern) for pattern in SYSTEM_NAMESPACES)
             if not (is_system or PREFIX.match(within)):
                 yield value
+
+
+def is_stranded(pod: Object) -> bool:
+    """Whether a pod of others is bound to a simulated node, where it never starts. That of a DaemonSet has no other place."""
+    is_daemon = any(owner.get("kind") == "DaemonSet" for owner in owners(pod))
+    return bool(PREFIX.match(node_of(pod))) and not (is_daemon or PREFIX.match(namespace(pod)))
 
 
 def find_host(pod: Object) -> str:

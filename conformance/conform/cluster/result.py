@@ -101,6 +101,8 @@ def check_cluster(
                     lease.close()
                     if leftovers := remove_all(api, watches.prefix, served, target.patience_s):
                         tell(f"objects under {watches.prefix}-* could not be removed")
+                    if stranded := join_names(sorted(watches.stranded.copy())):
+                        tell(f"these pods of others were bound to simulated nodes, where they could not start: {stranded}")
 
     played = sorted(campaign.played, key=lambda run: run.case.name)
     account.extend(join_plans(run.account for run in played))

@@ -12,10 +12,10 @@ from threading import Thread
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.conform.cluster.api import Api, add_type, get_resource
-from kubeproof.conformance.conform.cluster.foreign import find_host
+from kubeproof.conformance.conform.cluster.foreign import find_host, is_stranded
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.stream import Stream, format_now
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, name, namespace
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, name, namespace, node_of
 
 CHANGES = ("ADDED", "MODIFIED", "DELETED")
 RELIST = "RELIST"
@@ -38,6 +38,8 @@ class Watches:
         self.prefix = f"kubeproof-{secrets.token_hex(3)}"
         self.polled = set(kinds)
         """The kinds that have no open watch now."""
+        self.stranded: set[str] = set()
+        """The pods of others that were bound to the nodes of this run, each with its namespace."""
         self.has_removed_namespace = False
         """Whether the cluster has removed a namespace of the test."""
         self._pattern = re.compile(rf"{self.prefix}-\d+")
@@ -99,6 +101,8 @@ class Watches:
                 queue.put(Event(kind, RELIST, {}, format_now()))
         elif fields["type"] in CHANGES and at(fields["object"], "metadata", "name"):
             event = Event(kind, fields["type"], add_type(kind, fields["object"]), format_now())
+            if kind == "Pod" and self._pattern.match(node_of(event.value)) and is_stranded(event.value):
+                self.stranded.add(f"{namespace(event.value)}/{name(event.value)}")
             if (kind, event.type) == ("Namespace", "DELETED") and self.find_sandbox(event.value):
                 self.has_removed_namespace = True
             for sandbox, queue in self._queues.copy().items():

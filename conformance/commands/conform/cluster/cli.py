@@ -77,7 +77,8 @@ def cluster(is_listing: bool, failovers: dict[str, str], rounds: int, report: Re
 
     A PLAN is a list of steps that a user might take, such as to create and then scale a Deployment. Give the name of a built-in
     plan (see --list), or a YAML file as for `kubeproof operator`. If you give none of PLAN, --generate and --failover,
-    kubeproof runs the built-in plans that together cover most. It changes only objects that it has created, and removes them.
+    kubeproof runs the built-in plans that together cover most. It changes only objects that it has created, and removes them,
+    together with any pod that lands on its simulated nodes.
 
     \b
     Examples:

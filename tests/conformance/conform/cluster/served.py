@@ -67,8 +67,8 @@ def list_leftovers(api):
 
 
 @contextmanager
-def open_testbed(mistake=lambda request: request):
-    with serving(mistake) as api, closing(Watches(api, kinds := [*api.discover()])) as watches:
+def open_testbed(mistake=lambda request: request, without=()):
+    with serving(mistake, without) as api, closing(Watches(api, kinds := [*api.discover()])) as watches:
         while watches.polled:
             time.sleep(0.1)
         yield sandbox.Testbed(api, watches, kinds, DEFAULT_RELEASE, None, PATIENT_S, threading.Event())

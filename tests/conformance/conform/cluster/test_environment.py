@@ -18,7 +18,7 @@ from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.requests import create, delete_by_name, get
 from tests.conformance.conform.cluster.served import conform, list_features, open_testbed, serving
-from tests.timing import wait_until
+from tests.timing import TIMEOUT_S, wait_until
 
 ADMISSION = "/apis/admissionregistration.k8s.io/v1"
 WHOLE = Survey(frozenset(load_probes()), confines_pods=True)
@@ -154,6 +154,30 @@ def test_a_deletion_that_only_a_list_shows_is_that_of_another_client_unless_a_fa
             assert bed.api.send(delete_by_name(f"/api/v1/nodes/{sandbox.name}-node-1")).code == 200
             assert sandbox.relist("Node")
     assert (undisturbed.loss, faulty.loss) == (f"the Node {undisturbed.name}-node-1", "")
+
+
+@pytest.mark.parametrize("ignores_selectors", [False, True])
+def test_a_pod_of_others_on_a_simulated_node_is_noticed_and_goes_with_it(ignores_selectors):
+    def create_pod(name, node, owners=()):
+        spec = {"nodeName": node, "tolerations": [{"operator": "Exists"}], "containers": [{"name": "app", "image": "app"}]}
+        assert bed.api.send(create(pods, {"metadata": {"name": name, "ownerReferences": owners}, "spec": spec})).code == 201
+
+    def drop_query(request):
+        return request._replace(query={}) if ignores_selectors and "kubeproof-" in str(request.query) else request
+
+    pods = "/api/v1/namespaces/default/pods"
+    with open_testbed(drop_query, without=["garbage-collector-controller", "pod-garbage-collector-controller"]) as bed:
+        sandbox = Sandbox(bed)
+        furnish(sandbox, 1, creates_account=True)
+        agent = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "agent", "uid": "1", "controller": True}
+        create_pod("agent", f"{sandbox.name}-node-1", [agent])
+        create_pod("on-real-node", "node-1")
+        create_pod("on-node-of-other-run", "kubeproof-000000-1-node-1")
+        create_pod("web", f"{sandbox.name}-node-1")
+        assert sandbox.wait(TIMEOUT_S, lambda: bed.watches.stranded and sandbox.list_own("Node"))
+        sandbox.close()
+        left = {pod["metadata"]["name"] for pod in bed.api.send(get(pods)).body["items"]}
+    assert (bed.watches.stranded, left) == ({"default/web"}, {"agent", "on-real-node", "on-node-of-other-run"})
 
 
 @pytest.mark.slow
