@@ -52,6 +52,8 @@ def check_component(name: str, subject: ComponentUnderTest, options: Options, li
         table=_tabulate(campaign),
     )
     details |= result.details
+    if campaign.probe and campaign.probe.fixed_ports:
+        details.fixed_ports = [*campaign.probe.fixed_ports]
     details.release = choose_release(campaign.operator.named_release, details.version or None).label
     return replace(result, subject=name, details=details)
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 import signal
 from collections.abc import Callable, Collection, Generator, Iterable, Iterator
 from contextlib import suppress
+from functools import partial
 from itertools import chain
 from multiprocessing import current_process, get_all_start_methods, get_context
 from multiprocessing.connection import Connection, wait
@@ -136,6 +137,20 @@ class Processes(Pool[Process]):
         """Wait for the pipes of the workers."""
         ready = wait([worker.connection for worker in workers], timeout=0.5)
         return [worker for worker in workers if worker.connection in ready]
+
+
+class Supervisors(Processes):
+    """Forked processes whose tasks fork workers of their own."""
+
+    def start(self, work: Callable[[Any], Any], number: int) -> Process:
+        """Fork a process."""
+        return super().start(partial(_supervise, work), number)
+
+
+def _supervise(work: Callable[[T], R], task: T) -> R:
+    # multiprocessing allows a daemon no children, lest they outlive it. Ours exit with their parent.
+    current_process().daemon = False
+    return work(task)
 
 
 def _serve(work: Callable[[Any], Any], connection: Connection, inherited: Iterable[Connection]) -> None:

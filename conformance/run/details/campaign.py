@@ -252,6 +252,8 @@ class ComponentDetails(CampaignDetails, kw_only=True):
     """The differences from the reference. Those that change a verdict come first."""
     table: list[FaultRow] = field(default_factory=list)
     """A row for each kind of fault."""
+    fixed_ports: list[int] | UnsetType = UNSET
+    """If it listens on fixed ports of this machine, those. Only one test runs at a time then."""
     seed: int | UnsetType = UNSET
     """With `--generate`, the seed of the plans."""
     plans: list[dict[str, Any]] | UnsetType = UNSET

@@ -1,18 +1,27 @@
 """The plans that ship, and their hazards."""
 
+import os
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.commands.conform.component import job
+from kubeproof.conformance.commands.conform.component.options import ComponentOptions
+from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.conform.campaign import select_hazards
-from kubeproof.conformance.conform.components import COMPONENTS, GENERATED
+from kubeproof.conformance.conform.components import COMPONENTS, GENERATED, Component
 from kubeproof.conformance.conform.scripts import list_scripts
 from kubeproof.conformance.conform.survey import FOR_FAILOVERS, select_for_survey
 from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.ledger import Case
 from kubeproof.conformance.operators.plan import read_plan
+from kubeproof.conformance.run.details.campaign import ComponentDetails
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
+from kubeproof.conformance.workers.processes import Processes
 from kubeproof.impl.control_plane.names import ACCOUNTS
 from tests.conformance.conform.reference_runs import run
 
@@ -72,6 +81,23 @@ def test_the_scripts_without_faults_of_their_own_are_plans():
     names = {name for component in COMPONENTS.values() for name in list_scripts(component)}
     assert len(names) >= 74
     assert "scripted-stale-job" not in names
+
+
+@pytest.mark.parametrize(("fixed_ports", "processes"), [([], 2), ([8080], 1)])
+def test_generated_plans_run_side_by_side_unless_their_ports_would_collide(monkeypatch, fixed_ports, processes):
+    def name_process(plan, *_):
+        [parent] = Processes(1).map_unordered(lambda _: os.getppid(), [None], lambda: None)
+        details = ComponentDetails(component="scheduler", fixed_ports=fixed_ports)
+        return Result(subject=plan, kind="conform", verdict=Verdict.UNKNOWN, message=str(parent), details=details)
+
+    monkeypatch.setattr(job, "check_component", name_process)
+    monkeypatch.setattr(Component, "find_plans", lambda _: ["written"])
+    monkeypatch.setattr(Component, "find_further_plans", lambda _: ["a", "b", "c"])
+    jobs = job.make_jobs(ComponentOptions(command=("true",)), Execution(Limits, ExitStack(), jobs=6), "scheduler")
+    written, *generated = [each.run(Limits()) for each in jobs]
+    assert [result.subject for result in generated] == ["a", "b", "c"]
+    assert written.message == str(os.getpid())
+    assert len({result.message for result in generated} - {written.message}) == processes
 
 
 def test_each_generated_plan_is_in_the_survey_of_one_component():

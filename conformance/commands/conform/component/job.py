@@ -13,15 +13,18 @@ from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.result import KIND, check_component, require_hazards
 from kubeproof.conformance.conform.scripts import list_scripts
+from kubeproof.conformance.operators.campaign import FAULT_FREE_RUNS, TESTS_PER_PROCESSOR_MAX
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.options import Options, split_command
 from kubeproof.conformance.operators.result import prepare_campaign
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.details.campaign import ComponentDetails
+from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.explain.calls import ALL
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
+from kubeproof.conformance.workers.processes import Supervisors
 
 
 def make_jobs(options: ComponentOptions, execution: Execution, name: str) -> list[Job]:
@@ -50,14 +53,23 @@ def make_jobs(options: ComponentOptions, execution: Execution, name: str) -> lis
     plans = plans or [*component.find_plans(), *further]
     if options.forbid:
         require_hazards(options.forbid, plans, component)
+    # A plan without faults has only a few runs, which mostly wait. So several such plans run at a time.
+    tests_at_a_time = campaign.jobs or TESTS_PER_PROCESSOR_MAX * available_processors()
+    supervisors = Supervisors(max(1, tests_at_a_time // FAULT_FREE_RUNS))
 
     def check_plan(plan: str, limits: Limits) -> Result:
         chosen = campaign._replace(
             progress=lambda text: show_progress(f"{plan}: {text}"), out=choose_subfolder(campaign.out, plan)
         )
-        return check_component(plan, subject, chosen._replace(replay=NO_FAULT) if plan in further else chosen, limits)
+        result = check_component(plan, subject, chosen._replace(replay=NO_FAULT) if plan in further else chosen, limits)
+        if isinstance(result.details, ComponentDetails) and result.details.fixed_ports:
+            supervisors.size = 1  # They start only after the written plans.
+        return result
 
-    return add_acceptance([Job(KIND, plan, check_plan) for plan in plans], options.accepted, updates=options.update_accepted)
+    jobs = add_acceptance([Job(KIND, plan, check_plan) for plan in plans], options.accepted, updates=options.update_accepted)
+    if execution.cluster or not further:
+        return jobs
+    return [*jobs[: -len(further)], *execution.distribute(jobs[-len(further) :], supervisors)]
 
 
 def _make_generating_job(subject: ComponentUnderTest, count: int, options: ComponentOptions, campaign: Options) -> Job:
