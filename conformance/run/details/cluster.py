@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 from kubeproof.conformance.run.features import Feature
 from kubeproof.conformance.run.verdict import Details
@@ -81,7 +81,7 @@ class ClusterDetails(Details):
     """The objects of the test that could not be removed."""
     scheduler: str = "default-scheduler"
     """The schedulerName of the tested scheduler."""
-    admitted_fields: list[str] = []
+    admitted_fields: list[str] = field(default_factory=list)
     """The fields that the cluster's admission sets in a new pod, beyond those that it sets in every cluster."""
-    stray_pods: list[str] = []
+    stray_pods: list[str] = field(default_factory=list)
     """The pods of the test that were bound to real nodes, and that it has deleted immediately."""
