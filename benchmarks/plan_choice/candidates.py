@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from functools import cache, partial
@@ -14,8 +15,9 @@ from unittest.mock import patch
 import msgspec
 
 from benchmarks.plan_choice.branches import Branches
-from benchmarks.plan_choice.coverage import ASSERTION, CLAUSE, FEATURE, Candidate, Goal, Period
+from benchmarks.plan_choice.coverage import ASSERTION, CLAUSE, FEATURE, SITUATION, Candidate, Goal, Period
 from benchmarks.plan_choice.mistakes import Examiner
+from benchmarks.plan_choice.situations import SITUATIONS, State
 from kubeproof.conformance.conform.cluster.isolation import find_obstacle
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.cluster.survey import load_probes
@@ -164,6 +166,7 @@ class _Run:
         self._examiner = examiner
         self._earlier: set[Goal] = set()
         self._rested_at = 0
+        self._state = self._read_state()
         self._writes = len(cluster.writes)
         self._cost = SANDBOX_COST
         branches.taken.clear()
@@ -198,13 +201,21 @@ class _Run:
         self.cluster.note_settled()
         places = [self._branches.names[branch] for branch in self._branches.taken]
         covered = self._examiner.covered | {Goal(CLAUSE, "rules", place) for place in places if "/rules/" in place}
+        before, self._state = self._state, self._read_state()
+        covered |= {Goal(SITUATION, "cluster", each.__name__) for each in SITUATIONS if each(before, self._state)}
         cost = self._cost + 1 + SECOND_COST * (ticks or 0) + WRITE_COST * (len(self.cluster.writes) - self._writes)
         self.periods.append(Period(len(self.steps) - self._rested_at, cost, sorted(covered - self._earlier)))
         self.steps[-1] = self.steps[-1]._replace(rests=True)
-        self._earlier = covered
+        self._earlier |= covered
         self._rested_at = len(self.steps)
         self._writes = len(self.cluster.writes)
         self._cost = 0
+
+    def _read_state(self) -> State:
+        state: State = defaultdict(dict)
+        for key, value in self.cluster.objects.items():
+            state[key.resource.partition(".")[0]][key.name] = value
+        return state
 
     def _converge(self) -> int | None:
         """Return after how many ticks the last write has come, or None if the cluster has not converged."""

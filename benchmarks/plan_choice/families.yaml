@@ -289,6 +289,44 @@ families:
         priorityClassName/40: low
       prepare: [priorities, label-nodes]
 
+  queues:
+    title: Pods of different priority that may not preempt wait for the same place, on nodes that have their images.
+    like: node-filters
+    nodes: [1]
+    weight: 1
+    parts:
+      amount: {cpu: !one ["3", "2.5", 2001m]}
+      main: {name: app, image: !one ["app:1", "app:1", "app:2"], resources: !use demand}
+      pod-spec: {+: !use lasting, containers: [!use main]}
+      add-modest: {create PriorityClass modest: {value: 10, preemptionPolicy: Never}}
+      create-modest-pod: {create Pod $new: {spec: {+: !use pod-spec, priorityClassName: modest}}}
+      create-polite-pod: {create Pod $new: {spec: {+: !use pod-spec, priorityClassName: polite}}}
+      report-images: {patch Node $any: {status: {images: [{names: ["app:1"], sizeBytes: !one [50000000, 900000000]}]}}}
+      prepare: [add-modest, add-polite, report-images, close]
+      compete: [create-modest-pod, create-polite-pod]
+    first: [prepare, compete, open]
+    moves: {compete: 3, create-pod: 1, delete-bound-pod: 3, finish-pod: 2, report-images: 1}
+
+  waiting-claims:
+    title: Some pods of a StatefulSet wait for claims that no volume fits, while the others run.
+    like: stateful-set
+    replaces: [kube-scheduler]
+    weight: 1
+    parts:
+      image: app
+      container: {resources: {requests: {cpu: !one [100m, "1"]}}}
+      fixed:
+        +: !use selected-template
+        podManagementPolicy: Parallel
+        volumeClaimTemplates: [{metadata: {name: data}, spec: !use plain-claim}]
+      mutable: {replicas: !one [2, 3]}
+      metadata: {}
+      large-claim: {spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 5Gi}}}}
+      block: !one [{create PersistentVolumeClaim data-web-0: !use large-claim}, {create PersistentVolumeClaim data-web-1: !use large-claim}]
+      prepare: [add-disk, add-disk, block]
+    first: [prepare, create]
+    moves: {scale: 3, delete-pod: 2, add-disk: 1}
+
   local-volumes:
     title: Pods wait for claims, which wait for them, and for nodes that reach their volumes.
     like: volumes
@@ -368,6 +406,19 @@ families:
     moves: {create: 40, change: 5, scale: 7, roll-out: 7, roll-out-and-scale: 2, scale-twice: 1, delete: 1, delete-revision: 1, delete-pod: 4,
             end-pod: 3, end-termination: 6, make-unready: 2, make-two-unready: 2, make-ready: 4, relabel-pod: 1, release-pod: 1, free: 9}
 
+  stateful-shrinking:
+    <<: *stateful-updates
+    title: An ordered StatefulSet is scaled down while some of its pods are not ready.
+    weight: 2
+    parts:
+      image: app
+      fixed: !use selected-template
+      mutable: {replicas: !one [2, 3]}
+      shrink: {patch $kind $any: {spec: {replicas: !one [0, 0, 1]}}}
+      make-two-unready: [make-unready, make-unready]
+    first: [create, make-two-unready, shrink]
+    moves: {make-ready: 5, make-two-unready: 2, shrink: 2, scale: 2, delete-pod: 1, end-termination: 4}
+
   stateful-storage:
     <<: *stateful-updates
     title: A StatefulSet creates, keeps and deletes the claims of its pods by its policy.
@@ -432,6 +483,23 @@ families:
     like: indexed-job
     weight: 2
     moves: {<<: *job-moves, resize: 2}
+
+  success-policies:
+    <<: *job-counts
+    title: An indexed Job meets its success policy while its other pods run.
+    like: indexed-job
+    weight: 1
+    parts:
+      <<: *job-parts
+      containers: !use staying-containers
+      fixed:
+        template: !use job-template
+        completionMode: Indexed
+        completions: 3
+        successPolicy: {rules: [!one [{succeededCount: 1}, {succeededIndexes: "0-1", succeededCount/70: 1}]]}
+      mutable: {parallelism: !one [2, 3], podReplacementPolicy/30: Failed}
+    first: [create, succeed, end-termination]
+    moves: {succeed: 4, fail: 1, end-termination: 6, renew: 1, free: 9}
 
   schedules:
     title: A CronJob starts Jobs by its policy for concurrency, and prunes their history.
@@ -555,6 +623,18 @@ families:
       round: [bound-burst, rest, taint-node, rest, untaint-node]
     first: [round]
     moves: {round: 3, cordon: 1, uncordon: 2}
+
+  node-conditions:
+    title: The taints of a node follow the failures and the recoveries that it reports.
+    like: nodes
+    replaces: [node-lifecycle-controller]
+    nodes: [1]
+    parts:
+      pressure: {type: !one [MemoryPressure, PIDPressure, NetworkUnavailable], status: !one ["True", "True", "False"]}
+      report-failure: {patch Node $ready: {status: {conditions: [{type: Ready, status: "False"}, !use pressure]}}}
+      report-health: {patch Node $any: {status: {conditions: [{type: Ready, status: "True"}, !use pressure]}}}
+    first: [report-failure, report-health]
+    moves: {report-failure: 2, report-health: 4, cordon: 1, uncordon: 2}
 
   claims:
     title: Claims are bound to volumes that fit them, and both are protected while they are in use.

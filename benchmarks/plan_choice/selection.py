@@ -6,10 +6,10 @@ import re
 from collections.abc import Iterator, Sequence, Set
 from typing import NamedTuple
 
-from benchmarks.plan_choice.coverage import ASSERTION, BRANCH, CHANGE, CLAUSE, FEATURE, FIELD, Candidate, Goal
+from benchmarks.plan_choice.coverage import ASSERTION, BRANCH, CHANGE, CLAUSE, FEATURE, FIELD, SITUATION, Candidate, Goal
 
-WEIGHTS = {BRANCH: 1.0, FIELD: 1.0, CHANGE: 0.5, CLAUSE: 0.3, ASSERTION: 3.0, FEATURE: 1000.0}
-"""A clause counts although nothing may depend on it. Each feature must have a plan."""
+WEIGHTS = {BRANCH: 1.0, FIELD: 1.0, CHANGE: 0.5, CLAUSE: 0.3, ASSERTION: 3.0, SITUATION: 30.0, FEATURE: 1000.0}
+"""A clause counts although nothing may depend on it. A situation pays for a short plan. Each feature must have a plan."""
 FACTORS = {"kube-scheduler": 1.5}
 """The scheduler has a quarter of the goals, but is one of the two programs that are tested."""
 SETTING = re.compile(r"\w+ spec\.")

@@ -2,14 +2,18 @@
 
 import subprocess
 import sys
+from unittest.mock import Mock
 
 import pytest
 
 from benchmarks.mutants.statements import ROOT
+from benchmarks.plan_choice import candidates
 from benchmarks.plan_choice.branches import BRANCHES, Branches
-from benchmarks.plan_choice.coverage import BRANCH, FEATURE, FIELD, Candidate, Goal, Period
+from benchmarks.plan_choice.coverage import BRANCH, FEATURE, FIELD, SITUATION, Candidate, Goal, Period
 from benchmarks.plan_choice.selection import keep_settings, select
+from benchmarks.plan_choice.situations import SITUATIONS
 from kubeproof.conformance.conform.cluster.plans import load_cases
+from kubeproof.conformance.conform.components import list_chosen
 
 SOURCE = """
 def fits(pod, free):
@@ -62,6 +66,14 @@ def test_a_written_plan_is_kept_for_a_field_of_a_spec_that_no_other_covers():
     fields = {"covered": "spec.suspend", "status": "status.active", "first": "spec.parallelism", "second": "spec.parallelism"}
     written = [Candidate(name, [make_period(9, [f"jobs {field}"], FIELD)]) for name, field in fields.items()]
     assert [plan.name for plan in keep_settings(chosen, written)] == ["chosen", "first"]
+
+
+def test_the_default_plans_reach_each_situation():
+    names = ["node-conditions-1", "queues-1", "stateful-shrinking-1", "success-policies-1", "waiting-claims-1", "replicaset"]
+    assert {*names} <= {*list_chosen()}
+    measured = [candidates.measure_written(case, Branches(), Mock(covered=set())) for case in load_cases(names)]
+    reached = [goal.text for candidate in measured for goal in candidate.goals if goal.sort == SITUATION]
+    assert sorted(reached) == sorted(situation.__name__ for situation in SITUATIONS)
 
 
 @pytest.mark.slow

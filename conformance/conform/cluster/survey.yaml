@@ -109,7 +109,9 @@ invariants:
   root_ca_certificate_publisher_controller: objects("configmaps").exists(c, c.metadata.name == "kube-root-ca.crt")
   namespace_controller: objects("namespaces").size() == 2
   node_lifecycle_controller: objects("nodes").exists(n, n.spec.taints.exists(t, t.key == "node.kubernetes.io/unschedulable"))
-  taint_eviction_controller: objects("pods").exists(p, p.metadata.name == "evicted" && has(p.metadata.deletionTimestamp))
+  taint_eviction_controller: >-  # A wrong one may remove the pod despite its finalizer.
+    objects("pods").exists(p, p.metadata.name == "fits")
+    && !objects("pods").exists(p, p.metadata.name == "evicted" && !has(p.metadata.deletionTimestamp))
   pod_garbage_collector_controller: objects("pods").exists(p, p.metadata.name == "held" && p.status.phase == "Failed")
   persistentvolume_binder_controller: objects("persistentvolumes").exists(v, v.status.phase != "Pending")
   persistentvolume_protection_controller: objects("persistentvolumes").exists(v, v.metadata.finalizers.size() == 1)

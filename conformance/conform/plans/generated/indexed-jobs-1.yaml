@@ -38,19 +38,3 @@ steps:
   optional: true
 - delete: {apiVersion: batch/v1, kind: Job, metadata: {name: web}, propagationPolicy: Background}
   optional: true
-- create:
-    apiVersion: batch/v1
-    kind: Job
-    metadata: {name: web}
-    spec:
-      template: {metadata: {labels: {app: web}}, spec: {restartPolicy: Never, containers: [{name: app, image: pause}]}}
-      podFailurePolicy: {rules: [{action: Ignore, onExitCodes: {operator: In, values: [42]}}]}
-      completionMode: Indexed
-      completions: 2
-      backoffLimitPerIndex: 0
-      maxFailedIndexes: 0
-      parallelism: 3
-  optional: true
-- patch: {apiVersion: v1, kind: Pod, metadata: {annotations: {kubeproof.io/behavior: succeeds}}}
-  select: {labels: {}, index: 0}
-  optional: true

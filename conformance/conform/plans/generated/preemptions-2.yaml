@@ -1,6 +1,6 @@
 # Urgent pods preempt others for each resource, alone and at once.
 replaces: [kube-scheduler]
-nodes: 1
+nodes: 2
 steps:
 - create: {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: lowest}, value: -10}
   optional: true
@@ -17,45 +17,39 @@ steps:
 - patch:
     apiVersion: v1
     kind: Node
-    metadata: {name: node-1}
+    metadata: {name: node-2}
     status: {capacity: {example.com/device: '4', hugepages-2Mi: 8Mi}, allocatable: {example.com/device: '4', hugepages-2Mi: 8Mi}}
   optional: true
 - create:
     apiVersion: v1
     kind: Pod
-    metadata: {name: pod-1, labels: {app: web}}
+    metadata: {name: pod-1, labels: {app: db, version: v2}}
     spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: stays, resources: {limits: {example.com/device: '1'}}}]
-  optional: true
-  rest: false
-- create:
-    apiVersion: v1
-    kind: Pod
-    metadata: {name: pod-2, labels: {app: web, version: v1}}
-    spec:
-      restartPolicy: Never
-      terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: app, resources: {limits: {example.com/device: '1'}}}]
-      initContainers: [{name: init, image: done, resources: {limits: {example.com/device: '3'}}}, {name: second, image: done, resources: {limits: {example.com/device: '2'}}}]
+      containers: [{name: app, image: stays, resources: {limits: {memory: 8193Mi}}}]
       priorityClassName: low
   optional: true
   rest: false
 - create:
     apiVersion: v1
     kind: Pod
-    metadata: {name: pod-3, labels: {app: web}}
+    metadata: {name: pod-2, labels: {app: web}}
     spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: pending, resources: {limits: {memory: 8193Mi}}}]
+      containers: [{name: app, image: app, resources: {limits: {example.com/device: '1'}}}]
+      priorityClassName: lowest
   optional: true
+  rest: false
 - create:
-    apiVersion: policy/v1
-    kind: PodDisruptionBudget
-    metadata: {name: web}
-    spec: {minAvailable: 1, selector: {matchLabels: {app: web}}}
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-3, labels: {app: db}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: app, resources: {limits: {cpu: '3'}}}]
   optional: true
 - create:
     apiVersion: v1
@@ -64,30 +58,32 @@ steps:
     spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: pending, resources: {limits: {example.com/device: '3'}}}]
-      priorityClassName: lowest
-  optional: true
-  rest: false
-- create:
-    apiVersion: v1
-    kind: Pod
-    metadata: {name: pod-5, labels: {app: web}}
-    spec:
-      restartPolicy: Never
-      terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: stays, resources: {limits: {cpu: 2001m}}}]
+      containers: [{name: app, image: app, resources: {limits: {memory: 4Gi}}}]
       priorityClassName: low
   optional: true
   rest: false
 - create:
     apiVersion: v1
     kind: Pod
-    metadata: {name: pod-6, labels: {app: web, version: v2}}
+    metadata: {name: pod-5, labels: {app: db, version: v2}}
     spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: stays, resources: {limits: {cpu: 1500m}}}]
+      containers: [{name: app, image: app, resources: {limits: {example.com/device: '3'}}}]
       priorityClassName: low
+  optional: true
+  rest: false
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-6, labels: {app: db}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: app, resources: {limits: {memory: 8500M}}}]
+      priorityClassName: low
+  optional: true
+- patch: {apiVersion: v1, kind: Node, metadata: {name: node-1}, spec: {unschedulable: true}}
   optional: true
 - create:
     apiVersion: v1
@@ -96,6 +92,16 @@ steps:
     spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: pending, resources: {limits: {example.com/device: '2'}}}]
+      containers: [{name: app, image: app, resources: {limits: {memory: 8Gi}}}]
+      priorityClassName: high
+  optional: true
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-8, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: pending, resources: {limits: {memory: 8500M}}}]
       priorityClassName: high
   optional: true

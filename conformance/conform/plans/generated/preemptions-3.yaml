@@ -1,6 +1,6 @@
 # Urgent pods preempt others for each resource, alone and at once.
 replaces: [kube-scheduler]
-nodes: 2
+nodes: 1
 steps:
 - create: {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: lowest}, value: -10}
   optional: true
@@ -17,18 +17,17 @@ steps:
 - patch:
     apiVersion: v1
     kind: Node
-    metadata: {name: node-2}
+    metadata: {name: node-1}
     status: {capacity: {example.com/device: '4', hugepages-2Mi: 8Mi}, allocatable: {example.com/device: '4', hugepages-2Mi: 8Mi}}
   optional: true
 - create:
     apiVersion: v1
     kind: Pod
-    metadata: {name: pod-1, labels: {app: db, version: v2}}
+    metadata: {name: pod-1, labels: {app: web}}
     spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: stays, resources: {limits: {memory: 8193Mi}}}]
-      priorityClassName: low
+      containers: [{name: app, image: app, resources: {limits: {example.com/device: '1'}}}]
   optional: true
   rest: false
 - create:
@@ -38,8 +37,8 @@ steps:
     spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: app, resources: {limits: {example.com/device: '1'}}}]
-      priorityClassName: lowest
+      containers: [{name: app, image: pending, resources: {limits: {example.com/device: '2'}}}]
+      priorityClassName: low
   optional: true
   rest: false
 - create:
@@ -49,7 +48,7 @@ steps:
     spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: app, resources: {limits: {cpu: '3'}}}]
+      containers: [{name: app, image: app, resources: {limits: {cpu: '1'}}}]
   optional: true
 - create:
     apiVersion: v1
@@ -58,50 +57,27 @@ steps:
     spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: app, resources: {limits: {memory: 4Gi}}}]
+      containers: [{name: app, image: pending, resources: {limits: {cpu: 1500m}}}]
       priorityClassName: low
   optional: true
   rest: false
 - create:
     apiVersion: v1
     kind: Pod
-    metadata: {name: pod-5, labels: {app: db, version: v2}}
+    metadata: {name: pod-5, labels: {app: web}}
     spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: app, resources: {limits: {example.com/device: '3'}}}]
+      containers: [{name: app, image: stays, resources: {limits: {example.com/device: '2'}}}]
       priorityClassName: low
   optional: true
   rest: false
 - create:
     apiVersion: v1
     kind: Pod
-    metadata: {name: pod-6, labels: {app: db}}
+    metadata: {name: pod-6, labels: {app: web, version: v2}}
     spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: app, resources: {limits: {memory: 8500M}}}]
-      priorityClassName: low
-  optional: true
-- patch: {apiVersion: v1, kind: Node, metadata: {name: node-1}, spec: {unschedulable: true}}
-  optional: true
-- create:
-    apiVersion: v1
-    kind: Pod
-    metadata: {name: pod-7, labels: {app: web}}
-    spec:
-      restartPolicy: Never
-      terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: app, resources: {limits: {memory: 8Gi}}}]
-      priorityClassName: high
-  optional: true
-- create:
-    apiVersion: v1
-    kind: Pod
-    metadata: {name: pod-8, labels: {app: web}}
-    spec:
-      restartPolicy: Never
-      terminationGracePeriodSeconds: 100000
-      containers: [{name: app, image: pending, resources: {limits: {memory: 8500M}}}]
-      priorityClassName: high
+      containers: [{name: app, image: app, resources: {limits: {example.com/device: '2'}}}]
   optional: true

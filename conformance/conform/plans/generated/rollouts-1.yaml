@@ -30,18 +30,3 @@ steps:
   rest: false
 - patch: {apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 7}}
   optional: true
-- patch: {apiVersion: v1, kind: Pod, metadata: {annotations: {kubeproof.io/behavior: unready}}}
-  select: {labels: {}, index: 5}
-  optional: true
-- patch: {apiVersion: v1, kind: Pod, metadata: {annotations: {kubeproof.io/behavior: runs}}}
-  select: {labels: {}, index: 5}
-  optional: true
-- patch:
-    apiVersion: apps/v1
-    kind: Deployment
-    metadata: {name: web}
-    spec: {template: {spec: {containers: [{name: app, image: stays}], terminationGracePeriodSeconds: 100000}}}
-  optional: true
-  rest: false
-- patch: {apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 0}}
-  optional: true

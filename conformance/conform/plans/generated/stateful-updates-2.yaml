@@ -31,15 +31,3 @@ steps:
   optional: true
 - delete: {apiVersion: v1, kind: Pod, metadata: {name: web-0}}
   optional: true
-- patch: {apiVersion: apps/v1, kind: StatefulSet, metadata: {name: web}, spec: {updateStrategy: null}}
-  optional: true
-- patch: {apiVersion: apps/v1, kind: StatefulSet, metadata: {name: web}, spec: {replicas: 0}}
-  optional: true
-- patch: {apiVersion: apps/v1, kind: StatefulSet, metadata: {name: web}, spec: {replicas: 4}}
-  optional: true
-- patch:
-    apiVersion: apps/v1
-    kind: StatefulSet
-    metadata: {name: web}
-    spec: {template: {spec: {containers: [{name: app, image: 'app:2'}]}}}
-  optional: true

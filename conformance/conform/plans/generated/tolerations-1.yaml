@@ -51,7 +51,3 @@ steps:
   optional: true
 - patch: {apiVersion: v1, kind: Node, metadata: {name: node-1}, spec: {taints: [{key: a, effect: NoExecute}]}}
   optional: true
-- patch: {apiVersion: v1, kind: Node, metadata: {name: node-1}, spec: {unschedulable: true}}
-  optional: true
-- patch: {apiVersion: v1, kind: Node, metadata: {name: node-1}, spec: {taints: [{key: a, effect: NoSchedule}]}}
-  optional: true

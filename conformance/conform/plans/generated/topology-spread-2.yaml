@@ -179,3 +179,13 @@ steps:
       containers: [{name: app, image: stays}]
       topologySpreadConstraints: [{topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: web}}, maxSkew: 1, whenUnsatisfiable: DoNotSchedule, nodeTaintsPolicy: Honor}]
   optional: true
+- create:
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: pod-13, labels: {app: web}}
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 100000
+      containers: [{name: app, image: app}]
+      topologySpreadConstraints: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}, maxSkew: 2, whenUnsatisfiable: DoNotSchedule, minDomains: 2, nodeTaintsPolicy: Honor, matchLabelKeys: [version]}, {topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: web, version: v1}}, maxSkew: 1, whenUnsatisfiable: DoNotSchedule, matchLabelKeys: [version]}]
+  optional: true
