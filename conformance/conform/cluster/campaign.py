@@ -17,7 +17,7 @@ from kubeproof.conformance.conform.cluster.learning import learn_environment
 from kubeproof.conformance.conform.cluster.plans import CONTROLLERS, Case, load_cases, needs_own_nodes
 from kubeproof.conformance.conform.cluster.player import Pace, Played, play
 from kubeproof.conformance.conform.cluster.repeating import Sighting, repeat_plan
-from kubeproof.conformance.conform.cluster.sandbox import Testbed
+from kubeproof.conformance.conform.cluster.sandbox import Testbed, UntilStopped
 from kubeproof.conformance.conform.cluster.shrinking import shrink_case
 from kubeproof.conformance.conform.cluster.survey import (
     DELAYS_S,
@@ -223,11 +223,15 @@ class Campaign:
         if is_alone and SWEEPER in self._survey.present.intersection(case.features):
             await_sweeps(self._bed)
         first = self._play(case, Pace(QUICK_S, self._confirmed, is_fenced))
+        # A cloud rightly deletes an unready node for which it has no machine (cloud-provider, MonitorNodes).
+        if first.loss and case.has_unready_node:
+            self.skipped[case.name] = "a cloud that keeps an unready node"
+            return None
         if not is_alone and self._may_wait_for_other_plans(first):
             self._deferred.append(case)
             return None
         replay = partial(self._play, case, Pace(self._choose_careful_s(first), is_fenced=is_fenced))
-        played, unrepeated = repeat_plan(first, replay, self._confirmed, self._bed.release)
+        played, unrepeated = repeat_plan(first, replay, self._confirmed, self._bed.release, UntilStopped(self._bed.stopped))
         self.unrepeated.extend(unrepeated)
         return played
 

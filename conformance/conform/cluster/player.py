@@ -19,7 +19,7 @@ from kubeproof.conformance.conform.cluster.failovers import RECOVERY_PATIENCES, 
 from kubeproof.conformance.conform.cluster.interference import Interference
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.cluster.retries import UNAVAILABLE
-from kubeproof.conformance.conform.cluster.sandbox import Sandbox, Testbed
+from kubeproof.conformance.conform.cluster.sandbox import Sandbox, Testbed, UntilStopped
 from kubeproof.conformance.conform.cluster.steps import furnish, take_step
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
 from kubeproof.conformance.conform.tester import STEPS_ACCEPTED
@@ -94,6 +94,8 @@ class Played(NamedTuple):
     is_fenced: bool = False
     hurried: Collection[str] = ()
     """The keys of the missing writes for which it has not waited the whole patience, so that they may only have been slow."""
+    loss: str = ""
+    """A node or a namespace of it that another client has deleted."""
 
     @property
     def is_complete(self) -> bool:
@@ -134,7 +136,7 @@ def play(bed: Testbed, survey: Survey, case: Case, pace: Pace, failover: Failove
         player.run(failover)
     if sandbox.loss:  # The deletions of that client would be taken for those of the controllers.
         sandbox.rewind()
-    account = check_trace(sandbox.trace, bed.release)
+    account = check_trace(sandbox.trace, bed.release, limits=UntilStopped(bed.stopped))
     account.extend(player.account)
     restore = sandbox.restore_names
     account.findings = [
@@ -159,6 +161,7 @@ def play(bed: Testbed, survey: Survey, case: Case, pace: Pace, failover: Failove
         [*sandbox.strays.values()],
         pace.is_fenced,
         player.hurried,
+        sandbox.loss,
     )
 
 
@@ -342,8 +345,9 @@ class _Player:
             elif checked_at < sandbox.changed_at or quiet_s >= self._choose_patience_s(unmet) or is_overdue:
                 checked_at = time.monotonic()
                 now = time.time()
+                findings = list_unmet(sandbox.trace, now, self._bed.release, UntilStopped(self._bed.stopped))
                 # An invariant would only repeat what a rule has found, and could not share its excuse.
-                findings = list_unmet(sandbox.trace, now, self._bed.release) or [*self._check_invariants()]
+                findings = findings or [*self._check_invariants()]
                 unmet = set(map(make_key, findings))
                 if sandbox.is_current and (quiet_s >= self._choose_patience_s(unmet) or is_overdue):
                     if quiet_s < self._bed.patience_s:
@@ -394,7 +398,8 @@ class _Player:
                     yield Finding(INVARIANTS, message, f"{self._case.name} {invariant.name}")
 
     def _end_without_convergence(self, changes: int) -> _Ended:
-        if failure := self._sandbox.kubelets.failure:
+        # In a hot loop, a kubelet's report fails whenever its pod has just been deleted.
+        if changes <= CHANGES_MAX and (failure := self._sandbox.kubelets.failure):
             return self._give_up(f"a simulated kubelet fails, so try --cluster-nodes: {failure}")
         if pods := self._list_starting():
             return self._give_up(f"the cluster's kubelet does not get the pod {name(pods[0])} ready or stopped: check its image")

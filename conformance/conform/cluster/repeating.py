@@ -15,6 +15,7 @@ from kubeproof.conformance.conform.whole.checking import check_trace
 from kubeproof.conformance.operators.harness.record import find_witness
 from kubeproof.conformance.run.acceptance import make_key
 from kubeproof.conformance.run.findings import AnyFinding
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.whole.failovers import DURABLE
 from kubeproof.conformance.systems.kubernetes.whole.trace import Trace
 from kubeproof.impl.release import Release
@@ -36,14 +37,14 @@ class Sighting(NamedTuple):
 
 
 def repeat_plan(
-    first: Played, replay: Callable[[], Played], confirmed: set[str], release: Release
+    first: Played, replay: Callable[[], Played], confirmed: set[str], release: Release, limits: Limits | None = None
 ) -> tuple[Played, list[Sighting]]:
     """Add the keys that count to `confirmed`. Return the run that shows them best, and the other differences."""
     runs = [first]
     sightings: list[Sighting] = []
     while True:
         earlier = {sighting.key for sighting in sightings}
-        new = _list_sightings(runs[-1], release)
+        new = _list_sightings(runs[-1], release, limits)
         confirmed.update([sighting.key for sighting in new if sighting.is_certain or sighting.key in earlier])
         sightings += new
         if len(runs) > REPETITIONS or all(sighting.key in confirmed for sighting in sightings):
@@ -55,7 +56,7 @@ def repeat_plan(
     return best, [sighting for sighting in sightings if sighting.key not in best.differences]
 
 
-def _list_sightings(played: Played, release: Release) -> list[Sighting]:
+def _list_sightings(played: Played, release: Release, limits: Limits | None) -> list[Sighting]:
     if not played.differences:
         return []
     # Without rests, nothing bounds the age of a cache.
@@ -63,7 +64,7 @@ def _list_sightings(played: Played, release: Release) -> list[Sighting]:
     for action, args in played.lines:
         if action != "rest":
             trace.add(action, args)
-    lenient = check_trace(trace, release)
+    lenient = check_trace(trace, release, limits=limits)
     violated = {finding.property for finding in lenient.findings if not finding.excuse}
     kept = {*lenient.checked} - violated - lenient.outside.keys()
     sightings = []

@@ -24,6 +24,7 @@ from kubeproof.conformance.conform.cluster.kubelets import Kubelets
 from kubeproof.conformance.conform.cluster.retries import NO_RESPONSE, RETRY_S, send_with_retries
 from kubeproof.conformance.conform.cluster.watches import RELIST, Event, Watches
 from kubeproof.conformance.record.kubernetes.stream import format_now
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, name, node_of, uid
@@ -42,6 +43,19 @@ RELIST_S = 1.0
 
 class Stopped(Exception):
     """The test ends before this plan does."""
+
+
+class UntilStopped(Limits):
+    """The limits of a check in the thread of a plan. Only the main thread gets signals and watches the user's limits."""
+
+    def __init__(self, stopped: threading.Event) -> None:
+        super().__init__()
+        self._stopped = stopped
+
+    def check(self) -> None:
+        """Raise Stopped if the test has ended."""
+        if self._stopped.is_set():
+            raise Stopped
 
 
 class Testbed(NamedTuple):

@@ -19,7 +19,7 @@ from kubeproof.conformance.conform.whole.foundations import (
     report_repeated_version,
     report_shared_uids,
 )
-from kubeproof.conformance.conform.whole.replay import check_last_state, check_periods
+from kubeproof.conformance.conform.whole.replay import check_last_state, check_periods, is_cut
 from kubeproof.conformance.conform.whole.results import CHECKER, Found, Settings
 from kubeproof.conformance.operators.harness.record import ErrorResponse, Key
 from kubeproof.conformance.run.decision import Account
@@ -40,6 +40,7 @@ DELAYS_S = (0.05, 0.5, 2.0, inf)
 """How much earlier than the other watches that of a wrong write may have delivered its events."""
 UNORDERED = "a write breaks it in the order of delivery, but the cluster's versions do not confirm that order"
 RELISTED = "a watch has missed writes"
+RESTLESS = "the cluster does not stop writing, so only the first of those writes are checked"
 ADVICE = "look for the bug in the component of the cluster whose job this is"
 
 
@@ -99,6 +100,8 @@ def check_trace(
             account.outside[found.finding.property] = UNORDERED
     if any(change.is_listed for period in periods if not period.faults for change in period.changes):
         account.outside |= {rule.id: RELISTED for rule in CHECKER.rules if CONVERGED not in rule.kinds}
+    if is_cut(periods[-1], trace):
+        account.outside |= {id_: RESTLESS for id_ in account.checked if id_ not in account.outside}
     if not trace.rests:
         converged = tuple(rule.id for rule in CHECKER.rules if CONVERGED in rule.kinds)
         reason = "the cluster was never at rest: record for longer after each step"
@@ -135,9 +138,9 @@ def join_plans(accounts: Iterable[Account]) -> Account:
     return joined
 
 
-def list_unmet(trace: Trace, now: float, release: Release | None = None) -> list[AnyFinding]:
-    """Return what would be wrong if the cluster were at rest at a time. Raises InvalidInput."""
-    settings = Settings(_list_releases(release), (), (), Limits())
+def list_unmet(trace: Trace, now: float, release: Release | None = None, limits: Limits | None = None) -> list[AnyFinding]:
+    """Return what would be wrong if the cluster were at rest at a time. Raises InvalidInput and LimitReached."""
+    settings = Settings(_list_releases(release), (), (), limits or Limits())
     shared = find_shared_uids(trace)
     trace = separate_uids(trace, shared)
     with _blame_invalid_objects(trace):

@@ -13,6 +13,7 @@ from kubeproof.conformance.conform.whole.rests import check_rest
 from kubeproof.conformance.conform.whole.results import Found, Results, Settings
 from kubeproof.conformance.conform.whole.writes import check_change, check_specifications
 from kubeproof.conformance.operators.harness.record import Key
+from kubeproof.conformance.operators.properties import CONVERGES
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags
 from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER
 from kubeproof.conformance.systems.kubernetes.whole import failovers
@@ -21,6 +22,9 @@ from kubeproof.conformance.systems.kubernetes.whole.periods import Period
 from kubeproof.conformance.systems.kubernetes.whole.trace import Change, Rest, Trace
 
 AFTER_FAILOVER = "it does not hold after a failover, and Kubernetes does not guarantee that it recovers"
+RESTLESS_CHANGES_MAX = 80
+"""Of a step that never ends, only so many changes are checked. A cache may have any state since the last rest, so each change
+costs more than the one before it, and a thousand take many minutes."""
 
 
 class Replay(NamedTuple):
@@ -37,7 +41,8 @@ def check_periods(trace: Trace, periods: Iterable[Period], settings: Settings) -
     damaged: set[Key] = set()  # The objects that a failover has left wrong.
     for period in periods:
         has_all_writes = not any(change.is_listed for change in period.changes)
-        for change, actors, is_failover in _add_changes(period, replay):
+        checked = period._replace(changes=period.changes[:RESTLESS_CHANGES_MAX]) if is_cut(period, trace) else period
+        for change, actors, is_failover in _add_changes(checked, replay):
             if has_all_writes:
                 wrong = check_change(change, actors, cluster, results, is_failover=is_failover)
                 results.found += wrong
@@ -47,6 +52,12 @@ def check_periods(trace: Trace, periods: Iterable[Period], settings: Settings) -
             damaged = _end_period(period, period.rest, damaged, replay)
     results.found += check_specifications(accepted, cluster, results)
     return replay
+
+
+def is_cut(period: Period, trace: Trace) -> bool:
+    """Whether the test has reported that a period does not end, and it has too many changes to check them all."""
+    is_restless = not period.rest and any(reported.property == CONVERGES for reported, _ in trace.reported)
+    return is_restless and len(period.changes) > RESTLESS_CHANGES_MAX
 
 
 def check_last_state(trace: Trace, periods: Iterable[Period], rest: Rest, settings: Settings) -> list[Found]:
