@@ -43,6 +43,7 @@ from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.daemon_set import daemon_set
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
+from kubeproof.impl.controllers.deployment_revisions import MAXIMUM
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
 from kubeproof.impl.controllers.job import job_controller
@@ -67,6 +68,8 @@ QUOTAS = resource_quota(DEFAULT)
 CHOOSING_VICTIMS = ("replicasets", "replicationcontrollers")
 REVISION = "deployment.kubernetes.io/revision"
 """Unlike other annotations it has an effect, on `kubectl rollout undo`."""
+COUNTERS = (REVISION, DESIRED, MAXIMUM)
+"""These annotations are no secrets. The last two tell any later controller how to share a scaling among the ReplicaSets."""
 CACHES_MAX = 500
 """A write with more possible caches is not compared, unless one of the latest explains it."""
 HASHES = frozenset({"pod-template-hash", "controller-revision-hash", "pod-template-generation"})
@@ -129,19 +132,28 @@ def _compare_effects(write: Write, intended: Write, fields: Fields) -> Check:
     if write.change == UPDATES:
         if not is_same or not _is_resized(intended):
             return None
-        sizes = [each.value["spec"]["replicas"] for each in (write, intended)]
-        return sizes[0] == sizes[1] or _make_mismatch(Difference(("spec", "replicas"), *sizes), write.kind)
+        return _compare_sizes(write.value, intended.value)
     differences = [*compare_values(_select_content(write.value), _select_content(intended.value))]
     if any(OF_IDENTITY.intersection(each.path) and each.logged is not None for each in differences):
         return None
     for difference in differences:
         path = difference.path
-        is_pace = fields.is_partial and path == ("spec", "replicas")
+        is_free = fields.is_partial and path in (("spec", "replicas"), ("metadata", "generateName"))
         if fields.is_set_by_admission(write.kind, *path):
             continue
         # Admission adds to a new object.
-        if difference.reference is not None and HASHES.isdisjoint(path) and not is_pace and not fields.lacks(write.kind, *path):
+        if difference.reference is not None and HASHES.isdisjoint(path) and not is_free and not fields.lacks(write.kind, *path):
             return _make_mismatch(difference, write.kind)
+    return True
+
+
+def _compare_sizes(written: Object, intended: Object) -> Check:
+    """Compare the size of a ReplicaSet, and those annotations about its Deployment's size that it has."""
+    for path in (("spec", "replicas"), *(("metadata", "annotations", key) for key in (DESIRED, MAXIMUM))):
+        got = at(written, *path)
+        wanted = at(intended, *path)
+        if got not in (None, wanted):
+            return _make_mismatch(Difference(path, got, wanted), "replicasets")
     return True
 
 
@@ -150,15 +162,18 @@ def _describe_victim(pod: Object) -> str:
 
 
 def _select_content(value: Object) -> Object:
-    """Return what a controller takes from a template. The annotations of a ReplicaSet count its revisions instead."""
-    names = ("labels", "finalizers", "annotations") if value["kind"] == "Pod" else ("labels",)
+    """Return what a controller takes from a template. The annotations of a ReplicaSet count its revisions instead.
+
+    Service meshes and collectors of telemetry derive the name of a pod's workload from its generateName.
+    """
+    names = ("labels", "finalizers", "annotations", "generateName") if value["kind"] == "Pod" else ("labels",)
     return {"metadata": {field: value["metadata"].get(field) for field in names}, "spec": value["spec"]}
 
 
 def _make_mismatch(difference: Difference, kind: str, about: Object | None = None) -> Mismatch:
     concealer = Concealer()
     got, wanted = [format_value(concealer.conceal(value, difference.path)) for value in difference[1:]]
-    if difference.path[-1] == REVISION:
+    if difference.path[-1] in COUNTERS:
         got, wanted = map(format_value, difference[1:])
     path = format_path(difference.path)
     return Mismatch(f"{path} {wanted}, as in the reference", got, about, code=f"{kind} {path}")

@@ -72,6 +72,11 @@ def add_fault(lines):
     return [("fault", {"t": lines[0][1]["t"]}), *lines]
 
 
+def test_a_pod_without_the_generate_name_of_its_workload_is_found(lines):
+    [finding, *_] = decide(check_lines(omit_fields(lines, "generateName"))).violations
+    assert (finding.property, finding.code) == (EXPLAINED, "pods metadata.generateName")
+
+
 def test_the_reference_holds_by_rules_specifications_and_comparison(lines):
     decision = decide(check_lines(lines))
     assert decision.verdict == "holds"
