@@ -34,7 +34,7 @@ _PREFIX = rb'[^{"\0]*+(?<![,\[])(?<![,\[\s]\s)'
 """Matches the text before an object, if that is certainly no part of another object."""
 _PLAIN_TEXT = re.compile(rb'[^{}\0]*+(?:\{"(?:level|ts|time|timestamp|msg)":[^{}]*+\}\s*)?')
 """Matches a line without an object, or with a flat record of a logger."""
-_PLAIN_LINES = re.compile(rb'(?:[^{}\0]*+\{"(?:level|ts|time|timestamp|msg)":[^{}\n]*+\}\n)*+[^{}\0]*+')
+_PLAIN_LINES = re.compile(rb'(?>(?:[^{}\0]*+\{"(?:level|ts|time|timestamp|msg)":[^{}\n]*+\}\n)*)[^{}\0]*+')
 """Matches only such lines."""
 _OF_GO_TEST = frozenset({"Time", "Action"})
 
