@@ -12,6 +12,7 @@ NOT_RUN = {
     ("docs/install.md", "pip install"): "packaging/test_wheel.py installs the same extras from a wheel.",
     ("README.md", "make verify"): "It runs these tests. CI has both targets, with `verify-full` for `verify`.",
     ("README.md", "conditional"): "It is the output of `make verify`, which takes minutes.",
+    ("docs/checking-implementations.md", "--scheduler-name volcano"): "It needs a cluster with Volcano.",
     ("docs/checking-kubernetes.md", "aws logs"): "It needs an account of AWS.",
     ("docs/checking-kubernetes.md", "gcloud logging"): "It needs an account of Google Cloud.",
     ("docs/checking-kubernetes.md", "az storage"): "It needs an account of Azure.",
