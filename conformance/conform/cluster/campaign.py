@@ -224,7 +224,7 @@ class Campaign:
             await_sweeps(self._bed)
         first = self._play(case, Pace(QUICK_S, self._confirmed, is_fenced))
         # A cloud rightly deletes an unready node for which it has no machine (cloud-provider, MonitorNodes).
-        if first.loss and case.has_unready_node:
+        if first.lost_kinds == {"Node"} and case.has_unready_node:
             self.skipped[case.name] = "a cloud that keeps an unready node"
             return None
         if not is_alone and self._may_wait_for_other_plans(first):

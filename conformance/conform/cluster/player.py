@@ -94,8 +94,8 @@ class Played(NamedTuple):
     is_fenced: bool = False
     hurried: Collection[str] = ()
     """The keys of the missing writes for which it has not waited the whole patience, so that they may only have been slow."""
-    loss: str = ""
-    """A node or a namespace of it that another client has deleted."""
+    lost_kinds: frozenset[str] = frozenset()
+    """The kinds of its nodes and namespaces that another client has deleted."""
 
     @property
     def is_complete(self) -> bool:
@@ -161,7 +161,7 @@ def play(bed: Testbed, survey: Survey, case: Case, pace: Pace, failover: Failove
         [*sandbox.strays.values()],
         pace.is_fenced,
         player.hurried,
-        sandbox.loss,
+        frozenset(sandbox.lost_kinds),
     )
 
 

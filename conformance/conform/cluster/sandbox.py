@@ -90,6 +90,7 @@ class Sandbox:
         self.has_foreign_pods = False
         self.strays: dict[str, str] = {}
         """By uid, a description of each of its pods that was bound to a real node, and that it has therefore deleted."""
+        self.lost_kinds: set[str] = set()
         self.loss = ""
         """A node or a namespace of it that another client has deleted."""
         self._deleted: set[str] = set()
@@ -251,6 +252,7 @@ class Sandbox:
 
     def _note_deletion(self, value: Object) -> None:
         if value["kind"] in ("Node", "Namespace") and get_path(value) not in self._deleted:
+            self.lost_kinds.add(value["kind"])
             self.loss = self.loss or f"the {value['kind']} {name(value)}"
 
     def _is_removal(self, event: Event) -> bool:
