@@ -1,0 +1,32 @@
+"""The first line of a measurement, which says what is measured. README.md names that commit and release with each figure."""
+
+from __future__ import annotations
+
+import subprocess
+from importlib.util import find_spec
+from pathlib import Path
+
+
+def print_provenance(release: str | None) -> None:
+    """Print the commit of the kubeproof that Python imports, and the release of Kubernetes if the figure depends on one."""
+    spec = find_spec("kubeproof")
+    assert spec is not None and spec.origin is not None
+    line = f"Measuring kubeproof at {describe_commit(Path(spec.origin).parent)}"
+    if release is not None:
+        line += f", on Kubernetes {release}"
+    print(line, flush=True)
+
+
+def describe_commit(checkout: Path) -> str:
+    """Return the commit of a checkout, and whether its files differ from that commit."""
+    # Without this test, git would name a repository that merely contains an installation.
+    if not (checkout / ".git").exists():
+        return "an unknown commit"
+    commit = _run_git(checkout, "rev-parse", "--short=9", "HEAD")
+    if _run_git(checkout, "--no-optional-locks", "status", "--porcelain"):
+        return f"commit {commit} with uncommitted changes"
+    return f"commit {commit}"
+
+
+def _run_git(checkout: Path, *arguments: str) -> str:
+    return subprocess.run(["git", *arguments], cwd=checkout, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
