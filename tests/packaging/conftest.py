@@ -1,4 +1,7 @@
-"""Fixtures for the tests that install kubeproof as its users do, with pip and its package index."""
+"""Fixtures for the tests that install kubeproof as its users do, from a package index.
+
+They are made once for all files, whose tests run in one worker as the group `installations`.
+"""
 
 import os
 import re
@@ -10,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from tests.blocks import ROOT
+from tests.packaging.release import run_step
 from tests.packaging.repositories import commit
 
 
@@ -20,7 +24,7 @@ def published(tmp_path_factory):
     for path in ROOT.iterdir():
         if path.is_file() and path.name != ".git":
             shutil.copy(path, folder)
-    for name in ("conformance", "docs", "impl", "models", "traces"):
+    for name in (".ci", "conformance", "docs", "impl", "models", "traces"):
         shutil.copytree(ROOT / name, folder / name, ignore=shutil.ignore_patterns("__pycache__"))
     commit(folder, {})
     return folder
@@ -41,3 +45,11 @@ def user_variables(tmp_path_factory):
         "PIP_CONSTRAINT": str(folder / "pins.txt"),
         "PYTHONPYCACHEPREFIX": str(folder / "bytecode"),
     }
+
+
+@pytest.fixture(scope="session")
+def dist(published):
+    """The folder with the source archive and the wheel, as the workflow `release` builds them."""
+    done = run_step("Build the source archive and the wheel", published, os.environ | {"PYTHON": sys.executable})
+    assert done.returncode == 0, done.stdout + done.stderr
+    return published / "dist"

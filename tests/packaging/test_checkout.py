@@ -3,37 +3,22 @@
 import re
 import subprocess
 import sysconfig
-import tomllib
 import venv
-from importlib.metadata import requires
 
 import pytest
-from packaging.requirements import Requirement
-from packaging.utils import canonicalize_name
 
 from tests.blocks import ROOT
+from tests.packaging.dependencies import PROJECT, list_applicable, list_needed
 
 
 def read_pins(file):
     return set(re.findall(r"^\w.*(?:\n .*)+", (ROOT / file).read_text(), re.MULTILINE))
 
 
-def list_applicable(lines, extras=()):
-    for requirement in map(Requirement, lines):
-        if requirement.marker is None or any(requirement.marker.evaluate({"extra": extra}) for extra in ("", *extras)):
-            yield requirement
-
-
-def list_needed(lines, extras=()):
-    for requirement in list_applicable(lines, extras):
-        yield canonicalize_name(requirement.name)
-        yield from list_needed(requires(requirement.name) or (), requirement.extras)
-
-
 def test_the_program_has_the_same_pins_as_the_tests_and_no_other_packages():
     pins = read_pins("requirements-program.txt")
     assert pins < read_pins("requirements.txt")
-    declared = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
+    declared = PROJECT["dependencies"]
     assert {pin.name for pin in list_applicable(pin.partition(" \\")[0] for pin in pins)} == {*list_needed(declared)}
 
 
@@ -45,4 +30,5 @@ def test_a_linked_checkout_has_its_command_and_its_version(tmp_path):
         subprocess.run([folder / "bin/python", "-P", ROOT / "tools/link_checkout.py"], check=True)
     [packages] = folder.glob("lib/*/site-packages")
     (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
-    assert subprocess.check_output([folder / "bin/kubeproof", "--version"], text=True).startswith("kubeproof, version ")
+    printed = subprocess.check_output([folder / "bin/kubeproof", "--version"], text=True)
+    assert printed == f"kubeproof, version {PROJECT['version']}\n"

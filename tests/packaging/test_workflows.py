@@ -45,13 +45,13 @@ def test_a_shard_must_exist(text):
         parse_shard(text)
 
 
-def test_workflows_can_only_read_except_to_publish_the_site():
+def test_workflows_can_only_read_except_to_publish():
     writes = set()
     for name, workflow in WORKFLOWS.items():
         assert workflow["permissions"] == {"contents": "read"}
         for job, settings in workflow["jobs"].items():
             writes |= {(name, job, scope) for scope, access in settings.get("permissions", {}).items() if access != "read"}
-    assert writes == {("site", "publish", "pages"), ("site", "publish", "id-token")}
+    assert writes == {("site", "publish", "pages"), ("site", "publish", "id-token"), ("release", "attach", "contents")}
 
 
 def test_the_site_is_published_only_on_request():
