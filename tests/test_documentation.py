@@ -1,4 +1,4 @@
-"""Every console example in docs/ is run, and prints what it says it prints. packaging/test_wheel.py runs those of the README.
+"""Every console example in docs/ is run, and prints what it says it prints. packaging/test_installers.py runs the README's.
 
 In a block marked `console`, a line `$ command` is run from the project's root with .venv/bin first on the path; the lines behind
 it are its expected output, where `...` stands for anything. `console exit=1` names another exit code than 0. A block whose

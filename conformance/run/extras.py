@@ -6,7 +6,10 @@ to install, instead of failing with an ImportError.
 
 from __future__ import annotations
 
+import shlex
+import sys
 from importlib.util import find_spec
+from pathlib import Path
 
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -22,8 +25,15 @@ def format_install_command(extra: str) -> str:
     """Return the command that installs an extra.
 
     It names the packages, and not `kubeproof[extra]`, because a package index may have another project of that name.
+    pipx and `uv tool` keep kubeproof in an environment that the user's `pip` does not reach. Each leaves a record in it.
     """
-    return f"pip install {' '.join(EXTRAS[extra])}"
+    packages = " ".join(EXTRAS[extra])
+    environment = Path(sys.prefix)
+    if (environment / "pipx_metadata.json").exists():
+        return f"pipx inject {shlex.quote(environment.name)} {packages}"
+    if (environment / "uv-receipt.toml").exists():
+        return f"uv pip install --python {shlex.quote(str(environment))} {packages}"
+    return f"pip install {packages}"
 
 
 def require_extra(extra: str, needed_by: str) -> None:

@@ -8,8 +8,8 @@ from tests.blocks import ROOT, list_blocks, read_block
 
 GUIDES = [ROOT / "README.md", *sorted(ROOT.glob("docs/*.md")), *sorted(ROOT.glob("docs/tutorial/*.md"))]
 NOT_RUN = {
-    ("README.md", "pip install"): "packaging/test_wheel.py installs the same extras from a wheel.",
-    ("docs/install.md", "pip install"): "packaging/test_wheel.py installs the same extras from a wheel.",
+    ("README.md", "pip install"): "packaging/test_action.py installs the same extras from a folder with pip.",
+    ("docs/install.md", "pip install"): "packaging/test_action.py installs the same extras from a folder with pip.",
     ("README.md", "make verify"): "It runs these tests. CI has both targets, with `verify-full` for `verify`.",
     ("README.md", "conditional"): "It is the output of `make verify`, which takes minutes.",
     ("docs/checking-implementations.md", "--scheduler-name volcano"): "It needs a cluster with Volcano.",
@@ -25,7 +25,7 @@ NOT_RUN = {
 SELF_TESTING = re.compile(r"```console( session| continued)?( exit=\d+)?|```\w+ \S+\.\w+")
 """The opening fences of the blocks that test_documentation.py finds."""
 FROM_WHEEL = re.compile(r"```console wheel( exit=\d+)?")
-"""Those that packaging/test_wheel.py finds in the README."""
+"""Those that packaging/test_installers.py finds in the README."""
 CALL = re.compile(r'\bread_block\(\s*"([^"]+)",\s*"([^"]+)"')
 
 
