@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import subprocess
-from importlib.util import find_spec
 from pathlib import Path
+
+import kubeproof
 
 
 def print_provenance(release: str | None) -> None:
     """Print the commit of the kubeproof that Python imports, and the release of Kubernetes if the figure depends on one."""
-    spec = find_spec("kubeproof")
-    assert spec is not None and spec.origin is not None
-    line = f"Measuring kubeproof at {describe_commit(Path(spec.origin).parent)}"
+    line = f"Measuring kubeproof at {describe_commit(Path(kubeproof.__file__).parent)}"
     if release is not None:
         line += f", on Kubernetes {release}"
     print(line, flush=True)

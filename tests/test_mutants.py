@@ -54,8 +54,17 @@ def test_fates(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
 def test_a_mutant_that_was_not_applied_has_not_survived() -> None:
     import_module(MUTATION.module)
-    outcome = trial(MUTATION, lambda: {"finds": outage}, {"finds": Covered(1, EXECUTED)}, Effort(10))
+    covered = {"finds": Covered(1, EXECUTED), IMPORTS: Covered(0, EXECUTED)}
+    outcome = trial(MUTATION, lambda: {"finds": outage}, covered, Effort(10))
     assert outcome == Outcome(Fate.UNDECIDED, f"{PATH} is imported already")
+
+
+@pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
+def test_an_imported_module_is_mutated_if_no_import_has_run_the_statement() -> None:
+    import_module(MUTATION.module)
+    covered = {"finds": Covered(1, EXECUTED), IMPORTS: Covered(0, {})}
+    assert trial(MUTATION, lambda: {"finds": outage}, covered, Effort(10)) == Outcome(Fate.FOUND, "no outage", "finds")
+    assert outage() == ""
 
 
 def test_a_mutation_applies_to_frozen_functions_and_must_change_one() -> None:
@@ -121,7 +130,10 @@ def test_families_of_checks_share_the_time() -> None:
 
 @pytest.mark.parametrize("table", [UNSAFE, MISSED], ids=lambda path: path.stem)
 def test_the_mutants_of_the_selection_still_fit_the_source(table: Path) -> None:
-    assert len({*listed(table)}) == len(table.read_text().splitlines()) - 1
+    mutations = listed(table)
+    assert len({*mutations}) == len(table.read_text().splitlines()) - 1
+    for mutation in mutations:
+        compile(mutation.source, mutation.path, "exec")
 
 
 @pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")

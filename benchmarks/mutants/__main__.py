@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import argparse
+import subprocess
+import sys
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from benchmarks.mutants import coverage
-from benchmarks.mutants.mutations import PACKAGES, listed, sample
+from benchmarks.mutants.mutations import PACKAGES, Mutation, listed, sample
 from benchmarks.mutants.own_tests import try_own_tests
 from benchmarks.mutants.statements import Lines, all_statements
-from benchmarks.mutants.trial import FINDINGS, Effort, Fate, trial
+from benchmarks.mutants.trial import FINDINGS, Effort, Fate, Outcome, is_run_by_imports, trial
+from benchmarks.provenance import print_provenance
+from kubeproof.impl.release import DEFAULT_RELEASE
 
 
 def executed(package: str, statements: Lines, measured: Mapping[str, coverage.Covered], prefix: str = "") -> float:
@@ -19,6 +23,19 @@ def executed(package: str, statements: Lines, measured: Mapping[str, coverage.Co
     own = {(path, line) for path, lines in statements.items() if path.startswith(f"impl/{package}/") for line in lines}
     files = [covered.lines for name, covered in measured.items() if name.startswith(prefix)]
     return len(own & {(path, line) for lines in files for path, numbers in lines.items() for line in numbers}) / len(own)
+
+
+def try_checks(
+    mutations: Sequence[Mutation], measured: Mapping[str, coverage.Covered], effort: Effort
+) -> Iterator[tuple[Mutation, Outcome]]:
+    """Yield the outcome of each mutant. Those that need imports of their own come first, and the others share this process's."""
+    early = [mutation for mutation in mutations if is_run_by_imports(mutation, measured)]
+    for mutation in early:
+        yield mutation, trial(mutation, coverage.load_checks, measured, effort)
+    checks = coverage.preload_checks()
+    for mutation in mutations:
+        if mutation not in early:
+            yield mutation, trial(mutation, lambda: checks, measured, effort)
 
 
 def main() -> None:
@@ -30,18 +47,28 @@ def main() -> None:
     parser.add_argument("--table", type=Path, help="try the mutants of this file instead, such as benchmarks/mutants/unsafe.tsv")
     parser.add_argument("--seconds", type=float, default=60, help="processor time after which no check of a mutant starts")
     parser.add_argument("--own-tests", action="store_true", help="run the default tests of the mutant's package, not the checks")
+    parser.add_argument("--cover", action="store_true", help="first measure anew which statements each check executes")
     options = parser.parse_args()
+    print_provenance(DEFAULT_RELEASE)
+    if options.cover:
+        # That rewrites the modules of impl/, so it needs a process of its own.
+        code = subprocess.call([sys.executable, "-m", coverage.__name__])
+        if code:
+            sys.exit(code)
+    elif not coverage.FILE.exists():
+        parser.error(f"{coverage.FILE} is missing: add --cover")
     statements, measured = all_statements(), coverage.read()
     fates = {package: Counter[Fate]() for package in options.package or PACKAGES}
     if options.table:
         mutations = [mutation for mutation in listed(options.table) if mutation.package in fates]
     else:
         mutations = [mutation for package in fates for mutation in sample(package, statements, options.count, options.seed)]
-    for mutation in mutations:
-        if options.own_tests:
-            outcome = try_own_tests(mutation)
-        else:
-            outcome = trial(mutation, coverage.load_checks, measured, Effort(options.seconds))
+    outcomes: Iterator[tuple[Mutation, Outcome]]
+    if options.own_tests:
+        outcomes = ((mutation, try_own_tests(mutation)) for mutation in mutations)
+    else:
+        outcomes = try_checks(mutations, measured, Effort(options.seconds))
+    for mutation, outcome in outcomes:
         fates[mutation.package][outcome.fate] += 1
         print(f"{outcome}: {mutation}", flush=True)
     print(_row("package", *Fate, "score", "explored", "executed"))
@@ -51,6 +78,7 @@ def main() -> None:
         print(_row(package, *(counts[fate] for fate in Fate), *(f"{share:.0%}" for share in shares)))
     total = sum(fates.values(), Counter[Fate]())
     print(_row("all", *(total[fate] for fate in Fate)))
+    print(f"{sum(total[fate] for fate in FINDINGS)} of {total.total()} mistakes are found")
 
 
 def _row(first: str, *others: object) -> str:

@@ -39,8 +39,17 @@ def load_checks() -> Mapping[str, Callable[[], str]]:
     return list_checks()
 
 
+def preload_checks() -> Mapping[str, Callable[[], str]]:
+    """Return the checks, and also load the machine code of the search, which each fork would load anew."""
+    checks = load_checks()
+    from benchmarks.mutants.checks import load_search
+
+    load_search()
+    return checks
+
+
 def main() -> None:
-    """Run the checks, which must find nothing, and write FILE. Mutants are tried only against these."""
+    """Run the checks, which must find nothing, and write FILE. Mutants are tried only against those that pass."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.mutants.coverage", description=__doc__)
     parser.add_argument("prefix", nargs="?", default="", help="only the checks whose name starts so, such as explore/scripted")
     parser.add_argument("--quick", action="store_true", help="only the checks of `make verify`")
@@ -53,15 +62,20 @@ def main() -> None:
 
         names = sorted(read_selection().intersection(names))
     measured = {IMPORTS: Covered(0, recorder.take())}
+    failures = []
     for name in names:
         begun = time.process_time()
         with throttle_collector():  # as `verify` does
             found = checks[name]()
+        covered = Covered(time.process_time() - begun, recorder.take())
         if found:
-            raise SystemExit(f"{name} finds {found} without any mutation")
-        measured[name] = Covered(time.process_time() - begun, recorder.take())
+            failures.append(f"{name} finds {found} without any mutation")
+        else:
+            measured[name] = covered
     FILE.parent.mkdir(parents=True, exist_ok=True)
     FILE.write_text(json.dumps(measured))
+    if failures:
+        raise SystemExit("\n".join(failures))
 
 
 if __name__ == "__main__":

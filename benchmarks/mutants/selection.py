@@ -31,8 +31,6 @@ from kubeproof.conformance.commands.verify import checks
 from kubeproof.conformance.commands.verify.parts import PARTS, PAUSED_LEADERS
 from kubeproof.conformance.commands.verify.shipped import QUICK
 from kubeproof.conformance.commands.verify.simulations import FAILOVERS
-from kubeproof.conformance.explore.compiled.compiling import force_machine_code
-from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.scenario import list_shipped, load, load_in_default_release
 from kubeproof.models.catalogue import NAMES
@@ -157,9 +155,7 @@ def weigh_statements(paths: Iterable[str]) -> dict[Statement, float]:
 
 def try_mutants(mutations: Iterable[Mutation], measured: Mapping[str, Covered], seconds: float) -> list[Outcome]:
     """Return the outcomes of hasty trials."""
-    loaded = coverage.load_checks()
-    with force_machine_code():  # Each fork would load the search anew.
-        checks.explore_smallest("two-phase-commit", Limits())
+    loaded = coverage.preload_checks()
     outcomes = []
     for mutation in mutations:
         outcomes.append(trial(mutation, lambda: loaded, measured, Effort(seconds, is_hasty=True)))

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import multiprocessing
 import signal
+import sys
 import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping
 from enum import StrEnum
+from functools import partial
 from multiprocessing.connection import Connection
 from typing import NamedTuple
 
@@ -60,13 +62,20 @@ def get_family(check: str) -> str:
     return check.rpartition("/")[0]
 
 
+def is_run_by_imports(mutation: Mutation, coverage: Mapping[str, Covered]) -> bool:
+    """Return whether the statement is executed before any check, so that a value of a module may depend on it."""
+    if not mutation.statement:
+        return True
+    return IMPORTS in coverage and mutation.statement in coverage[IMPORTS].lines.get(mutation.path, ())
+
+
 def covering(mutation: Mutation, coverage: Mapping[str, Covered]) -> list[str]:
     """Return the checks that execute the statement: the cheapest first, with an equal share of the time for each family.
 
     What an import executes, such as the declaration of a controller, may matter to any check that executes its file.
     """
     statement, spent, order = mutation.statement, Counter[str](), {}
-    is_imported = not statement or (IMPORTS in coverage and statement in coverage[IMPORTS].lines.get(mutation.path, ()))
+    is_imported = is_run_by_imports(mutation, coverage)
     for name in sorted(coverage, key=lambda name: coverage[name].seconds):
         executed = coverage[name].lines.get(mutation.path, ())
         if name != IMPORTS and (statement in executed or (is_imported and executed)):
@@ -91,14 +100,16 @@ class Effort(NamedTuple):
 
 
 def trial(mutation: Mutation, load: Callable[[], Checks], coverage: Mapping[str, Covered], effort: Effort) -> Outcome:
-    """Return the fate of a mutant. Unless the trial is hasty, only `load` may import its module."""
+    """Return the fate of a mutant. If imports run its statement, only `load` may import its module, unless the trial is hasty."""
     chosen = {name: coverage[name].seconds for name in covering(mutation, coverage)}
     if not chosen:
         return Outcome(Fate.NOT_EXECUTED)
+    is_patched = effort.is_hasty or (mutation.module in sys.modules and not is_run_by_imports(mutation, coverage))
+    plant = partial(apply if is_patched else import_mutated, mutation)
     fork = multiprocessing.get_context("fork")
     ours, theirs = fork.Pipe(duplex=False)
     with tempfile.TemporaryDirectory() as folder:
-        child = fork.Process(target=_in_child, args=(theirs, folder, mutation, load, chosen, effort))
+        child = fork.Process(target=_in_child, args=(theirs, folder, plant, load, chosen, effort))
         child.start()
         theirs.close()
         try:
@@ -114,7 +125,7 @@ Chosen = Mapping[str, float]
 
 
 def _in_child(
-    parent: Connection, folder: str, mutation: Mutation, load: Callable[[], Checks], chosen: Chosen, effort: Effort
+    parent: Connection, folder: str, plant: Callable[[], object], load: Callable[[], Checks], chosen: Chosen, effort: Effort
 ) -> None:
     def give_up(*_: object) -> None:
         raise TooSlow
@@ -122,10 +133,7 @@ def _in_child(
     tempfile.tempdir = folder  # for counterexamples
     signal.signal(signal.SIGPROF, give_up)
     try:
-        if effort.is_hasty:
-            apply(mutation)
-        else:
-            import_mutated(mutation)
+        plant()
     except ValueError as error:
         parent.send(Outcome(Fate.UNDECIDED, str(error)))
     else:
