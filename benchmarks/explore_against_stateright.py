@@ -1,29 +1,32 @@
-"""Exploration beside Stateright: the same model of Raft (ongardie_raft.py), its states counted by both, in one run.
+"""Compares the speed of our explorer with Stateright's, on the same model of Raft and one thread.
 
-Stateright's program is not part of this project. It is a direct model of ongardie's raft.tla that is called with
-`HOW none TERM_MAX LOG_MAX 1` (HOW: bfs, dfs, dfs-sym) and prints a line with `distinct=N`. Its path, or that of its package,
-is the argument, or else the variable STATERIGHT_RAFT; without it there is one line that says so. The counts must be equal.
+    python -m benchmarks.explore_against_stateright
 
-Processor seconds of whole processes, best of three; ours without start and compilation, which stand beside.
+ongardie_raft.py has the model for kubeproof, and stateright_raft/ has it in Rust. The latter needs cargo, which downloads the
+crate `stateright` and builds it in kubeproof's cache folder. Both tools must count the same number of states.
+
+Times are the processor seconds of whole processes, and the best of three rounds. Neither includes compilation: ours is printed
+separately, together with the start of Python.
 """
 
 from __future__ import annotations
 
 import argparse
 import json
-import os
-import re
 import resource
 import shutil
 import subprocess
 import sys
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import NamedTuple
+
+from benchmarks.provenance import print_provenance
+from kubeproof.conformance.run.cache import locate_cache_folder
 
 ROUNDS = 3
 TERM_MAX = 2
 OURS = Path(__file__).with_name("ongardie_raft.py")
+THEIRS = Path(__file__).with_name("stateright_raft")
 
 
 class Measured(NamedTuple):
@@ -45,12 +48,10 @@ def ours(log_max: int, *options: str) -> Measured:
     return Measured(figures["distinct"], figures["seconds"], figures["start_seconds"])
 
 
-def stateright(program: Path, how: str, log_max: int) -> Measured:
+def stateright(program: Path, search: str, log_max: int) -> Measured:
     """Explore with Stateright."""
-    output, seconds = _run([str(program), how, "none", str(TERM_MAX), str(log_max), "1"])
-    found = re.search(r"distinct=(\d+)", output)
-    assert found is not None, output
-    return Measured(int(found[1]), seconds)
+    output, seconds = _run([str(program), search, str(TERM_MAX), str(log_max)])
+    return Measured(int(output), seconds)
 
 
 def _run(command: list[str]) -> tuple[str, float]:
@@ -61,16 +62,11 @@ def _run(command: list[str]) -> tuple[str, float]:
     return done.stdout, after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
 
 
-def built(path: Path, folder: Path) -> Path | None:
-    """The program at this path; if that is a Cargo package, it is built in a folder. None if that cannot be."""
-    if path.is_file():
-        return path
-    if not (path / "Cargo.toml").is_file() or shutil.which("cargo") is None:
-        return None
-    copy = Path(shutil.copytree(path, folder / "package", copy_function=shutil.copyfile))
-    copy.chmod(0o700)  # cargo writes a lock file
-    subprocess.run(["cargo", "build", "--release", "--quiet", "--target-dir", folder / "target"], cwd=copy, check=True)
-    return next((each for each in (folder / "target/release").iterdir() if each.is_file() and os.access(each, os.X_OK)), None)
+def build_stateright() -> Path:
+    """Build the model in Rust with the versions in its lock file, and return the program."""
+    target = locate_cache_folder("stateright_raft")
+    subprocess.run(["cargo", "build", "--release", "--locked", "--quiet", "--target-dir", target], cwd=THEIRS, check=True)
+    return target / "release" / "stateright-raft"
 
 
 def compare(program: Path, log_max: int) -> bool:
@@ -82,7 +78,7 @@ def compare(program: Path, log_max: int) -> bool:
             ("ours, symmetry", ours(log_max, "--symmetry")),
             ("Stateright BFS", stateright(program, "bfs", log_max)),
             ("Stateright DFS", stateright(program, "dfs", log_max)),
-            ("Stateright DFS, symmetry", stateright(program, "dfs-sym", log_max)),
+            ("Stateright DFS, symmetry", stateright(program, "dfs-symmetry", log_max)),
         ):
             best[name] = min(best.get(name, measured), measured, key=lambda each: each.seconds)
     for name, each in best.items():
@@ -97,19 +93,15 @@ def compare(program: Path, log_max: int) -> bool:
 
 
 def main() -> None:
-    """Compare, if there is something to compare with."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("program", nargs="?", type=Path, default=os.environ.get("STATERIGHT_RAFT"))
-    parser.add_argument("--log-max", type=int, default=2)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--log-max", type=int, choices=range(4), default=2, help="the most entries of a log (default: 2)")
     arguments = parser.parse_args()
-    with TemporaryDirectory(prefix="kubeproof-") as folder:
-        program = None if arguments.program is None else built(Path(arguments.program), Path(folder))
-        if program is None:
-            print(
-                "skipped: no program of Stateright's (give its path, or with cargo that of its package, or set STATERIGHT_RAFT)"
-            )
-        elif not compare(program, arguments.log_max):
-            sys.exit("the counts differ")
+    if shutil.which("cargo") is None:
+        print("skipped: Stateright needs cargo, which is not on the PATH")
+        return
+    print_provenance(None)
+    if not compare(build_stateright(), arguments.log_max):
+        sys.exit("the counts differ")
 
 
 if __name__ == "__main__":

@@ -2,20 +2,17 @@
 
 The generated history of etcd has 10^6 operations, 1 % of the writes without a response, and a watch on all keys.
 
-Arguments are folders with histories, such as test_data/jepsen and test_data/kv of porcupine, and reports. `--porcupine` names a
-program that prints the seconds of porcupine for each file of a folder, to compare with. `--mistakes` plants each mistake of
-etcd_report.py near the beginning, in the middle and near the end.
+Arguments are folders with histories in Jepsen's formats, and reports of etcd. `--mistakes` plants each mistake of etcd_report.py
+near the beginning, in the middle and near the end. histories_against_porcupine.py compares the speed with porcupine's.
 """
 
 from __future__ import annotations
 
 import argparse
 import resource
-import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
 from pathlib import Path
 
 from benchmarks.etcd_report import MISTAKES, write_report
@@ -35,18 +32,15 @@ SIZES = (10_000, 100_000, 1_000_000)
 # ---- histories of registers and logs
 
 
-def histories(folder: Path) -> Iterator[tuple[str, History, Model]]:
-    """The histories of a folder, read."""
-    for path in sorted(folder.glob("*.log")) + sorted(folder.glob("*.txt")):
-        text = path.read_text()
-        read = read_log_entries if path.suffix == ".log" else read_edn_entries
-        if text:
-            entries = list(read(str(path), text))
-            history = pair_operations(str(path), entries)
-            yield path.name, history, choose_model(str(path), history, entries)
+def read_history(path: Path) -> tuple[Model, History]:
+    """Return the history in a log of Jepsen or a file of EDN, with the model that fits it."""
+    read = read_log_entries if path.suffix == ".log" else read_edn_entries
+    entries = list(read(str(path), path.read_text()))
+    history = pair_operations(str(path), entries)
+    return choose_model(str(path), history, entries), history
 
 
-def judge(model: Model, history: History) -> None:
+def is_linearizable(model: Model, history: History) -> bool:
     """Search all parts, until one has no legal order."""
     steps = FIRST_STEPS
     parts = partition_history(history, model.partition)
@@ -55,10 +49,11 @@ def judge(model: Model, history: History) -> None:
         for part in parts:
             try:
                 if search(model, part, Limits(), steps).stuck is not None:
-                    return
+                    return False
             except OutOfSteps:
                 waiting.append(part)
         parts, steps = waiting, steps * 8
+    return True
 
 
 def seconds(model: Model, history: History) -> float:
@@ -66,7 +61,7 @@ def seconds(model: Model, history: History) -> float:
     best = float("inf")
     for _ in range(ROUNDS):
         begun = time.process_time()
-        judge(model, history)
+        is_linearizable(model, history)
         best = min(best, time.process_time() - begun)
     return best
 
@@ -96,7 +91,6 @@ def measure(count: int, mistake: str = "", at: int = 0) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path, nargs="*")
-    parser.add_argument("--porcupine", type=Path)
     parser.add_argument("--mistakes", action="store_true")
     parser.add_argument("--operations", type=int, nargs="*", default=SIZES)
     arguments = parser.parse_args()
@@ -104,14 +98,13 @@ def main() -> None:
         if any(folder.glob("client-*")):
             print(f"{folder.name}: {from_file(folder):.2f} s from file to verdict", flush=True)
             continue
-        times = {name: seconds(model, history) for name, history, model in histories(folder)}
+        paths = sorted([*folder.glob("*.log"), *folder.glob("*.txt")])
+        times = {path.name: seconds(*read_history(path)) for path in paths if path.stat().st_size}
         slowest = max(times, key=lambda name: times[name])
         print(
             f"{folder}: {len(times)} histories in {sum(times.values()):.3f} s, at most {times[slowest]:.4f} s ({slowest})",
             flush=True,
         )
-        if arguments.porcupine:
-            subprocess.run([arguments.porcupine, folder], check=True)
     with tempfile.TemporaryDirectory() as report:
         write_report(Path(report), 100)
         check_long_report(Path(report), Limits(), least=0)  # compiles
