@@ -4,6 +4,7 @@
 
 etcd, kube-apiserver, kube-controller-manager, kube-scheduler and kubectl must be on the PATH, and for some stories haproxy.
 Each story appends a line, and may be named several times. All of them once take about half an hour, most of which is waiting.
+At the end, bounds.py compares all runs of the file with the bounds of `kubeproof failover` for their release.
 
 stories.yaml has the stories. plane.py runs three control-plane nodes on loopback, behind the balancer of balancer.py or
 haproxy.py. workers.py stands in for kubelets, and stopwatch.py defines and takes the times.

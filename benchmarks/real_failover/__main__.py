@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import argparse
 import json
 import os
 import random
+import shutil
 import signal
-import sys
+import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -14,18 +16,18 @@ from functools import partial
 from pathlib import Path
 from threading import Event, Thread
 
-import yaml
-
+from benchmarks.provenance import print_provenance
+from benchmarks.real_failover.bounds import STORIES, WORKERS, print_comparison, read_runs
 from benchmarks.real_failover.plane import ELECTED, PROGRAMS, Plane
 from benchmarks.real_failover.stopwatch import Stopwatch
 from benchmarks.real_failover.workers import Workers
+from kubeproof.conformance.conform.real.client import API_SERVER
 from kubeproof.conformance.conform.real.waiting import wait_for
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.record.etcd.server import run_etcd_cluster
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.client.requests import Object
 
-STORIES = yaml.safe_load(Path(__file__).with_name("stories.yaml").read_text())
 SIGNALS = {"terminate": signal.SIGTERM, "silence": signal.SIGSTOP}
 
 
@@ -34,7 +36,7 @@ def play(plane: Plane, story: Object) -> Object:
     is_over = Event()
     workloads = story.get("workloads", {})
     plane.repair()
-    workers = Workers(plane.connect(plane.nodes[-1], 10), story.get("workers", "aabbcc"))
+    workers = Workers(plane.connect(plane.nodes[-1], 10), story.get("workers", WORKERS))
     Thread(target=workers.run, args=(is_over,), daemon=True).start()
     plane.choose_balancer(story.get("haproxy"), story.get("closes-connections", False))
     plane.elect(story.get("used-by", ()))
@@ -92,14 +94,34 @@ def _wait_for_servers(plane: Plane, watch: Stopwatch) -> list[float]:
         return [*pool.map(wait, plane.nodes)]
 
 
-def main(out: str, *names: str) -> None:
-    """Append a line for each story to a file."""
+def read_release() -> str:
+    """Return the release of the API server on the PATH, such as 1.36.3."""
+    printed = subprocess.run([API_SERVER, "--version"], check=True, stdout=subprocess.PIPE, text=True).stdout
+    return printed.strip().removeprefix("Kubernetes v")
+
+
+def main() -> None:
+    """Append a line for each story to a file, and compare all its runs with the bounds."""
+    parser = argparse.ArgumentParser(prog="python -m benchmarks.real_failover", description=__doc__)
+    parser.add_argument("out", type=Path, help="the file to which each run is appended")
+    parser.add_argument("stories", nargs="*", help="the default is each of stories.yaml once, with HAProxy if that is installed")
+    options = parser.parse_args()
+    names = options.stories or [name for name, story in STORIES.items() if "haproxy" not in story or shutil.which("haproxy")]
+    for name in names:
+        if name not in STORIES:
+            parser.error(f"expected a story of stories.yaml, got {name}")
+    for program in (*PROGRAMS, "kubectl"):
+        if not shutil.which(program):
+            parser.error(f"expected {program} on the PATH")
+    release = read_release()
+    print_provenance(release)
     with closing(Guard()) as guard, run_etcd_cluster("etcd", 3) as store, closing(Plane(guard, store)) as plane:
-        for name in names or STORIES:
+        for name in names:
             measured = play(plane, STORIES[name])
-            with Path(out).open("a") as file:
-                print(json.dumps({"story": name, **measured}), file=file)
+            with options.out.open("a") as file:
+                print(json.dumps({"story": name, "release": release, **measured}), file=file)
+    print_comparison(read_runs(options.out))
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()
