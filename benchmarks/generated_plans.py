@@ -1,7 +1,7 @@
 """How fast generated plans run, and when they find each bug: `generated_plans.py [COMPONENT [PLANS [SEED [FAMILY...]]]]`.
 
-It tests the components of the PATH. Each group of failures and each known bug is printed when it first occurs, with the
-processor time of the campaign so far. That includes replays, but nothing is shrunk.
+It tests the components of the PATH, or those of each folder after `--programs`. Each group of failures and each known bug is
+printed when it first occurs, with the processor time of the campaign so far. That includes replays, but nothing is shrunk.
 
 README.md counts false alarms with `COMPONENT 500 301282`. Its bugs of 1.29.4 are found with the families `deployment`,
 `stateful-set` and `daemon-set`.
@@ -9,21 +9,25 @@ README.md counts false alarms with `COMPONENT 500 301282`. Its bugs of 1.29.4 ar
 
 from __future__ import annotations
 
+import argparse
+import os
 import shutil
-import sys
+from itertools import product
 from unittest.mock import patch
 
+from benchmarks.provenance import print_provenance
 from kubeproof.conformance.conform.campaign import ComponentUnderTest
-from kubeproof.conformance.conform.components import COMPONENTS, Component
+from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.generated import shrinking
 from kubeproof.conformance.conform.generated.campaign import GeneratedCampaign, Generation
+from kubeproof.conformance.conform.versions import read_minor
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.run.limits import Limits
 
 REPORT_EVERY = 25
 
 
-def measure_component(component: Component, generation: Generation) -> None:
+def measure_component(subject: ComponentUnderTest, generation: Generation) -> None:
     """Run a campaign, and print what it finds."""
     printed: set[str] = set()
 
@@ -40,7 +44,6 @@ def measure_component(component: Component, generation: Generation) -> None:
                 print(f"{campaign.processor_s:.0f} s, {trial.plan}: {effect}", flush=True)
                 printed.add(effect)
 
-    subject = ComponentUnderTest(component, (component.executable,))
     campaign = GeneratedCampaign(subject, generation, Options(progress=report), Limits())
     with patch.object(shrinking, "RUNS_MAX", 0):
         campaign.run()
@@ -55,14 +58,27 @@ def describe_rate(campaign: GeneratedCampaign) -> str:
     return f"{len(campaign.trials):,} tests; {steps / 10 / (minutes or 1):.0f} plans of ten steps in a processor-minute"
 
 
-def main(name: str = "", plans: str = "150", seed: str = "1", *families: str) -> None:
-    """Measure one component, or both."""
-    for component in [COMPONENTS[name]] if name else COMPONENTS.values():
-        if shutil.which(component.executable):
-            measure_component(component, Generation(int(plans), int(seed), families=families))
+def main() -> None:
+    """Measure one component or both, in each folder."""
+    parser = argparse.ArgumentParser(prog="python -m benchmarks.generated_plans", description=__doc__)
+    parser.add_argument("component", nargs="?", choices=COMPONENTS)
+    parser.add_argument("plans", nargs="?", type=int, default=150)
+    parser.add_argument("seed", nargs="?", type=int, default=1)
+    parser.add_argument("families", nargs="*")
+    parser.add_argument("--programs", nargs="+", metavar="FOLDER", help="test the components of each folder, and not of the PATH")
+    options = parser.parse_args()
+    generation = Generation(options.plans, options.seed, families=tuple(options.families))
+    components = [COMPONENTS[options.component]] if options.component else [*COMPONENTS.values()]
+    for folder, component in product(options.programs or [None], components):
+        if program := shutil.which(component.executable, path=folder):
+            command = (os.path.abspath(program),)
+            print_provenance(f"1.{read_minor(command)}")
+            measure_component(ComponentUnderTest(component, command), generation)
+        elif folder:
+            parser.error(f"expected {component.executable} in {folder}")
         else:
             print(f"no {component.executable}: it is skipped")
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()

@@ -1,17 +1,20 @@
 """Measures which statements of Kubernetes' controllers and scheduler have run while the reference explained their writes.
 
+    python -m benchmarks.upstream_coverage measure PROGRAMS SOURCES
     python -m benchmarks.upstream_coverage run PROGRAMS RESULTS [CASE...]
     python -m benchmarks.upstream_coverage report SOURCES RESULTS [PACKAGE...]
 
-PROGRAMS has the instrumented programs, and SOURCES is Go's module cache. CASE and PACKAGE are patterns
-with the wildcards of a shell. RESULTS accumulates, so a case that has been explained runs again only if it changes.
+PROGRAMS has the instrumented programs, and SOURCES is Go's module cache. `measure` runs all cases and prints the figures. The
+other two commands do that in parts. CASE and PACKAGE are patterns with the wildcards of a shell. RESULTS accumulates, so a case
+that has been explained runs again only if it changes.
 
 plans.py, probe.py, decisions.py and cloud/ make cases, counters.py runs them and keeps their counters, statements.py finds those
 in the source, and tables.py has the tables of what never ran. aggregation.py adds metrics and failed discovery to the harness.
 
 To get the `PROGRAMS`, make a Go module that requires k8s.io/kubernetes v1.34.3 and replaces its staging modules with v0.34.3.
 The main packages of `kube-controller-manager` and `kube-scheduler` run upstream's commands, and call `os.Exit` on SIGUSR1, as
-cloud/manager/main.go does. `scheduler-decisions` has the Go files of `tests/impl/scheduler/original`, with `releases/1.34.go`.
+cloud/manager/main.go does, which is the main package of `cloud-controller-manager`.
+`scheduler-decisions` has the Go files of `tests/impl/scheduler/original`, with `releases/1.34.go`.
 Build each with `-cover -covermode=atomic`, and with its main package and those below in `-coverpkg`. Set `gitVersion` of
 k8s.io/component-base/version and k8s.io/client-go/pkg/version with `-ldflags -X`. That takes about 15 minutes of processor time.
 

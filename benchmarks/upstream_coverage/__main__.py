@@ -8,13 +8,15 @@ from collections import Counter
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import click
 
+from benchmarks.provenance import print_provenance
 from benchmarks.upstream_coverage import decisions, plans
 from benchmarks.upstream_coverage.cloud import recording
 from benchmarks.upstream_coverage.counters import Case, Results
-from benchmarks.upstream_coverage.statements import Block, list_compared_blocks
+from benchmarks.upstream_coverage.statements import VERSION, Block, list_compared_blocks
 from benchmarks.upstream_coverage.tables import (
     RUN,
     Reason,
@@ -51,14 +53,31 @@ def main() -> None:
 
 @main.command()
 @click.argument("programs", type=FOLDER)
+@click.argument("sources", type=FOLDER)
+@click.pass_context
+def measure(context: click.Context, programs: Path, sources: Path) -> None:
+    """Run all cases anew, and print the coverage. A case that fails adds nothing to it."""
+    print_provenance(f"1.{VERSION}")
+    with TemporaryDirectory() as folder:
+        _run_cases(list_cases(), programs, Results(Path(folder)))
+        context.invoke(report, sources=sources, folder=Path(folder), patterns=(), source=False, update=False)
+
+
+@main.command()
+@click.argument("programs", type=FOLDER)
 @click.argument("folder", type=Path)
 @click.argument("patterns", nargs=-1)
 def run(programs: Path, folder: Path, patterns: Sequence[str]) -> None:
     """Run the cases that have not been explained yet. Exit with 1 if one differs in what is modelled."""
-    results = Results(folder)
     cases = [case for case in list_cases() if _is_selected(case.name, patterns)]
     if not cases:
         raise click.UsageError("no case matches")
+    if failed := _run_cases(cases, programs, Results(folder)):
+        sys.exit(f"failed: {', '.join(failed)}")
+
+
+def _run_cases(cases: Sequence[Case], programs: Path, results: Results) -> list[str]:
+    """Print the outcome of each case that has not been explained yet, and return the names of those that fail."""
     failed = []
     for case in cases:
         if not results.has(case):
@@ -76,8 +95,7 @@ def run(programs: Path, folder: Path, patterns: Sequence[str]) -> None:
                 outcome = "failed"
                 failed.append(case.name)
             print(f"{case.name}: {outcome}", *differences, sep="\n    ", flush=True)
-    if failed:
-        sys.exit(f"failed: {', '.join(failed)}")
+    return failed
 
 
 @main.command()

@@ -91,6 +91,21 @@ def test_a_run_fails_only_for_what_is_modelled(monkeypatch, tmp_path, name, diff
     assert (result.output.splitlines()[0], result.exit_code) == (f"{name}: {outcome}", int(outcome == "failed"))
 
 
+def test_one_command_runs_the_cases_and_prints_the_share(monkeypatch, tmp_path, blocks):
+    def measure(results, case, _programs):
+        results.add(case, PROFILE)
+        return []
+
+    table = tmp_path / "widgets.tsv"
+    table.write_text(format_table(blocks, []))
+    monkeypatch.setattr(command, "list_cases", lambda: [CASE])
+    monkeypatch.setattr(command, "find_tables", lambda: {"widgets": table})
+    monkeypatch.setattr(Results, "measure", measure)
+    lines = CliRunner().invoke(command.main, ["measure", str(tmp_path), str(tmp_path)]).output.splitlines()
+    assert lines[0].endswith("on Kubernetes 1.34.3")
+    assert lines[-1].startswith("| all | 4 | 75.0 % |")
+
+
 def test_whatever_leaves_the_denominator_has_a_note():
     rows = [row for table in find_tables().values() for row in read_table(table)]
     assert rows
