@@ -14,6 +14,18 @@ def sample(values: Iterable[Any], quick: Collection[Any]) -> list[Any]:
     return [value if value in quick else pytest.param(value, marks=pytest.mark.slow) for value in values]
 
 
+def sample_first(cases: Iterable[Any]) -> list[Any]:
+    """Return all cases as parameters. All but the first have the marker `slow`. A plain tuple holds the arguments of one case."""
+    first, *others = cases
+    return [first, *map(_mark_slow, others)]
+
+
+def _mark_slow(case: Any) -> Any:
+    if hasattr(case, "marks"):  # It comes from pytest.param, whose class is not public.
+        return pytest.param(*case.values, marks=[*case.marks, pytest.mark.slow], id=case.id)
+    return pytest.param(*(case if type(case) is tuple else [case]), marks=pytest.mark.slow)
+
+
 def parse_shard(text: str) -> slice:
     """Return the cases of a shard such as 3/16. They are dealt in turn, since neighbours cost about the same."""
     if match := re.fullmatch(r"(\d+)/(\d+)", text):

@@ -146,8 +146,9 @@ def test_a_pinned_violation_needs_no_second_search_for_the_same_counterexample(m
     assert list_steps(load("raft-vote-granted-twice")) == expected
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("id_", [id_ for id_ in IDS if load(id_).find_release() and id_ not in FIXED])
+@pytest.mark.parametrize(
+    "id_", sample([id_ for id_ in IDS if load(id_).find_release() and id_ not in FIXED], quick=["api-quota-leak"])
+)
 def test_a_bug_of_kubernetes_is_found_in_the_release_of_its_file(id_):
     result = track_record.check_bug(id_, Limits())
     assert (result.verdict, result.message) == ("holds", "")

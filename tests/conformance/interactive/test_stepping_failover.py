@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.properties import H
 from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import BY_HAND
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import OVERVIEW, WORKLOADS
 from tests.commands import run
+from tests.sampling import sample_first
 
 SLOW = pytest.mark.slow
 
@@ -293,8 +294,7 @@ def test_a_documented_path_reaches_its_hazard(hazard, tmp_path):
     assert read_counterexample(str(tmp_path / "path.ndjson"), Limits()).violated == hazard.id
 
 
-@SLOW
-@pytest.mark.parametrize("hazard", documented.list_hazards(), ids=lambda hazard: hazard.id)
+@pytest.mark.parametrize("hazard", sample_first(documented.list_hazards()), ids=lambda hazard: hazard.id)
 def test_a_documented_path_is_the_shortest(hazard):
     assert Stepper(load(hazard.scenario, hazard.settings)).start.find(hazard.id).position.address == hazard.address
 

@@ -150,7 +150,8 @@ def test_conform_apiserver(tmp_path):
         assert kubeproof.conform_apiserver(contexts="front", kubeconfig="front", no_races=True, duration_s=0, seed=1).violations
 
 
-@pytest.mark.slow
+@pytest.mark.long
+@pytest.mark.xdist_group("processes")
 def test_conform():
     if not shutil.which("kube-scheduler"):
         pytest.skip("no kube-scheduler: install kubernetes-server from conda-forge")
@@ -164,7 +165,7 @@ def test_a_bug_is_found_and_replayed():
     assert kubeproof.replay(found.counterexample).require().events
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_compare():
     if not etcd_raft_go.is_built():
         pytest.skip(str(etcd_raft_go.why_not_built()))

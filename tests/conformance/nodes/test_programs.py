@@ -27,6 +27,7 @@ from kubeproof.conformance.scenarios.scenario import FULL, list_shipped
 DOCS = Path(__file__).parents[3] / "docs"
 STALE_ENTRIES = DOCS / "findings" / "hashicorp-raft-stale-entries.ndjson"
 PRIORITIES = "tikv-raft-pre-vote-rejected-in-term-zero"
+SHORT_SCENARIO = "tikv-raft-removed-leader"
 
 
 def needs(program: Program) -> pytest.MarkDecorator:
@@ -35,7 +36,7 @@ def needs(program: Program) -> pytest.MarkDecorator:
 
 BOTH = [pytest.param(each.name, marks=needs(each)) for each in (HASHICORP, TIKV)]
 SCENARIOS = [
-    pytest.param(path.stem, marks=needs(program))
+    pytest.param(path.stem, marks=[needs(program), pytest.mark.long if path.stem == SHORT_SCENARIO else pytest.mark.slow])
     for program in (HASHICORP, TIKV)
     for path in list_shipped(FULL)
     if path.stem.startswith(program.name)
@@ -107,7 +108,6 @@ def test_a_budget_for_an_event_that_the_node_lacks_is_rejected() -> None:
         explore("raft-elections", ["transfers=1"], Limits(), How(node=HASHICORP.name))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_scenarios_end_as_expected(name: str) -> None:
     assert explore(name, (), Limits()).details["as_expected"]
@@ -120,21 +120,21 @@ def test_a_planted_bug_is_found(name: str) -> None:
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "votes_once")
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @needs(TIKV)
 def test_a_response_before_the_write_is_found() -> None:
     result = explore("tikv-raft-snapshots", ["node.sent_before_written=true"], Limits())
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "acknowledged_entries_kept")
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @needs(TIKV)
 def test_the_documented_bug_is_found_and_its_control_holds() -> None:
     result = track_record.check_bug(PRIORITIES, Limits())
     assert (result.verdict, result.details["steps"]) == (Verdict.HOLDS, 2)
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @needs(TIKV)
 def test_a_removed_leader_that_steps_down_does_not_panic() -> None:
     assert explore("tikv-raft-removed-leader", ["step_down_on_removal=true"], Limits()).verdict is Verdict.HOLDS

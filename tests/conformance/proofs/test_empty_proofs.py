@@ -17,6 +17,7 @@ from kubeproof.models.logic.counterexamples import ReadersDisagree
 from kubeproof.models.logic.prover import Prover
 from kubeproof.models.logic.unbounded import Answer, Status
 from tests.conformance.proofs.test_custom import COUNTER, HEAD, LOCK, QUEUE, verdicts
+from tests.sampling import sample
 from tests.timing import expire_after
 
 INDUCTIVE = LOCK + "@s.invariant\ndef asks(n: Node, m: Node):\n    return (b(n) >> a(n)) & ((a(n) & a(m)) >> (n == m))\n"
@@ -100,8 +101,7 @@ def test_a_name_of_the_prover_changes_no_verdict(tmp_path, role, name):
     assert list_verdicts(tmp_path, PLAIN | {role: name}) == VERDICTS
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", OF_THE_PROVER)
+@pytest.mark.parametrize("name", sample(OF_THE_PROVER, quick=["anywhere"]))
 def test_every_declaration_may_have_each_name_of_the_prover(tmp_path, name):
     assert [role for role in PLAIN if list_verdicts(tmp_path, PLAIN | {role: name}) != VERDICTS] == []
 

@@ -18,6 +18,7 @@ from kubeproof.conformance.scenarios.scenario import (
     select_release,
 )
 from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, SUPPORTED
+from tests.sampling import sample_first
 
 TEXTS = {path.stem: path.read_text() for group in GROUPS for path in list_shipped(group)}
 PINNED = {
@@ -59,8 +60,7 @@ def generate_other_releases():
             yield name, release
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("name", "release"), [*generate_other_releases()])
+@pytest.mark.parametrize(("name", "release"), sample_first(generate_other_releases()))
 def test_a_scenario_has_its_verdict_and_count_in_another_release(name, release):
     scenario = load(name, select_release(release))
     result = explore(name, select_release(release), Limits())

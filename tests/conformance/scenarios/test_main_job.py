@@ -37,6 +37,7 @@ from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.impl.store import transactions
 from kubeproof.models.catalogue import NAMES
 from tests.internal_errors import PLANTED
+from tests.sampling import sample
 
 # ---- the selection
 
@@ -112,8 +113,7 @@ def test_each_sought_guard_exists_and_belongs_to_a_specification_of_its_scenario
         assert guard.partition(".")[0] in load(name).refines
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", read_sought_guards())
+@pytest.mark.parametrize("name", sample(read_sought_guards(), quick=["cluster-successor"]))
 def test_a_refinement_reaches_the_guards_that_it_was_chosen_for(name):
     sought = read_sought_guards()
     explorations = checks.list_explorations(guards=sought) | checks.list_faultless_runs(sought)

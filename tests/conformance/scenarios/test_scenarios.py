@@ -12,11 +12,15 @@ from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.refine import find_refinement_map
 from kubeproof.conformance.scenarios.scenario import FULL, QUICK, list_shipped, load
+from tests.sampling import sample
 from tests.timing import expire_after
 
 
-@pytest.mark.slow  # `kubeproof verify` does the same, at the smallest pinned size
-@pytest.mark.parametrize("path", list_shipped(), ids=lambda path: path.stem)
+@pytest.mark.parametrize(
+    "path",
+    sample(list_shipped(), quick=[path for path in list_shipped() if path.stem == "cluster-binding"]),
+    ids=lambda path: path.stem,
+)
 def test_what_ships_comes_out_as_expected(path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     result = explore(path.stem, (), Limits())

@@ -24,6 +24,7 @@ from kubeproof.models.logic.specification import Specification
 from kubeproof.models.mvcc import mvcc
 from kubeproof.models.watch import watch
 from tests.conformance.refinement.steps import explored
+from tests.sampling import sample
 
 
 def named(group: str, systems: Sequence[str] = ("backup", "lease", "store", "watch")) -> list[str]:
@@ -96,8 +97,7 @@ def judged(name: str) -> Refinement:
     return refine(system_of(name).mapping, *explored(load(name).model()))
 
 
-@pytest.mark.slow  # `kubeproof verify` checks the same steps
-@pytest.mark.parametrize("name", named(QUICK))
+@pytest.mark.parametrize("name", sample(named(QUICK), quick=["watch-progress"]))
 def test_every_local_step_is_one_of_the_specification(name: str) -> None:
     assert judged(name).refused == []
     assert judged(name).judged > system_of(name).steps_min
@@ -137,8 +137,7 @@ def test_every_bug_is_refused_or_harmless() -> None:
     assert sorted((*REFUSED, *HARMLESS)) == named(BUGS)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", named(BUGS))
+@pytest.mark.parametrize("name", sample(named(BUGS), quick=["watch-event-duplicated"]))
 def test_a_bug_is_refused_for_the_reason_that_its_scenario_gives(name: str) -> None:
     bug = load(name).bug
     assert bug is not None

@@ -8,6 +8,7 @@ from kubeproof.impl.control_plane.names import SCHEDULER
 from kubeproof.impl.election.coordinator import Coordinator
 from kubeproof.impl.release import Release
 from tests.impl.control_plane.clusters import build, find_leader, read, run, start, wait
+from tests.sampling import sample_first
 
 
 def start_coordinated(**settings):
@@ -50,8 +51,7 @@ def test_a_lost_first_update_leaves_no_leader_without_the_fix(regrant):
     assert (find_leader(cluster) is not None) == regrant
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("requeues", "least_s", "most_s"), [(False, 270, 310), (True, 80, 110)])
+@pytest.mark.parametrize(("requeues", "least_s", "most_s"), sample_first([(True, 80, 110), (False, 270, 310)]))
 def test_a_lost_grant_is_repeated_only_when_a_candidate_renews(requeues, least_s, most_s):
     cluster = start_coordinated(requeue_after_error=requeues)
     find_leader(cluster).crash()
@@ -59,7 +59,6 @@ def test_a_lost_grant_is_repeated_only_when_a_candidate_renews(requeues, least_s
     assert least_s <= wait(cluster, lambda: find_leader(cluster), limit_s=400) <= most_s
 
 
-@pytest.mark.slow
 def test_a_leader_whose_clock_is_behind_gets_a_rival():
     cluster = start_coordinated()
     find_leader(cluster).machine.ahead_s = -20

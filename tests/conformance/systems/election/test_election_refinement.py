@@ -123,8 +123,7 @@ def whys(refused: Refinement) -> set[tuple[str | None, str | Symbol | None]]:
     return {(each.why.action, each.why.guard or each.why.symbol) for each in refused.refused}
 
 
-@pytest.mark.slow  # `kubeproof verify` checks the same steps
-@pytest.mark.parametrize("name", REFINING)
+@pytest.mark.parametrize("name", sample(REFINING, quick=["election-orderly-release"]))
 def test_every_local_step_is_one_of_the_specification(name: str) -> None:
     assert judged(name).refused == []
     assert judged(name).judged == len(taken(name)[1]) > 300
@@ -170,10 +169,9 @@ def test_every_bug_is_refused_or_harmless() -> None:
     assert sorted((*BUGS, *HARMLESS, "election-recovery-without-gate")) == sorted(named("bugs"))  # not judged
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("name", "expected"), BUGS.items(), ids=list(BUGS))
-def test_a_bug_is_a_step_that_no_action_allows(name: str, expected: tuple[str | None, str | Symbol]) -> None:
-    assert expected in whys(refine(UNTIMED, *taken(name)))
+@pytest.mark.parametrize("name", sample(BUGS, quick=["election-failed-update-forgets-lease"]))
+def test_a_bug_is_a_step_that_no_action_allows(name: str) -> None:
+    assert BUGS[name] in whys(refine(UNTIMED, *taken(name)))
 
 
 @pytest.mark.parametrize("name", HARMLESS)

@@ -16,7 +16,7 @@ from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.election import model as election
 from kubeproof.conformance.systems.election.model.zones import Zone, Zones, replace_elapsed
-from tests.sampling import sample
+from tests.sampling import sample, sample_first
 
 
 def states_by_ticks(model: Model) -> set[GlobalState]:
@@ -61,17 +61,18 @@ def test_zones_hold_the_states_that_are_reached_by_ticks(timing: tuple[int, int,
     _compare(dict(zip(("lease_duration", "renew_deadline", "retry_period"), timing, strict=True)) | settings)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
-    [
-        {"candidates": 1, "crashes": 2, "restart": True},
-        {"request_timeout": 2, "failures": 1},
-        {"pauses": 1},
-        {"drain": 2, "drain_before_release": True, "release_on_cancel": True, "release_only_own": True, "cancels": 1},
-        {"resource": True, "writes": 4},
-        {"candidates": 1, "latency": True, "request_timeout": 2, "failures": 1},
-    ],
+    sample_first(
+        [
+            {"candidates": 1, "crashes": 2, "restart": True},
+            {"request_timeout": 2, "failures": 1},
+            {"pauses": 1},
+            {"drain": 2, "drain_before_release": True, "release_on_cancel": True, "release_only_own": True, "cancels": 1},
+            {"resource": True, "writes": 4},
+            {"candidates": 1, "latency": True, "request_timeout": 2, "failures": 1},
+        ]
+    ),
     ids=str,
 )
 def test_zones_hold_the_states_of_other_settings(settings: dict[str, Any]) -> None:

@@ -21,6 +21,7 @@ SHIPPED = Path(__file__).parents[4] / "traces" / "real" / "etcd"
 RESTORES = Path(__file__).with_name("restores")
 RUNS = TESTDATA / "etcd" / "runs"
 RIGHT_REPORTS = sorted({Path(path).name for path, *_ in read_expected(RUNS.parent) if Path(path).match("runs/[gsx]*")})
+SHORT_REPORT = "g21-tombstone-36"
 COMPACTED = {"err": {"code": 11, "msg": "etcdserver: mvcc: required revision has been compacted"}}
 TIMEOUT = {"unknown": "deadline exceeded"}
 
@@ -299,8 +300,17 @@ def test_only_edits_that_the_reference_rejects_are_violated(tmp_path, name, coun
     assert all(edit.rules is not Verdict.HOLDS for edit in rejected)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("report", [pytest.param(name, marks=skip_without(f"etcd/runs/{name}")) for name in RIGHT_REPORTS])
+@pytest.mark.parametrize(
+    "report",
+    [
+        SHORT_REPORT,
+        *(
+            pytest.param(name, marks=[pytest.mark.slow, skip_without(f"etcd/runs/{name}")])
+            for name in RIGHT_REPORTS
+            if name != SHORT_REPORT
+        ),
+    ],
+)
 def test_right_reports_hold(report):
     result = check("all", find_recording(f"etcd/runs/{report}"))
     assert result.verdict is Verdict.HOLDS, result.message

@@ -29,6 +29,7 @@ from kubeproof.models.logic.formulas import Symbol
 from tests.conformance.refinement.inductive import hold_along
 from tests.conformance.refinement.locality import Locality
 from tests.conformance.refinement.weight import require_weight
+from tests.sampling import sample
 
 SIZES = {
     "raft-crash": ("raft-crash", ("proposals=0",)),
@@ -127,12 +128,11 @@ def test_every_action_is_used() -> None:
     assert set(spec.membership.actions) == set(used)
 
 
-@pytest.mark.slow  # `kubeproof bugs` does the same
-@pytest.mark.parametrize(("name", "expected"), BUGS.items(), ids=list(BUGS))
-def test_a_bug_is_a_step_that_no_action_allows(name: str, expected: tuple[str | None, str | Symbol]) -> None:
+@pytest.mark.parametrize("name", sample(BUGS, quick=["raft-second-change-admitted"]))
+def test_a_bug_is_a_step_that_no_action_allows(name: str) -> None:
     model, steps = taken(name)
     refused = refine(MEMBERSHIP, model, [each for each in steps if is_in_question(name, each)]).refused
-    assert expected in {(each.why.action, each.why.guard or each.why.symbol) for each in refused}
+    assert BUGS[name] in {(each.why.action, each.why.guard or each.why.symbol) for each in refused}
 
 
 def is_in_question(name: str, step: Transition) -> bool:
@@ -140,8 +140,7 @@ def is_in_question(name: str, step: Transition) -> bool:
     return name != "raft-append-response-without-term" or (isinstance(step[2], Event) and step[2].name == ANSWER)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", HARMLESS)
+@pytest.mark.parametrize("name", sample(HARMLESS, quick=["raft-pagination-skips-entries"]))
 def test_a_bug_that_breaks_nothing_here_is_allowed(name: str) -> None:
     assert judged(name).refused == []
 

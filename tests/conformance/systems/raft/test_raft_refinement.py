@@ -28,6 +28,7 @@ from kubeproof.models.logic.formulas import Relation, Symbol, ite
 from tests.conformance.refinement.locality import Locality
 from tests.conformance.refinement.steps import explored
 from tests.conformance.refinement.weight import require_weight
+from tests.sampling import sample
 
 LEFT_OUT = {
     "raft-membership": "changes",
@@ -100,8 +101,7 @@ def judged(name: str) -> Refinement:
     return refine(RAFT, *taken(name))
 
 
-@pytest.mark.slow  # `kubeproof verify` checks the same steps
-@pytest.mark.parametrize("name", REFINING)
+@pytest.mark.parametrize("name", sample(REFINING, quick=["raft-read-alone"]))
 def test_every_local_step_is_one_of_the_specification(name: str) -> None:
     found = judged(name)
     assert found.refused == []

@@ -34,6 +34,7 @@ from kubeproof.models.logic.unbounded import Status, prove
 from kubeproof.models.raft import Index, Node, Term, raft
 from tests.conformance.refinement.steps import explored
 from tests.conformance.refinement.weight import require_weight
+from tests.sampling import sample
 
 REFINING: dict[str, tuple[str, ...]] = {
     "as it is": (),
@@ -72,8 +73,7 @@ def judged(variant: str) -> Refinement:
     return refine(READS, *taken("raft-read-index", REFINING[variant]))
 
 
-@pytest.mark.slow  # `kubeproof verify` checks the same steps
-@pytest.mark.parametrize("variant", REFINING)
+@pytest.mark.parametrize("variant", sample(REFINING, quick=["a single voter"]))
 def test_every_local_step_is_one_of_the_specification(variant: str) -> None:
     found = judged(variant)
     assert found.refused == []

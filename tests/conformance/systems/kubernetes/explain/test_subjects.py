@@ -26,6 +26,7 @@ from kubeproof.impl.controllers.legacy_tokens import CLEANER
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.release import SUPPORTED
 from tests.conformance.systems.kubernetes.explain.scripted_calls import COMPLETE, record_calls, record_script
+from tests.sampling import sample
 
 SCRIPTS = {
     "attachdetach-controller": "disks stranded-disks",
@@ -137,9 +138,8 @@ def test_a_journal_lacks_nothing():
     assert {version.lack for version in versions} == {""}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("release", [SUPPORTED[0], SUPPORTED[-1]])
-@pytest.mark.parametrize("controller", SCRIPTS)
+@pytest.mark.parametrize("release", sample([SUPPORTED[0], SUPPORTED[-1]], quick=[SUPPORTED[-1]]))
+@pytest.mark.parametrize("controller", sample(SCRIPTS, quick=["clusterrole-aggregation-controller"]))
 def test_all_scripts_of_a_controller_are_explained(controller, release):
     for script in SCRIPTS[controller].split():
         account = explain(controller, record_script(script, release))

@@ -24,6 +24,7 @@ from kubeproof.impl.cloud.routes import CREATED
 from kubeproof.impl.cloud.taints import SHUTDOWN_TAINT, UNINITIALIZED
 from kubeproof.impl.release import Release
 from tests.recorded import TESTDATA
+from tests.sampling import sample
 
 REAL = TESTDATA / "trials" / "cloud-and-nodes" / "audit"
 NODE, ROUTE, SERVICE = CONTROLLERS = "cloud-node-controller", "route-controller", "service-controller"
@@ -210,8 +211,9 @@ def test_only_the_added_write_of_a_real_log_is_unexplained(name):
     assert all(result.details.writes[controller].explained for controller in CONTROLLERS)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", sorted(path.name for path in REAL.glob("*-account*-*.gz")))
+@pytest.mark.parametrize(
+    "name", sample(sorted(path.name for path in REAL.glob("*-account*-*.gz")), quick=["own-accounts-ready-node-deleted.log.gz"])
+)
 def test_the_added_write_is_a_violation_if_the_log_goes_on(check, name):
     events = read_real(name)
     time = (datetime.fromisoformat(events[-1]["stageTimestamp"]) + timedelta(seconds=8)).isoformat()

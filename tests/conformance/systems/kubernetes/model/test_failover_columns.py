@@ -21,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import column_steps
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import OVERVIEW
 from kubeproof.impl.release import Release
+from tests.sampling import sample
 
 STATES_MAX = 2500
 """A larger search is compared up to the level that exceeds this."""
@@ -117,9 +118,8 @@ def test_a_path_with_a_move_that_the_model_lacks_does_not_replay(monkeypatch):
         compare({"workload": "replicaset", "fault": "none", "nodes": 1})
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("fault", faults.NAMES)
-@pytest.mark.parametrize("workload", OVERVIEW)
+@pytest.mark.parametrize("fault", sample(faults.NAMES, quick=[faults.NONE]))
+@pytest.mark.parametrize("workload", sample(OVERVIEW, quick=["replicaset"]))
 def test_each_workload_and_fault(workload, fault, sharing):
     compare({"workload": workload, "fault": fault}, sharing=sharing)
 

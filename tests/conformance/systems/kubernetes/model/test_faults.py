@@ -12,6 +12,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.clusters import CLUSTERS
 from kubeproof.conformance.systems.kubernetes.model.failover import model as failover
 from kubeproof.conformance.systems.kubernetes.model.model import model
+from tests.sampling import sample
 
 FAULTS = "late", "crashes", "breaks", "lost_answers"
 ALWAYS = {
@@ -35,8 +36,7 @@ def is_kept(cluster: str, fault: str) -> bool:
     return True
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("cluster", CLUSTERS)
+@pytest.mark.parametrize("cluster", sample(CLUSTERS, quick=["failed-creation"]))
 def test_promises_are_kept(cluster: str) -> None:
     kept = {}
     for fault in FAULTS:

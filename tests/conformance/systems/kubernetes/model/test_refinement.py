@@ -15,6 +15,7 @@ from kubeproof.impl.cloud import balancers, node_lifecycle
 from kubeproof.impl.cloud.calls import GetLoadBalancer, InstanceExists
 from kubeproof.impl.controllers import deployment
 from tests.conformance.refinement.inductive import hold_in_every_state
+from tests.sampling import sample_first
 
 FIXES = {"failed-ordinal": "deletes_with_uid"}
 """The released controller deletes by name, so `stateful_set` checks the UID only with this fix."""
@@ -24,23 +25,24 @@ WITH_HISTORY = {"replica_set": 130, "nodes": 515, "ownership": 22, "scheduling":
 
 @pytest.mark.parametrize(
     ("specification", "cluster", "actions"),
-    [
-        ("api", "created-again", {"create", "delete", "delete_by_name"}),
-        ("admission", "quota", {"admit", "read_record", "reserve", "write"}),
-        ("admission", "failed-creation", {"fail", "release"}),
-        ("admission", "deleted-namespace", {"terminate", "observe"}),
-        ("availability", "rolling-update", {"become_available", "shrink", "delete"}),
-        ("cloud", "load-balancer", {"add_finalizer", "request_balancer", "delete_balancer", "remove_finalizer"}),
-        ("cloud", "renewed-instance", {"register", "look_up", "delete_node", "delete_node_by_hand"}),
-        ("kubelets", "ended-pod", {"bind", "delete", "confirm", "observe", "run", "stop"}),
-        ("nodes", "renewed-lease", {"renew", "observe", "time_passes", "evict"}),
-        ("replica_set", "replica-set-crash", {"create", "apply_creation"}),
-        ("ownership", "late-collector", {"delete", "get", "look_up", "collect"}),
-        ("stateful_set", "failed-ordinal", {"create", "fail", "condemn", "delete", "remove"}),
-        ("scheduling", "deleted-pod", {"assume", "bind", "forget"}),
-    ],
+    sample_first(
+        [
+            ("admission", "failed-creation", {"fail", "release"}),
+            ("api", "created-again", {"create", "delete", "delete_by_name"}),
+            ("admission", "quota", {"admit", "read_record", "reserve", "write"}),
+            ("admission", "deleted-namespace", {"terminate", "observe"}),
+            ("availability", "rolling-update", {"become_available", "shrink", "delete"}),
+            ("cloud", "load-balancer", {"add_finalizer", "request_balancer", "delete_balancer", "remove_finalizer"}),
+            ("cloud", "renewed-instance", {"register", "look_up", "delete_node", "delete_node_by_hand"}),
+            ("kubelets", "ended-pod", {"bind", "delete", "confirm", "observe", "run", "stop"}),
+            ("nodes", "renewed-lease", {"renew", "observe", "time_passes", "evict"}),
+            ("replica_set", "replica-set-crash", {"create", "apply_creation"}),
+            ("ownership", "late-collector", {"delete", "get", "look_up", "collect"}),
+            ("stateful_set", "failed-ordinal", {"create", "fail", "condemn", "delete", "remove"}),
+            ("scheduling", "deleted-pod", {"assume", "bind", "forget"}),
+        ]
+    ),
 )
-@pytest.mark.slow
 def test_explored_steps_refine_the_specification(specification, cluster, actions):
     model = load_model_factory("control-plane")(cluster=cluster, fixes=FIXES.get(cluster, ""))
     mapping = load_first_mapping(specification)

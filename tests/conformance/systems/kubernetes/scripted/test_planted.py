@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rule
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONFORM
 from kubeproof.conformance.systems.kubernetes.scripted.model import BROKEN_BY_ERRORS
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
+from tests.sampling import sample
 
 ON_REFERENCE = {rule.id for rule in load_all_rules().values() if CONFORM not in rule.needs}
 """The mistakes of the other rules are in rules/test_devices.py and conform/generated/test_planted_mistakes.py."""
@@ -73,8 +74,7 @@ def test_the_rule_finds_its_mistake(rule: str, plant: Plant, monkeypatch: pytest
     assert (result.verdict, result.property) == (Verdict.VIOLATED, rule)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("script", [name for name, make in SCRIPTS.items() if make().hazards])
+@pytest.mark.parametrize("script", sample([name for name, make in SCRIPTS.items() if make().hazards], quick=["recounted-quota"]))
 def test_the_hazards_of_a_script_occur_as_released_and_not_with_the_fixes(
     script: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
