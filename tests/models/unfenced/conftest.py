@@ -10,7 +10,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from tests.models.unfenced.cluster import Cluster, start_plane
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def plane():
     try:
         require_executables()

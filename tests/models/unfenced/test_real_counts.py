@@ -6,7 +6,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import at, has
 from kubeproof.impl.client.requests import JOBS, PODS
 from tests.timing import wait_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("processes")]
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 COMPLETIONS = 5
 SYNC_DELAY_S = 1.2
@@ -49,6 +49,7 @@ def test_a_leader_without_the_job_drops_the_success_of_a_deleted_pod(cluster):
     assert count_successes(cluster) == 0
 
 
+@pytest.mark.slow
 def test_a_former_leader_counts_a_removed_pod_for_all_completions(cluster):
     former = cluster.elect("job")
     cluster.create_workload(JOBS, completions=COMPLETIONS)
@@ -67,6 +68,7 @@ def test_a_former_leader_counts_a_removed_pod_for_all_completions(cluster):
     assert not any(at(other, "status", "phase") == "Succeeded" for other in cluster.list_objects(PODS))
 
 
+@pytest.mark.slow
 def test_a_single_leader_does_so_after_a_lost_response(cluster):
     leader = cluster.elect("job")
     cluster.create_workload(JOBS, completions=COMPLETIONS)

@@ -6,7 +6,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import is_deleted, 
 from kubeproof.impl.client.requests import NODES, PODS
 from tests.timing import wait_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("processes")]
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 CONTROLLERS = "nodelifecycle,taint-eviction-controller"
 FLAGS = {"node-monitor-grace-period": "1h", "node-monitor-period": "1s", "min-resync-period": "1s"}
@@ -51,6 +51,7 @@ def test_two_leaders_and_a_lost_response_evict_three_pods(cluster, leader):
     assert cluster.list_active_pods() == ["web"]
 
 
+@pytest.mark.slow
 def test_an_abandoned_eviction_outlasts_resyncs_but_not_its_leader(cluster, leader):
     attempts = [leader.hold_request("DELETE", "/pods/web$") for _ in range(5)]
     report_node(cluster, "Unknown")
@@ -63,6 +64,7 @@ def test_an_abandoned_eviction_outlasts_resyncs_but_not_its_leader(cluster, lead
     wait_for_eviction(cluster)
 
 
+@pytest.mark.slow
 def test_a_ready_node_in_a_new_zone_does_not_resume_the_tainting_of_a_large_zone(cluster):
     def create_node(name, zone, status):
         metadata = {"labels": {"topology.kubernetes.io/zone": zone}}

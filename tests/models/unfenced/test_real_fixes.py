@@ -7,7 +7,7 @@ from kubeproof.impl.client.requests import CRON_JOBS, JOBS, REPLICA_SETS, RESOUR
 from tests.models.unfenced.user import POD_SPEC
 from tests.timing import wait_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("processes")]
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 
 def delay_creation(cluster, controllers, resource, **spec):
@@ -26,13 +26,14 @@ def test_a_stateful_set_gets_no_surplus_pod(cluster):
     assert delay_creation(cluster, "statefulset", STATEFUL_SETS, podManagementPolicy="Parallel").apply().code == 409
 
 
-@pytest.mark.parametrize(("pods", "code"), [("1", 403), ("2", 201)])
+@pytest.mark.parametrize(("pods", "code"), [("1", 403), pytest.param("2", 201, marks=pytest.mark.slow)])
 def test_a_quota_with_room_for_a_rollout_admits_a_surplus_pod(cluster, pods, code):
     cluster.create(RESOURCE_QUOTAS, "limit", spec={"hard": {"pods": pods}})
     cluster.patch(RESOURCE_QUOTAS, "limit/status", status={"hard": {"pods": pods}, "used": {"pods": "0"}})
     assert delay_creation(cluster, "replicaset", REPLICA_SETS).apply().code == code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("settings", "most"), [({}, 2), ({"activeDeadlineSeconds": 5}, 1)])
 def test_a_deadline_ends_a_forgotten_job_before_the_next(cluster, settings, most):
     former = cluster.elect("cronjob,job")

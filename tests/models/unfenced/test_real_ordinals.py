@@ -6,7 +6,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import is_deleted, 
 from kubeproof.impl.client.requests import PODS, STATEFUL_SETS
 from tests.timing import wait_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("processes")]
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 
 def start_set(cluster, replicas):
@@ -15,6 +15,7 @@ def start_set(cluster, replicas):
         cluster.report(cluster.wait_for_pods(count)[-1])
 
 
+@pytest.mark.slow
 def test_one_stale_leader_deletes_each_replacement_of_a_failed_pod_and_no_other(cluster):
     former, _ = cluster.elect_many("statefulset", 2)
     start_set(cluster, 2)

@@ -10,9 +10,10 @@ import pytest
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, name
 from kubeproof.impl.client.requests import PODS
 from tests.models.unfenced.user import is_active
+from tests.sampling import sample
 from tests.timing import wait_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("processes")]
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 BACKOFF_S = 2
 """A pod's first backoff is a second, and the queue looks for its end once a second."""
@@ -53,7 +54,10 @@ def assert_recovery(cluster, leaders, capacity):
     assert max(load.read()) == capacity
 
 
-@pytest.mark.parametrize(("number", "capacity", "losses", "most"), [(2, 1, 0, 2), (3, 2, 0, 6), (1, 1, 2, 3), (2, 2, 1, 5)])
+@pytest.mark.parametrize(
+    ("number", "capacity", "losses", "most"),
+    [(2, 1, 1, 3), *(pytest.param(*case, marks=pytest.mark.slow) for case in [(3, 2, 0, 6), (1, 1, 2, 3), (2, 2, 1, 5)])],
+)
 def test_each_leader_fills_the_node_and_each_lost_response_adds_one(cluster, number, capacity, losses, most):
     leaders = prepare(cluster, number, most + 2)
     bindings = [leaders[0].hold_request("POST", "/binding$") for _ in range(losses)]
@@ -72,6 +76,7 @@ def test_each_leader_fills_the_node_and_each_lost_response_adds_one(cluster, num
     assert_recovery(cluster, leaders, capacity)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_random_schedules_stay_within_the_bound(cluster, seed):
     random = Random(seed)
@@ -93,7 +98,7 @@ def test_random_schedules_stay_within_the_bound(cluster, seed):
     assert_recovery(cluster, leaders, capacity)
 
 
-@pytest.mark.parametrize("successor", ["web", "other"])
+@pytest.mark.parametrize("successor", sample(["web", "other"], ["other"]))
 def test_an_assumed_pod_that_is_replaced_under_its_name_keeps_its_room_until_the_next_leader(cluster, successor):
     leader = cluster.elect("scheduler")
     cluster.create_pod("web")

@@ -3,10 +3,10 @@
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, name
-from kubeproof.impl.client.requests import DEPLOYMENTS, REPLICA_SETS
+from kubeproof.impl.client.requests import DEPLOYMENTS, PODS, REPLICA_SETS
 from tests.timing import wait_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("processes")]
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 CONTROLLERS = "deployment,replicaset"
 QUIET_S = 1
@@ -52,11 +52,16 @@ def test_each_blind_scale_up_adds_all_replicas_until_the_next_leader_removes_the
     former.kill()
     cluster.elect(CONTROLLERS).settle(QUIET_S)
     wait_for_sizes(cluster, 0, 1, 2)
-    start_pods(cluster, 3)
+    cluster.wait_for_pods(3)
+    # The old pod goes as soon as a new one is ready, so it may be too late to report it.
+    for pod in cluster.list_objects(PODS):
+        if at(pod, "metadata", "annotations", "version") == "3":
+            cluster.report(name(pod))
     wait_for_sizes(cluster, 0, 0, 2)
     assert len(cluster.wait_for_pods(2)) == 2
 
 
+@pytest.mark.slow
 def test_a_late_scale_down_leaves_no_available_pod_although_none_has_failed(cluster):
     former = cluster.elect(CONTROLLERS)
     deploy(cluster, 1, surge=1, unavailable=0)
@@ -83,6 +88,7 @@ def test_a_late_scale_down_leaves_no_available_pod_although_none_has_failed(clus
     assert available.isdisjoint(cluster.wait_for_pods(1))
 
 
+@pytest.mark.slow
 def test_a_rollout_stalls_if_it_is_scaled_to_the_size_of_its_old_replica_set_during_a_failover(cluster):
     former = cluster.elect(CONTROLLERS)
     deploy(cluster, 2, surge=0, unavailable=1)
@@ -103,6 +109,7 @@ def test_a_rollout_stalls_if_it_is_scaled_to_the_size_of_its_old_replica_set_dur
     wait_for_sizes(cluster, 1, 1)
 
 
+@pytest.mark.slow
 def test_proportional_scaling_exceeds_every_limit_after_changes_of_max_surge(cluster):
     def change(replicas, surge, is_paused):
         strategy = {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": 1}}

@@ -12,8 +12,9 @@ import pytest
 from kubeproof.conformance.systems.kubernetes.objects.fields import uid
 from kubeproof.impl.client.requests import JOBS, PODS, REPLICA_SETS, Resource
 from tests.models.unfenced.user import count_active, is_active
+from tests.sampling import sample
 
-pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("processes")]
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 
 class Workload(NamedTuple):
@@ -26,12 +27,15 @@ class Workload(NamedTuple):
         cluster.create_workload(self.resource, **{self.size_field: size})
 
 
-@pytest.fixture(
-    params=[Workload("replicaset", REPLICA_SETS, "replicas", 0.1), Workload("job", JOBS, "parallelism", 1.2)],
-    ids=lambda workload: workload.controller,
-)
+WORKLOADS = {
+    "replicaset": Workload("replicaset", REPLICA_SETS, "replicas", 0.1),
+    "job": Workload("job", JOBS, "parallelism", 1.2),
+}
+
+
+@pytest.fixture(params=sample(WORKLOADS, ["replicaset"]))
 def workload(request):
-    return request.param
+    return WORKLOADS[request.param]
 
 
 def elect_with_held_events(cluster, workload, number):
@@ -64,8 +68,8 @@ def assert_recovery(cluster, workload, leaders, size):
     assert len(cluster.list_active_pods()) == size
 
 
-@pytest.mark.parametrize(("deletions", "most"), [(0, 2), (1, 3), (4, 6)])
-def test_each_observed_removal_of_a_foreign_pod_adds_one(cluster, workload, deletions, most):
+@pytest.mark.parametrize("deletions", sample([0, 1, 4], [1]))
+def test_each_observed_removal_of_a_foreign_pod_adds_one(cluster, workload, deletions):
     former, successor = cluster.elect_many(workload.controller, 2)
     former.hold_events(PODS, workload.resource)
     active = cluster.track(PODS, count_active)
@@ -81,10 +85,14 @@ def test_each_observed_removal_of_a_foreign_pod_adds_one(cluster, workload, dele
         assert former.deliver_event(PODS)
         cluster.wait_for_pods(2 + count_foreign_removals(former))
     assert_recovery(cluster, workload, [former, successor], 1)
-    assert max(active.read()) == most
+    assert max(active.read()) == 2 + deletions
 
 
-@pytest.mark.parametrize(("number", "size", "losses", "most"), [(1, 1, 2, 3), (3, 2, 1, 7)])
+@pytest.mark.parametrize("workload", WORKLOADS, indirect=True)  # CI reaches the bound with both controllers.
+@pytest.mark.parametrize(
+    ("number", "size", "losses", "most"),
+    [(2, 1, 1, 3), pytest.param(1, 1, 2, 3, marks=pytest.mark.slow), pytest.param(3, 2, 1, 7, marks=pytest.mark.slow)],
+)
 def test_each_leader_adds_all_pods_and_each_lost_response_one(cluster, workload, number, size, losses, most):
     leaders = elect_with_held_events(cluster, workload, number)
     creations = [leaders[0].hold_request("POST", "/pods$") for _ in range(losses)]
@@ -112,6 +120,7 @@ def test_a_creation_outlives_its_leader(cluster, workload):
     assert max(active.read()) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_random_schedules_stay_within_the_bound(cluster, workload, seed):
     random = Random(seed)
