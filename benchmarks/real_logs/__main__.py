@@ -14,8 +14,7 @@ from pathlib import Path
 
 from benchmarks.real_logs.alarms import check_recording
 from benchmarks.real_logs.plans import load_unusual_families
-from benchmarks.real_logs.recording import record
-from kubeproof.conformance.conform.real.control_plane import require_executables
+from benchmarks.real_logs.recording import record_once
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 
 
@@ -37,11 +36,7 @@ def main() -> int:
     verdicts: Counter[Verdict] = Counter()
     for seed in count(arguments.seed):
         folder = arguments.folder / str(seed)
-        if not folder.exists():
-            require_executables()
-            record(folder, chosen, seed, arguments.plans, arguments.steps)
-        elif not (folder / "recording.json").exists():
-            raise InvalidInput(str(folder), None, "expected a finished recording: delete it, or choose another --seed")
+        record_once(folder, chosen, seed, arguments.plans, arguments.steps)
         if not arguments.record_only:
             verdicts += check_recording(folder, seed, arguments.cuts)
         if time.monotonic() >= deadline:

@@ -46,12 +46,17 @@ def _list_forms(folder: Path, random: Random, cuts: int) -> Iterator[tuple[str, 
             yield f"lines {start + 1} to {end} of audit.log, {policy}", [path]
 
 
-def _describe(result: Result) -> str:
-    if result.verdict is Verdict.INVALID:
-        return result.message
+def count_writes(result: Result) -> Counter[str]:
+    """Return how many writes of all controllers, or of all specifications, have each status."""
     writes: Counter[str] = Counter()
     details = result.get_details(CheckDetails)
     for counts in (details.writes or details.specifications or {}).values():
         writes.update(msgspec.structs.asdict(counts))
-    summary = "writes: " + ", ".join(f"{count} {status}" for status, count in writes.items() if count)
+    return writes
+
+
+def _describe(result: Result) -> str:
+    if result.verdict is Verdict.INVALID:
+        return result.message
+    summary = "writes: " + ", ".join(f"{count} {status}" for status, count in count_writes(result).items() if count)
     return summary if result else f"{summary}\n  {result.message}"

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import subprocess
 from collections.abc import Sequence
 from contextlib import ExitStack
@@ -23,13 +24,39 @@ from benchmarks.real_logs.cluster import NODE_NAMES, TURN_S, RealCluster
 from benchmarks.real_logs.plans import ObjectCache, RunningPlan
 from kubeproof.conformance.conform.generated.grammar import Family
 from kubeproof.conformance.conform.generated.plan import NODE_LABELS
+from kubeproof.conformance.conform.real.client import API_SERVER
+from kubeproof.conformance.conform.real.control_plane import require_executables
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import COMMAND
 
 SNAPSHOTS = ("start.txt", "middle.txt", "end.txt")
+SUMMARY = "recording.json"
 ROUND_S = 10
 """In this time, each plan takes one step."""
 REST_S = 15
 DELETED_NAMESPACES = 2
+
+
+def record_once(folder: Path, families: Sequence[Family], seed: int, plan_count: int, steps: int) -> None:
+    """Record a cluster, unless the folder has a recording already. Raises InvalidInput."""
+    if (folder / SUMMARY).exists():
+        return
+    if folder.exists():
+        raise InvalidInput(str(folder), None, "expected a finished recording: delete it, or choose another --seed")
+    require_executables()
+    if not shutil.which("kubectl"):
+        raise InvalidInput("kubectl", None, "expected it on the PATH, since it takes the snapshots")
+    record(folder, families, seed, plan_count, steps)
+
+
+def find_version(folder: Path) -> str:
+    """Return the version of Kubernetes that a recording has or will have, such as 1.36.3. Raises InvalidInput."""
+    if (folder / SUMMARY).exists():
+        version: str = json.loads((folder / SUMMARY).read_text())["version"]
+    else:
+        require_executables()
+        version = subprocess.check_output([API_SERVER, "--version"], text=True).split()[-1]
+    return version.removeprefix("v")
 
 
 def record(folder: Path, families: Sequence[Family], seed: int, plan_count: int, steps: int) -> None:
@@ -70,7 +97,7 @@ def record(folder: Path, families: Sequence[Family], seed: int, plan_count: int,
     with log.open("rb") as whole, (folder / "running.log").open("wb") as running:
         running.writelines(islice(whole, skipped, None))
     summary = {"version": cluster.version, "seed": seed, "steps": sum(plan.step_count for plan in plans), "line": skipped + 1}
-    (folder / "recording.json").write_text(json.dumps(summary) + "\n")
+    (folder / SUMMARY).write_text(json.dumps(summary) + "\n")
     print(f"recorded  {folder}: {summary['steps']} steps on Kubernetes {cluster.version}", flush=True)
 
 

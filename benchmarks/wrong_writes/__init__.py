@@ -3,11 +3,7 @@
 Each LOG is the whole log of one API server. cases.py cuts the same period out of all, and mutations.py makes one write in it
 wrong. Each case is checked alone, with and without a snapshot. `unknown` counts neither as found nor as passed.
 
-The figures of README.md are taken with `--narrow --seed 2 --wrong 150 --unedited 30`. The checker is adapted to the pieces of
-seed 1 of the same recording, on which its blind score is 65 % `violated` and 18 % `holds`. The recording is of Kubernetes 1.34.3
-with two API servers, the advised audit policy, simulated kubelets, twelve charts of Bitnami and prometheus-community, and
-RabbitMQ's cluster operator. Its last 13 minutes have rollouts, a drain, two new nodes and a lost one, two failovers, and eight
-snapshots. It has no public download.
+This command takes your own logs. The figures of README.md come from ordinary_logs/, which records a log and scores it this way.
 
 A piece has 20 to 60 s. The 25 kinds of mistake are planted in turn. A wrong write gets the nearest snapshot, and every second
 unedited piece a random one. A snapshot from outside the piece cannot tell what existed during it. The planted evictions lack the

@@ -6,7 +6,7 @@ import re
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from datetime import datetime
-from itertools import count, cycle
+from itertools import count, cycle, islice
 from pathlib import Path
 from random import Random
 from typing import NamedTuple
@@ -16,6 +16,7 @@ import msgspec
 from benchmarks.wrong_writes.mutations import Mutant, Object, list_mutants
 
 UNEDITED = "unedited"
+PIECE_S = 40
 
 
 class Case(NamedTuple):
@@ -31,7 +32,7 @@ class Case(NamedTuple):
 class Trial:
     """The events of all API servers in the order of time. Pieces last about `seconds`, and lie after the first snapshot."""
 
-    def __init__(self, logs: Sequence[Path], snapshots: Sequence[Path], seconds: float) -> None:
+    def __init__(self, logs: Sequence[Path], snapshots: Sequence[Path], seconds: float = PIECE_S) -> None:
         decode = msgspec.json.Decoder().decode_lines
         logged = [(event, server) for server, log in enumerate(logs) for event in decode(log.read_bytes())]
         logged.sort(key=lambda pair: pair[0]["stageTimestamp"])
@@ -41,6 +42,10 @@ class Trial:
         self._taken = {path: _date_snapshot(path) for path in snapshots}
         self._start = min(self._taken.values())
         self._seconds = seconds
+
+    def draw_cases(self, seed: int, unedited: int, wrong: int) -> list[Case]:
+        """Return so many unedited cases, and then so many wrong ones."""
+        return [*islice(self.draw_unedited(Random(seed)), unedited), *islice(self.draw_wrong(Random(seed)), wrong)]
 
     def draw_unedited(self, random: Random) -> Iterator[Case]:
         """Yield pieces, in turn with the nearest snapshot and with any."""

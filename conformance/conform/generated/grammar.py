@@ -18,7 +18,7 @@ The grammar need not exclude every invalid object, since the API server checks e
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -85,8 +85,13 @@ def read_grammar(path: Path) -> Object:
 
 @cache
 def load_families() -> dict[str, Family]:
-    """Return all families by their names. The parts of each include the common ones of all files."""
-    files = [read_grammar(path) for path in sorted(FOLDER.glob("*.yaml"))]
+    """Return all families that ship, by their names."""
+    return read_families(sorted(FOLDER.glob("*.yaml")))
+
+
+def read_families(paths: Sequence[Path]) -> dict[str, Family]:
+    """Return the families of some files by their names. The parts of each include the common ones of all these files."""
+    files = [read_grammar(path) for path in paths]
     common = {name: part for file in files for name, part in file.get("parts", {}).items()}
     return {
         name: msgspec.convert(fields | {"name": name, "parts": common | fields["parts"]}, Family)
