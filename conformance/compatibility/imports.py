@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Callable, Sequence
 from importlib import import_module
@@ -30,7 +31,8 @@ def moved_to(name: str) -> str | None:
             new = MOVED[old] + inside
             if _exists(new):
                 return f"{package}.{new}"
-            if any(f"{new}.".startswith(f"{other}.") for other in MOVED if other.startswith(f"{MOVED[old]}.")):
+            parts = inside.split(".")
+            if any(MOVED[old] + ".".join(parts[: end + 1]) in MOVED for end in range(1, len(parts))):
                 return moved_to(f"{package}.{new}")  # It has moved again, within its new package.
             return None
         old, _, last = old.rpartition(".")
@@ -51,8 +53,8 @@ def forward_names(module: str) -> Callable[[str], object]:
 
 
 def _exists(module: str) -> bool:
-    path = PACKAGE.joinpath(*module.split("."))
-    return (path / "__init__.py").exists() or path.with_suffix(".py").exists()
+    path = os.path.join(PACKAGE, *module.split("."))  # A scan of imports asks thousands of times, and pathlib is much slower.
+    return os.path.exists(f"{path}.py") or os.path.exists(os.path.join(path, "__init__.py"))
 
 
 def _add_old_names(module: ModuleType) -> None:

@@ -28,13 +28,14 @@ _IMPORT = re.compile(r"import(?=[\s(])\s*(\((?>(?:#.*+|[^()#])*)\)|[^\n;#]+)")
 _ORIGIN = re.compile(r"\bfrom\s+([\w.]+)\s+$")
 _NAME = re.compile(r"#.*|([\w.*]+)(?:\s+as\s+\w+)?")
 _NEVER_RUN = re.compile(r"^if TYPE_CHECKING:\n(?:[ \t].*\n|\n)+", re.MULTILINE)
-_COMPUTES_NAMES = re.compile(r"(?:import_module|__import__|exec_module|run_module|run_path|exec)\(")
+_COMPUTES_NAMES = ("import_module(", "__import__(", "exec_module(", "run_module(", "run_path(", "exec(")
 
 
 def find_dependencies(code: Iterable[Path]) -> list[Path]:
     """Return the sorted files that this code depends on: modules, and the data files next to kubeproof's own modules."""
     finder = _ModuleFinder()
     found: set[Path] = set()
+    whole_folders: set[Path] = set()
     waiting = [*code]
     while waiting:
         path = waiting.pop()
@@ -44,17 +45,20 @@ def find_dependencies(code: Iterable[Path]) -> list[Path]:
         if is_installed(path):
             continue
         text = path.read_text(encoding="utf-8", errors="replace")
-        waiting += finder.find_imports(path, _NEVER_RUN.sub("", text) if "TYPE_CHECKING" in text else text)
-        if not path.is_relative_to(ENGINE) and _COMPUTES_NAMES.search(text):
-            waiting += [module for folder in (path.parent, *EVERYTHING) for module in folder.rglob("*.py")]
-    folders = {path.parent for path in found if path.is_relative_to(PACKAGE) and not is_installed(path)}
+        waiting += finder.find_imports(path, _NEVER_RUN.sub("", text) if "TYPE_CHECKING" in text else text) - found
+        if any(call in text for call in _COMPUTES_NAMES) and not path.is_relative_to(ENGINE):
+            for folder in {path.parent, *EVERYTHING} - whole_folders:
+                whole_folders.add(folder)
+                waiting += folder.rglob("*.py")
+    parents = {path.parent for path in found}
+    folders = [folder for folder in parents if folder.is_relative_to(PACKAGE) and not is_installed(folder)]
     data = (path for folder in folders for path in folder.iterdir() if path.suffix != ".py" and path.is_file())
     return sorted({*found, *data})
 
 
 def find_direct_imports(path: Path) -> set[Path]:
     """Return the files of the modules that a source file imports by name, and those of their packages."""
-    return {*_ModuleFinder().find_imports(path, path.read_text(encoding="utf-8", errors="replace"))}
+    return _ModuleFinder().find_imports(path, path.read_text(encoding="utf-8", errors="replace"))
 
 
 def is_installed(path: Path) -> bool:
@@ -62,28 +66,37 @@ def is_installed(path: Path) -> bool:
 
     kubeproof may be installed itself, and a checkout may contain the virtual environment with its dependencies.
     """
-    location = path.relative_to(PACKAGE) if path.is_relative_to(PACKAGE) else path
-    return not {"site-packages", "dist-packages"}.isdisjoint(location.parts)
+    is_inside = path.parts[: len(PACKAGE.parts)] == PACKAGE.parts
+    location = path.parts[len(PACKAGE.parts) :] if is_inside else path.parts
+    return not {"site-packages", "dist-packages"}.isdisjoint(location)
 
 
 class _ModuleFinder:
     """Finds the files of modules by name, as Python would, and caches the results."""
 
     def __init__(self) -> None:
+        self._absolute: dict[tuple[str, ...], set[Path]] = {}
         self._tops: dict[str, tuple[list[Path], list[Path]]] = {}
         self._inside: dict[tuple[Path, str], tuple[list[Path], list[Path]]] = {}
 
-    def find_imports(self, path: Path, text: str) -> Iterator[Path]:
-        """Yield the files of the modules that a source text imports, and of their parent packages."""
+    def find_imports(self, path: Path, text: str) -> set[Path]:
+        """Return the files of the modules that a source text imports, and of their parent packages."""
+        files: set[Path] = set()
         text = text.replace("\\\n", " ")
         for match in _IMPORT.finditer(text):
             line = text[text.rfind("\n", 0, match.start()) + 1 : match.start()]
             origin = found[1] if (found := _ORIGIN.search(line)) else ""
             package = origin.lstrip(".")
             leading_dots = len(origin) - len(package)
-            relative_to = [path.parents[leading_dots - 1]] if leading_dots else None
             for name in filter(None, _NAME.findall(match[1])):
-                yield from self._resolve([*filter(None, package.split(".")), *name.split(".")], relative_to)
+                parts = (*filter(None, package.split(".")), *name.split("."))
+                if leading_dots:
+                    files.update(self._resolve([*parts], [path.parents[leading_dots - 1]]))
+                    continue
+                if parts not in self._absolute:
+                    self._absolute[parts] = {*self._resolve([*parts], None)}
+                files |= self._absolute[parts]
+        return files
 
     def _resolve(self, parts: list[str], folders: list[Path] | None) -> Iterator[Path]:
         """Yield the files of a module and of its packages.
