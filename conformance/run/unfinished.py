@@ -11,7 +11,7 @@ import os
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
-from functools import cache
+from functools import cache, cached_property
 from hashlib import file_digest, sha256
 from pathlib import Path
 from typing import Any, Generic, TypeVar
@@ -105,8 +105,12 @@ class UnfinishedResults:
 
     def __init__(self, command: str) -> None:
         self._kept: Unfinished[_StoredResult] = Unfinished((command, hash_program()), _StoredResult)
-        self._is_outdated = has_program_changed()
         self._has_unknown = False
+
+    @cached_property
+    def _is_outdated(self) -> bool:
+        """This looks at every file of kubeproof, so it waits until there is a result to keep."""
+        return has_program_changed()
 
     def list_remaining(self, names: Iterable[str]) -> list[str]:
         """Return the names that have no result yet."""
