@@ -28,7 +28,8 @@ from kubeproof.impl.release import DEFAULT_RELEASE
 
 TABLE = Path(__file__).with_suffix(".tsv")
 RENDERERS = ("helm", "kustomize")
-PROCESSOR_S_MAX = 90
+PROCESSOR_S_MAX = 30
+"""A check of a pull request should end within this time, so a slower one counts as a miss."""
 BLOCKED = "blocked"
 OUTCOMES = {0: "passed", 1: BLOCKED, 2: "unknown", 3: "invalid"}
 """The outcome for each exit code. With any other, kubeproof has crashed or run out of time."""
