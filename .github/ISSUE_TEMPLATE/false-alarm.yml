@@ -33,7 +33,7 @@ body:
       description: |
         A Run has each step to the violation, so that we can replay it. Repeat your command with `--out runs`, as in `kubeproof verify manifests.yaml --out runs`. Then pack the folder with `tar -czf runs.tar.gz runs`, and drop that file here, with your manifests or your model.
 
-        `check` saves no Run, so attach the trace that it has read. `simulate` prints where it has saved its Run. `operator` and some tests of `conform` save a timeline in its place, so add your plan.
+        `check`, `prove` and `failover` without `--search` save no Run, so attach the files that they have read. `simulate` prints where it has saved its Run. `operator` and some tests of `conform` save a timeline in its place, so add your plan.
     validations:
       required: true
 

@@ -13,8 +13,9 @@ from pathlib import Path
 import pytest
 
 from tests.blocks import ROOT
+from tests.packaging.dependencies import link_dependencies
 from tests.packaging.release import run_step
-from tests.packaging.repositories import commit
+from tests.packaging.repositories import commit, git
 
 
 @pytest.fixture(scope="session")
@@ -26,6 +27,8 @@ def published(tmp_path_factory):
             shutil.copy(path, folder)
     for name in (".ci", "conformance", "docs", "impl", "models", "traces"):
         shutil.copytree(ROOT / name, folder / name, ignore=shutil.ignore_patterns("__pycache__"))
+    git(folder, "init", "--initial-branch=main")
+    git(folder, "config", "core.compression", "0")  # It would take longer than the rest of this fixture.
     commit(folder, {})
     return folder
 
@@ -45,6 +48,14 @@ def user_variables(tmp_path_factory):
         "PIP_CONSTRAINT": str(folder / "pins.txt"),
         "PYTHONPYCACHEPREFIX": str(folder / "bytecode"),
     }
+
+
+@pytest.fixture(scope="session")
+def dependencies(tmp_path_factory):
+    """A folder with the large packages that each installation needs. Only test_installers.py downloads them again."""
+    folder = tmp_path_factory.mktemp("dependencies")
+    link_dependencies(folder)
+    return folder
 
 
 @pytest.fixture(scope="session")

@@ -26,9 +26,8 @@ def list_needed(lines, extras=()):
 def link_dependencies(folder):
     """Fill a folder with links to the packages that kubeproof needs without extras, and to no others.
 
-    If it is on PYTHONPATH, pip finds them installed, and Python finds them compiled.
+    If the folder is on `sys.path`, pip finds them installed.
     """
-    folder.mkdir()
     for name in {*list_needed(PROJECT["dependencies"])}:
         package = distribution(name)
         for entry in {file.parts[0] for file in package.files} - {"..", "__pycache__"}:

@@ -25,6 +25,7 @@ class Job:
     machine: Path
     workspace: Path
     variables: dict[str, str]
+    python: str = os.path.realpath(sys.executable)
     context: dict = field(default_factory=dict)
     log: str = ""
     exit_code: int = 0
@@ -119,7 +120,7 @@ class Job:
         """Do what one of GitHub's actions does, and return its outputs."""
         match action.partition("@")[0]:
             case "actions/setup-python":
-                return {"python-path": os.path.realpath(sys.executable)}
+                return {"python-path": self.python}
             case "actions/cache/restore":
                 is_hit = _copy_if_present(self.machine / inputs["key"], inputs["path"])
                 return {"cache-hit": _format(is_hit), "cache-primary-key": inputs["key"]}

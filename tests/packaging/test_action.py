@@ -1,6 +1,7 @@
 """The GitHub Action installs kubeproof and checks a repository, with the inputs of the manual's workflow."""
 
 import json
+import shlex
 import shutil
 import subprocess
 from pathlib import Path
@@ -20,6 +21,13 @@ WORKFLOW = read_block("docs/ci.md", "uses: OWNER/kubeproof@REF")
 INPUTS = yaml.safe_load(WORKFLOW)["jobs"]["kubeproof"]["steps"][-1]["with"]
 REPORTS = ["kubeproof.html", "kubeproof.md", "kubeproof.sarif", "kubeproof.xml"]
 WARNING = "::warning title=Confidential values::"
+PYTHON = """\
+#!/bin/sh -e
+{python} "$@"
+if [ "$1 $2" = "-m venv" ]; then
+  echo {dependencies} > "$(echo "$RUNNER_TEMP"/kubeproof/lib/*/site-packages)/dependencies.pth"
+fi
+"""
 
 
 @pytest.fixture(scope="module")
@@ -27,6 +35,15 @@ def machine(tmp_path_factory):
     folder = tmp_path_factory.mktemp("github")
     yield folder
     shutil.rmtree(folder)
+
+
+@pytest.fixture(scope="module")
+def python(machine, dependencies):
+    """A Python whose virtual environments start with kubeproof's dependencies. pip adds kubeproof and its extras."""
+    script = machine / "python"
+    script.write_text(PYTHON.format(python=shlex.quote(Job.python), dependencies=shlex.quote(str(dependencies))))
+    script.chmod(0o755)
+    return str(script)
 
 
 @pytest.fixture
@@ -39,12 +56,12 @@ def origin(tmp_path):
 
 
 @pytest.fixture
-def run_action(published, machine, user_variables, origin, tmp_path):
+def run_action(published, machine, python, user_variables, origin, tmp_path):
     def run(event_name, event, inputs=None):
         """Run the action in a shallow clone of the origin's current branch, as actions/checkout makes it."""
         shutil.rmtree(tmp_path / "workspace", ignore_errors=True)
         git(tmp_path, "clone", "--depth=1", origin.as_uri(), "workspace")
-        job = Job(published, machine, tmp_path / "workspace", user_variables)
+        job = Job(published, machine, tmp_path / "workspace", user_variables, python)
         job.run(event_name, event, INPUTS | (inputs or {}))
         print(job.log)
         return job

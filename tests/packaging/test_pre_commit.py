@@ -7,22 +7,20 @@ import pytest
 
 from tests import commands
 from tests.blocks import read_block
-from tests.packaging.dependencies import link_dependencies
 from tests.packaging.repositories import BLOCKS_DRAINS, CONFIGURATION, DRAINABLE, GIT, commit, git
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("installations")]
 
 
-def test_the_hook_decides_each_commit(published, user_variables, tmp_path):
+def test_the_hook_decides_each_commit(published, dependencies, user_variables, tmp_path):
     recipe = read_block("docs/ci.md", "repos:").replace("REF", git(published, "rev-parse", "HEAD"))
     recipe = recipe.replace("https://github.com/OWNER/kubeproof", published.as_uri())
     folder = tmp_path / "repository"
     commit(folder, {".pre-commit-config.yaml": recipe, "kubeproof.toml": CONFIGURATION})
     # virtualenv would look for new versions of pip in the background.
     variables = user_variables | {"PRE_COMMIT_HOME": str(tmp_path / "hooks"), "VIRTUALENV_NO_PERIODIC_UPDATE": "1"}
-    # pip still builds and installs the hook. test_action.py lets it download the dependencies, too.
-    link_dependencies(tmp_path / "dependencies")
-    variables |= {"PYTHONPATH": str(tmp_path / "dependencies"), "PYTHONPYCACHEPREFIX": ""}
+    # The dependencies have their bytecode beside them.
+    variables |= {"PYTHONPATH": str(dependencies), "PYTHONPYCACHEPREFIX": ""}
     subprocess.run([sys.executable, "-m", "pre_commit", "install"], cwd=folder, env=variables, check=True)
 
     def expect_commit(code, text):
