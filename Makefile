@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-long test-slice test-slow test-wheel test-fast test-lowest test-newest test-ray test-electors test-site check docs site benchmark mutants quick-selection plan-choice lock clean
+.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-changed test-record test-long test-slow test-wheel test-fast test-lowest test-newest test-ray test-electors test-site check docs site benchmark mutants quick-selection plan-choice lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -68,20 +68,21 @@ explore-full: setup adapters  ## explore the big scenarios, and find every docum
 	$(RUN) kubeproof explore --group full
 	$(RUN) kubeproof bugs
 
-SLOW_CASES := .venv/slow-cases.txt
-
 # Each worker of pytest would compile the search, and the bytecode of all tests. Here that is done once, side by side.
-# The same collection lists the cases for test-slice.
 .PHONY: compiled
 compiled: setup
-	$(RUN) tests.loaded_commands & $(RUN) pytest --collect-only -q -m slow > $(SLOW_CASES); wait $$!
+	$(RUN) tests.loaded_commands & $(RUN) pytest --collect-only -q > /dev/null; wait $$!
 
 PYTEST := $(RUN) pytest -q --durations=15 --maxprocesses=8
 
-TESTS = -n auto
-
 test: compiled  ## run the default tests, of every command and engine (minutes; tests/README.md)
-	$(PYTEST) $(TESTS)
+	$(PYTEST) -n auto $(TESTS)
+
+test-changed: setup  ## run those of CI's tests that your changes can reach, the cheapest first (TESTS=-x stops at a failure)
+	$(RUN) tools.selection $(TESTS)
+
+test-record: compiled test-adapters  ## run all of CI's tests, and record what each depends on, for test-changed
+	$(RUN) tools.selection --all -n $(LONG_WORKERS) $(TESTS)
 
 # These need none of the programs of .ci/install, so .ci/run makes them meanwhile.
 .PHONY: prepared
@@ -91,8 +92,7 @@ prepared: test-adapters compiled .venv/ray .venv/electors .venv/site
 SIDE_TARGETS := check test-newest test-ray test-electors test-site verify-full
 SKIPPED_TARGET = $(shell command -v $(NEWEST_PYTHON) > /dev/null || echo test-newest)
 AVAILABLE_TARGETS = $(if $(SKIPPED_TARGET),$(info no $(NEWEST_PYTHON): test-newest is skipped))$(filter-out $(SKIPPED_TARGET),$(SIDE_TARGETS))
-AFTER_PREPARATION := --no-print-directory --keep-going --assume-old=compiled --assume-old=test-adapters
-SIDE_BY_SIDE := $(AFTER_PREPARATION) --jobs=2 --output-sync=target
+SIDE_BY_SIDE := --no-print-directory --keep-going --assume-old=compiled --assume-old=test-adapters --jobs=2 --output-sync=target
 # There is one more worker than processors, since the tests of real servers mostly wait.
 LONG_WORKERS = $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
 
@@ -104,20 +104,12 @@ pytest-long: compiled test-adapters
 	$(PYTEST) -n $(LONG_WORKERS) -m 'long and not slow'
 
 # Both tiers run in one pytest, so each worker collects once, and the tests of a file share their searches and servers.
-# The slice is limited by the clock, so it has the machine to itself.
 ci: prepared  ## run all that continuous integration does
-	@$(MAKE) $(SIDE_BY_SIDE) test TESTS="-n $(LONG_WORKERS) -m 'not slow'" $(AVAILABLE_TARGETS); status=$$?; \
-	$(MAKE) $(AFTER_PREPARATION) test-slice SLICE_SECONDS=60 && exit $$status
-
-SEED = $(shell git rev-parse HEAD)
-SLICE_SECONDS = 120
-
-test-slice: compiled test-adapters  ## run random slow tests for two minutes (SEED=commit SLICE_SECONDS=120)
-	$(RUN) tools.slow_slice --seed='$(SEED)' --seconds=$(SLICE_SECONDS) $(SLOW_CASES)
+	@$(MAKE) $(SIDE_BY_SIDE) test TESTS="-n $(LONG_WORKERS) -m 'not slow'" $(AVAILABLE_TARGETS)
 
 SHARD = 1/1
 
-test-slow: compiled adapters  ## run more cases of what other tests cover (hours; SHARD=3/16 runs a part)
+test-slow: compiled adapters  ## run more cases, and the tests that are too costly for CI (hours; SHARD=3/16 runs a part)
 	$(PYTEST) -n auto -m slow --shard=$(SHARD)
 
 test-wheel:  ## build the wheel of the last commit, install it in an empty environment, and try it

@@ -8,7 +8,6 @@ import os
 import signal
 import warnings
 from collections import defaultdict
-from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -18,12 +17,12 @@ from kubeproof.conformance.run import kept
 from kubeproof.conformance.run.limits import Limits, resident_mb
 from tests import internal_errors
 from tests.sampling import parse_shard
-from tools.tiers.measuring import FOLDER_VARIABLE, Meter, name_function
-from tools.tiers.table import read_table
+from tools.selection.record import name_function
+from tools.tiers import read_table
 
 GROWTH_MB = 400
 COLLECTED_AT_MB = pytest.StashKey[float]()
-LONG_SECONDS = read_table(Path(__file__).parents[1])
+LONG_SECONDS = read_table()
 USUAL_CASE_S = 0.03
 USUAL_LONG_CASE_S = 1.0
 
@@ -51,8 +50,6 @@ def pytest_configure(config: pytest.Config) -> None:
     # With all tests imported, a full garbage collection is slow.
     gc.set_threshold(50_000, 20, 20)
     atexit.register(gc.freeze)  # pytest has collected the garbage by then. Python would take all tests and modules apart.
-    if folder := os.environ.get(FOLDER_VARIABLE):
-        config.pluginmanager.register(Meter(Path(folder)))
     if hasattr(config, "workerinput"):
         # A worker of pytest-xdist has a thread for its connection, so since Python 3.12 each fork would warn.
         config.addinivalue_line("filterwarnings", "ignore:.*is multi-threaded, use of fork:DeprecationWarning")
@@ -60,7 +57,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_itemcollected(item: pytest.Item) -> None:
     """Mark a costly test. Send the tests of a file to one worker, since they share fixtures and cached searches."""
-    if name_function(item) in LONG_SECONDS and not item.get_closest_marker("essential"):
+    if name_function(item.nodeid) in LONG_SECONDS and not item.get_closest_marker("essential"):
         item.add_marker(pytest.mark.long)
     if item.get_closest_marker("xdist_group") is None:
         item.add_marker(pytest.mark.xdist_group(item.nodeid.partition("::")[0]))
@@ -80,7 +77,7 @@ def estimate_groups(items: list[pytest.Item]) -> dict[str, float]:
     """Return the processor seconds of each group."""
     functions = defaultdict(list)
     for item in items:
-        functions[name_function(item)].append(item)
+        functions[name_function(item.nodeid)].append(item)
     seconds = defaultdict(float)
     for function, cases in functions.items():
         usual = sum(USUAL_LONG_CASE_S if case.get_closest_marker("long") else USUAL_CASE_S for case in cases)

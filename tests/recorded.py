@@ -68,7 +68,7 @@ def find_recording(name: str) -> Path:
 
 def skip_without(name: str) -> pytest.MarkDecorator:
     """Return a marker that skips a test if a recording is neither committed nor in the external folder."""
-    reason = f"{name} is not in the repository: set {VARIABLE} (tests/README.md)"
+    reason = f"{name} is not in the repository: set {VARIABLE} (tests/recordings/README.md)"
     return pytest.mark.skipif(not find_recording(name).exists(), reason=reason)
 
 

@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test, test-slice, pytest-long, check, verify-full, test-ray, test-electors, test-newest, test-site]
+        target: [test, pytest-long, check, verify-full, test-ray, test-electors, test-newest, test-site]
     steps:
       - uses: actions/checkout@v5
         with:

@@ -50,7 +50,7 @@ def test_every_block_is_run():
         page = str(path.relative_to(ROOT))
         taken = {read_block(page, part) for name, part in (*calls, *NOT_RUN) if name == page}
         untested += list_untested(page, path.read_text(), taken)
-    assert not untested, f"make these `console` blocks, or run them with `read_block` (tests/README.md): {untested}"
+    assert not untested, f"make these `console` blocks, or run them with `read_block` (tests/SUITES.md): {untested}"
 
 
 @pytest.mark.parametrize(

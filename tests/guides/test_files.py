@@ -178,7 +178,7 @@ def test_the_printed_audit_policy_logs_no_content_of_secrets(terminal):
 def test_the_command_that_measures_the_checkers_selects_tests(terminal):
     """The tiers run those tests themselves."""
     terminal.folder = ROOT
-    assert "tests collected" in terminal.run(read_block("tests/README.md", "test_*_mutations.py").strip() + " --collect-only -q")
+    assert "tests collected" in terminal.run(read_block("tests/SUITES.md", "test_*_mutations.py").strip() + " --collect-only -q")
 
 
 def test_a_trace_against_the_specification_of_raft(terminal):

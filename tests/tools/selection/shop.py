@@ -1,0 +1,261 @@
+"""A small project whose tests depend on its code in each of the ways that a record must see.
+
+Where work is shared, the tests come in pairs, and the second one gets the result that the first has computed.
+"""
+
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+from tools.selection.record import PATH_VARIABLE
+
+ROOT = Path(__file__).parents[3]
+PROJECT = r"""
+--- .gitignore
+__pycache__
+.pytest_cache
+--- pyproject.toml
+[tool.pytest.ini_options]
+pythonpath = ["."]
+addopts = ["--import-mode=importlib", "--disable-plugin-autoload", "-p", "xdist", "--dist=loadgroup"]
+markers = ["slow"]
+--- impl/__init__.py
+--- conformance/__init__.py
+--- impl/limits.py
+from dataclasses import dataclass
+
+BASE = 10
+
+def triple(number):
+    return 3 * number
+
+TRIPLE = triple(5)
+
+@dataclass
+class Order:
+    size: int = 4
+
+class Shape:
+    def name(self):
+        return "shape"
+
+class Circle(Shape):
+    pass
+--- impl/prices.py
+from functools import cache, cached_property
+from pathlib import Path
+
+from impl import limits
+from impl.limits import Order
+
+DERIVED = limits.BASE + 1
+MOTTO = Path(__file__).with_name("motto.txt").read_text()
+
+def plain():
+    return 1  # the price
+
+def derived():
+    return DERIVED
+
+def tripled():
+    return limits.TRIPLE
+
+def ordered():
+    return Order().size
+
+def motto():
+    return MOTTO
+
+def compute(name):
+    return tax() if name == "tax" else 0
+
+def tax():
+    return 19
+
+@cache
+def remembered(name):
+    return compute(name)
+
+def weigh():
+    return 70
+
+class Parcel:
+    @cached_property
+    def weight(self):
+        return weigh()
+
+PARCEL = Parcel()
+
+def make_counter():
+    def count():
+        return 33
+    return count
+
+def prepare():
+    return 44
+
+def in_child():
+    return 55
+
+def in_fork():
+    return 66
+
+def in_server():
+    return 77
+
+def before_kill():
+    return 88
+
+def in_shared_child():
+    return 99
+--- impl/motto.txt
+fair
+--- impl/stock/by_hand.py
+_known = {}
+
+def look_up(name):
+    if name not in _known:
+        _known[name] = _count()
+    return _known[name]
+
+def _count():
+    return 12
+--- impl/rules.py
+class Rules(list):
+    def add(self, function):
+        self.append(function.__name__)
+        return function
+
+rules = Rules()
+
+@rules.add
+def first():
+    pass
+
+@rules.add
+def second():
+    pass
+--- impl/plugin.py
+NAME = "plugin"
+--- conformance/explore/compiled/kernel.py
+def step():
+    return 21
+--- conformance/search.py
+from conformance.explore.compiled.kernel import step
+
+def search():
+    return step()
+--- traces/a.txt
+alpha
+--- traces/b.txt
+beta
+--- tests/conftest.py
+import pytest
+
+from impl import prices
+
+@pytest.fixture(scope="session")
+def prepared():
+    return prices.prepare()
+--- tests/helpers.py
+import multiprocessing
+import subprocess
+import sys
+from functools import cache
+
+def run_python(program):
+    return subprocess.run([sys.executable, "-c", f"from impl.prices import *; {program}"], capture_output=True).stdout
+
+@cache
+def ask_child():
+    return int(run_python("print(in_shared_child())"))
+
+def exit_with(function):
+    sys.exit(function())
+
+def fork(method, function):
+    process = multiprocessing.get_context(method).Process(target=exit_with, args=[function])
+    process.start()
+    process.join()
+    return process.exitcode
+--- tests/test_code.py
+from importlib import import_module
+
+from conformance.search import search
+from impl import prices
+from impl.limits import Circle
+from impl.rules import rules
+from impl.stock.by_hand import look_up
+
+def test_plain(): assert prices.plain() == 1
+def test_derived(): assert prices.derived() == 11
+def test_tripled(): assert prices.tripled() == 15
+def test_ordered(): assert prices.ordered() == 4
+def test_motto(): assert prices.motto() == "fair\n"
+def test_circle(): assert Circle().name() == "shape"
+def test_memo_1(): assert prices.remembered("tax") == 19
+def test_memo_2(): assert prices.remembered("tax") == 19
+def test_other_key(): assert prices.remembered("fee") == 0
+def test_property_1(): assert prices.PARCEL.weight == 70
+def test_property_2(): assert prices.PARCEL.weight == 70
+def test_by_hand_1(): assert look_up("a") == 12
+def test_by_hand_2(): assert look_up("a") == 12
+def test_fixture_1(prepared): assert prepared == 44
+def test_fixture_2(request): assert request.getfixturevalue("prepared") == 44
+def test_rules(): assert rules == ["first", "second"]
+def test_plugin(): assert import_module("impl." + "plugin").NAME == "plugin"
+def test_kernel(): assert search() == 21
+
+counters = []
+
+def test_closure_1(): counters.append(prices.make_counter())
+def test_closure_2(): assert (counters or [prices.make_counter()])[0]() == 33
+--- tests/test_processes.py
+from impl.prices import in_fork, in_server
+from tests.helpers import ask_child, fork, run_python
+
+def test_child(): assert int(run_python("print(in_child())")) == 55
+def test_fork(): assert fork("fork", in_fork) == 66
+def test_server_1(): assert fork("forkserver", in_server) == 77
+def test_server_2(): assert fork("forkserver", in_server) == 77
+def test_killed(): assert int(run_python("import os; print(before_kill(), flush=True); os.kill(os.getpid(), 9)")) == 88
+def test_shared_child_1(): assert ask_child() == 99
+def test_shared_child_2(): assert ask_child() == 99
+--- tests/test_files.py
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+def test_opened(): assert Path("traces/a.txt").read_text() == "alpha\n"
+def test_listed(): assert len(os.listdir("traces")) == 2
+def test_handed_over(): assert subprocess.check_output(["cat", "traces/b.txt"]) == b"beta\n"
+
+@pytest.mark.slow
+def test_slow(): assert Path("traces/a.txt").read_text() == "alpha\n"
+"""
+
+
+def write_project(folder):
+    for path, text in re.findall(r"^--- (\S+)\n(.*?)(?=^--- |\Z)", PROJECT, re.MULTILINE | re.DOTALL):
+        (folder / path).parent.mkdir(parents=True, exist_ok=True)
+        (folder / path).write_text(text)
+    subprocess.run(["git", "init", "-q"], cwd=folder, check=True)
+
+
+def edit(folder, path, old, new):
+    """Replace a text, which is empty for a new file."""
+    file = folder / path
+    text = file.read_text() if file.exists() else ""
+    assert old in text
+    file.write_text(text.replace(old, new, 1))
+
+
+def run_selection(folder, *options):
+    """Run what `make test-changed` runs, with a record beside the project."""
+    variables = os.environ | {"PYTHONPATH": str(ROOT), PATH_VARIABLE: str(folder.with_name("record"))}
+    command = [sys.executable, "-m", "tools.selection", *options]
+    return subprocess.run(command, cwd=folder, env=variables, capture_output=True, text=True, check=False)

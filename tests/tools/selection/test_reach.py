@@ -1,0 +1,98 @@
+"""Each kind of change selects the tests that it breaks, and few others."""
+
+import re
+import subprocess
+import sys
+
+import msgspec
+import pytest
+
+from tests.tools.selection.shop import edit
+from tools.selection.reach import CannotJudge, apply_changes
+from tools.selection.record import read_files, read_record
+
+pytestmark = pytest.mark.long
+
+PRICES = "impl/prices.py"
+LIMITS = "impl/limits.py"
+RULES = "impl/rules.py"
+FIRST = "@rules.add\ndef first():\n    pass\n\n"
+SECOND = "@rules.add\ndef second():\n    pass\n"
+
+# Each edit has the tests that it breaks, and those that it selects although they still pass.
+EDITS = {
+    "function": (PRICES, "return 1 ", "return 2 ", "plain", ""),
+    "comment": (PRICES, "# the price", "# the cost", "", ""),
+    "unused function": (PRICES, "def plain", "def unused():\n    pass\n\ndef plain", "", ""),
+    "constant of a constant": (LIMITS, "BASE = 10", "BASE = 20", "derived", ""),
+    "function that an import calls": (LIMITS, "3 * number", "4 * number", "tripled", ""),
+    "default of a field": (LIMITS, "int = 4", "int = 5", "ordered", ""),
+    "overriding method": (LIMITS, "    pass", "    def name(self):\n        return 'circle'", "circle", ""),
+    "memo": (PRICES, "return 19", "return 16", "memo_1 memo_2", ""),
+    "cached property": (PRICES, "return 70", "return 71", "property_1 property_2", ""),
+    "memo by hand": ("impl/stock/by_hand.py", "return 12", "return 13", "by_hand_1 by_hand_2", ""),
+    "fixture": (PRICES, "return 44", "return 45", "fixture_1 fixture_2", ""),
+    "closure": (PRICES, "return 33", "return 34", "closure_2", "closure_1"),
+    "registered function": (RULES, SECOND, f"{SECOND}\n{SECOND.replace('second', 'third')}", "rules", ""),
+    "order of registration": (RULES, FIRST + SECOND, SECOND + FIRST, "rules", ""),
+    "module of a computed name": ("impl/plugin.py", '"plugin"', '"other"', "plugin", ""),
+    "function for numba": ("conformance/explore/compiled/kernel.py", "21", "22", "kernel", ""),
+    "child": (PRICES, "return 55", "return 56", "child", ""),
+    "fork": (PRICES, "return 66", "return 67", "fork", ""),
+    "fork server": (PRICES, "return 77", "return 78", "server_1 server_2", ""),
+    "killed child": (PRICES, "return 88", "return 89", "killed", ""),
+    "child in a memo": (PRICES, "return 99", "return 98", "shared_child_1 shared_child_2", ""),
+    "opened file": ("traces/a.txt", "alpha", "gamma", "opened", ""),
+    "file of another program": ("traces/b.txt", "beta", "gamma", "handed_over", ""),
+    "new file": ("traces/c.txt", "", "gamma", "listed", ""),
+    "file that an import reads": ("impl/motto.txt", "fair", "foul", "motto", "derived property_1 property_2"),
+    "test": ("tests/test_files.py", "== 2", "== 3", "listed", "opened handed_over"),
+}
+
+
+def select(folder):
+    before = read_record(folder.with_name("record"))
+    after = apply_changes(before, read_files(folder))
+    reached = before.cases.keys() - after.cases.keys()
+    assert after.due.keys() == {case.partition("::")[0] for case in reached}
+    return {case.partition("::test_")[2] for case in reached}
+
+
+@pytest.mark.parametrize("kind", EDITS)
+def test_an_edit_selects_the_tests_that_it_can_reach(shop, kind):
+    path, old, new, broken, needless = EDITS[kind]
+    edit(shop, path, old, new)
+    assert select(shop) == {*broken.split(), *needless.split()}
+
+
+def test_a_plain_pytest_agrees_which_tests_the_edits_break(shop):
+    """The edits are made together, since no two break the same test."""
+    broken = set()
+    for kind, (path, old, new, names, _) in EDITS.items():
+        if kind not in ("order of registration", "test"):
+            edit(shop, path, old, new)
+            broken.update(names.split())
+    command = [sys.executable, "-m", "pytest", "-q", "--tb=no", "-m", "not slow"]
+    output = subprocess.run(command, cwd=shop, capture_output=True, text=True, check=False).stdout
+    assert set(re.findall(r"^FAILED \S+::test_(\w+)", output, re.MULTILINE)) == broken
+
+
+def test_a_removed_file_selects_its_readers_and_its_tests_are_forgotten(shop):
+    (shop / "traces/a.txt").unlink()
+    (shop / "tests/test_processes.py").unlink()
+    record = apply_changes(read_record(shop.with_name("record")), read_files(shop))
+    assert record.due.keys() == {"tests/test_files.py"}
+    assert [case for case in record.cases if "test_code.py" not in case] == ["tests/test_files.py::test_handed_over"]
+
+
+@pytest.mark.parametrize("path", ["pyproject.toml", "requirements.txt", "tests/conftest.py"])
+def test_what_all_tests_share_cannot_be_judged(shop, path):
+    edit(shop, path, "", "# new\n")
+    with pytest.raises(CannotJudge, match=f"{path} has changed"):
+        select(shop)
+
+
+def test_a_record_of_another_python_cannot_be_used(shop):
+    record = msgspec.structs.replace(read_record(shop.with_name("record")), python="3.2")
+    with pytest.raises(CannotJudge, match=r"made with Python 3\.2"):
+        apply_changes(record, record.files)

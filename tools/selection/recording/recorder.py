@@ -1,0 +1,148 @@
+"""The table in which a process marks the slots of its dependencies.
+
+It is a file in shared memory, one for each worker of pytest. So the marks of a fork or a child count for the test that is
+running, even if that process is older than the test, or is killed.
+"""
+
+from __future__ import annotations
+
+import builtins
+import mmap
+import os
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, TypeVar
+
+from tools.selection.recording.slots import SLOTS, Use, find_slot
+
+TABLE_VARIABLE = "KUBEPROOF_RECORDING_TABLE"
+ROOT_VARIABLE = "KUBEPROOF_RECORDING_ROOT"
+MARKS = "__marks__"
+"""The built-in name under which instrumented functions find the table."""
+TURN_BYTES = 8
+"""After its slots, the table has the number of the turn, which changes with each test."""
+
+T = TypeVar("T")
+
+
+class Work:
+    """The dependencies of a result that is computed once and used by several tests, such as that of a memo or a fixture."""
+
+    __slots__ = ("marks", "turn")
+
+    def __init__(self, slots: frozenset[int]) -> None:
+        self.marks = dict.fromkeys(slots, 1)
+        self.turn = -1
+        """The last turn in which this process has copied the marks to the shared table."""
+
+
+class _Notes(dict[int, int]):
+    """Takes the place of the shared table while such a result is computed."""
+
+    __eq__ = object.__eq__  # `list.remove` must find this very one.
+    involves_other_processes = False
+
+
+def create_table(path: Path) -> Path:
+    """Write an empty table."""
+    path.write_bytes(bytes(SLOTS + TURN_BYTES))
+    return path
+
+
+class Recorder:
+    """Marks the dependencies of this process on the checkout at `root`."""
+
+    def __init__(self, root: str, table: Path) -> None:
+        self.root = root
+        self._works: dict[frozenset[int], Work] = {}
+        self.use_table(table)
+        # A fork never returns from the work that its parent was doing, so its notes would be lost.
+        os.register_at_fork(after_in_child=lambda: self._push(self._shared))
+
+    def use_table(self, table: Path) -> None:
+        """Mark this table from now on, and let new children do the same."""
+        with table.open("r+b") as file:
+            self._shared = mmap.mmap(file.fileno(), 0)
+        self._turn = memoryview(self._shared)[SLOTS:].cast("Q")
+        self._tables: list[Any] = []
+        self._push(self._shared)
+        self.folder = table.parent
+        os.environ[TABLE_VARIABLE] = str(table)
+
+    def locate(self, path: str | bytes | os.PathLike[str]) -> str | None:
+        """Return a path relative to the checkout, or None if it is outside of it or in its virtual environment."""
+        absolute = os.path.abspath(os.fsdecode(path)) + "/"
+        if not absolute.startswith(f"{self.root}/") or absolute.startswith(f"{self.root}/.venv/"):
+            return None
+        return absolute[len(self.root) + 1 : -1] or "."
+
+    def mark(self, use: Use, name: str) -> None:
+        """Note a dependency of the shared work that is being done, or else of the test."""
+        self._tables[-1][find_slot(use, name)] = 1
+
+    def mark_for_test(self, use: Use, name: str) -> None:
+        """Note a dependency that later users of the shared work do not have."""
+        self._shared[find_slot(use, name)] = 1
+
+    def involve_other_processes(self) -> None:
+        """Note that another process may take part in the shared work that is being done."""
+        for table in self._tables:
+            if isinstance(table, _Notes):
+                table.involves_other_processes = True
+
+    def begin_work(self) -> _Notes:
+        """Collect the following marks apart, until `end_work`."""
+        notes = _Notes()
+        self._push(notes)
+        return notes
+
+    def end_work(self, notes: _Notes) -> Work:
+        """Return the marks since `begin_work`. They count for no test until they are replayed."""
+        self._tables.remove(notes)
+        builtins.__dict__[MARKS] = self._tables[-1]
+        slots = frozenset(notes)
+        if notes.involves_other_processes:
+            # Their marks cannot be told from the others of this test.
+            slots = slots.union(self._read())
+        return self._works.get(slots) or self._works.setdefault(slots, Work(slots))
+
+    def perform(self, function: Callable[..., T], /, *arguments: Any, **keywords: Any) -> tuple[T, Work]:
+        """Call a function, and return its result with its dependencies. The caller has these, too."""
+        notes = self.begin_work()
+        try:
+            result = function(*arguments, **keywords)
+        finally:
+            work = self.end_work(notes)
+            self.replay(work)
+        return result, work
+
+    def replay(self, work: Work) -> None:
+        """Note all dependencies of a result that is used again."""
+        table = self._tables[-1]
+        if table is not self._shared:
+            table.update(work.marks)
+        elif work.turn != self._turn[0]:
+            work.turn = self._turn[0]
+            for slot in work.marks:
+                table[slot] = 1
+
+    def end_turn(self) -> list[int]:
+        """Return the marked slots in ascending order, and clear them for the next test."""
+        slots = self._read()
+        for slot in slots:
+            self._shared[slot] = 0
+        self._turn[0] += 1
+        return slots
+
+    def _read(self) -> list[int]:
+        marks = self._shared[:SLOTS]  # In Python 3.11.2, bytes are searched many times faster than an mmap.
+        slots = []
+        slot = marks.find(1)
+        while slot >= 0:
+            slots.append(slot)
+            slot = marks.find(1, slot + 1)
+        return slots
+
+    def _push(self, table: object) -> None:
+        self._tables.append(table)
+        builtins.__dict__[MARKS] = self._tables[-1]  # Another thread may have added one meanwhile.
