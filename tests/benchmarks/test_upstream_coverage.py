@@ -12,6 +12,7 @@ from benchmarks.upstream_coverage.probe import load_probes, parse_probe
 from benchmarks.upstream_coverage.statements import list_blocks
 from benchmarks.upstream_coverage.tables import RUN, Reason, Row, count_statements, find_tables, format_table, read_table
 from kubeproof.conformance.conform.versions import read_minor
+from tests.sampling import sample
 
 SOURCE = """\
 func (c *Controller) sync() error {
@@ -117,20 +118,24 @@ def test_all_probes_are_plans():
         assert parse_probe(name, document).plan.replaces
 
 
-@pytest.mark.slow
+@pytest.mark.long
+@pytest.mark.xdist_group("processes")
 @pytest.mark.parametrize(
     "name",
-    [
-        "statefulset/huge-ordinal",
-        "daemonset/unlabelled-revision",
-        "daemonset/placement",
-        "job/indexes",
-        "job/foreign-pods",
-        "deployment/held-namespace",
-        "deployment/terminating-namespace",
-        "nodes/ipv6-ranges",
-        "metrics/no-pods",
-    ],
+    sample(
+        [
+            "statefulset/huge-ordinal",
+            "daemonset/unlabelled-revision",
+            "daemonset/placement",
+            "job/indexes",
+            "job/foreign-pods",
+            "deployment/held-namespace",
+            "deployment/terminating-namespace",
+            "nodes/ipv6-ranges",
+            "metrics/no-pods",
+        ],
+        ["statefulset/huge-ordinal"],
+    ),
 )
 def test_no_rule_accuses_the_release(name):
     if not shutil.which("kube-controller-manager") or read_minor(("kube-controller-manager",)) != 34:
@@ -140,7 +145,8 @@ def test_no_rule_accuses_the_release(name):
     assert list_differences(record) == []
 
 
-@pytest.mark.slow
+@pytest.mark.long
+@pytest.mark.xdist_group("processes")
 def test_two_pods_of_one_ordinal_leave_the_rules_unchecked():
     if not shutil.which("kube-controller-manager") or read_minor(("kube-controller-manager",)) != 34:
         pytest.skip("needs kube-controller-manager 1.34")

@@ -9,7 +9,7 @@ from tests.blocks import ROOT, read_block
 from tests.conformance.manifests import builders as b
 from tests.guides.terminal import add_options, fill_in, needs
 
-pytestmark = [pytest.mark.long, pytest.mark.slow, pytest.mark.xdist_group("processes")]
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 needs_components = needs("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 BINDING = ROOT / "conformance/conform/plans/scheduler/binding.yaml"
@@ -33,6 +33,7 @@ def author(terminal):
     return terminal
 
 
+@pytest.mark.slow
 @needs("kustomize", "make")
 def test_the_plan_of_an_operator(author):
     author.write("plan.yaml", read_block("docs/operators.md", "deploy: config/default"))
@@ -42,6 +43,7 @@ def test_the_plan_of_an_operator(author):
     assert (result["properties"]["few_pods"], result["properties"]["all_ready"]) == ("holds", "holds")
 
 
+@pytest.mark.slow
 @needs("kustomize", "make")
 def test_the_first_plan_and_an_accepted_effect(author):
     prepare, test = read_block("docs/operators.md", "make build").splitlines()
@@ -55,10 +57,10 @@ def test_the_first_plan_and_an_accepted_effect(author):
 @pytest.mark.parametrize(
     ("command", "selection"),
     [
-        pytest.param(ALL_PLANS, "statefulset-scaling --only '^down'", id="release"),
-        pytest.param(FORK, "--only '^down'", id="fork"),
+        pytest.param(ALL_PLANS, "statefulset-scaling --only '^down'", id="release", marks=pytest.mark.slow),
+        pytest.param(FORK, "--only '^down'", id="fork", marks=pytest.mark.slow),
         pytest.param(OWN_SCHEDULER, "--only '^down'", id="scheduler"),
-        pytest.param(UPGRADE, "statefulset-scaling --only '^upgrade 1$'", id="upgrade"),
+        pytest.param(UPGRADE, "statefulset-scaling --only '^upgrade 1$'", id="upgrade", marks=pytest.mark.slow),
     ],
 )
 def test_a_component(terminal, command, selection):
@@ -75,6 +77,7 @@ def test_the_scripts_are_listed(terminal):
     assert "scripted-scheduled-replicas" in terminal.run(add_options(SCRIPTS, "--list"))
 
 
+@pytest.mark.slow
 @needs_components
 def test_the_plan_of_a_component(terminal):
     terminal.write("plan.yaml", read_block("docs/conform.md", "replaces:"))
@@ -82,6 +85,7 @@ def test_the_plan_of_a_component(terminal):
     assert "Two leaders each create" in terminal.run("kubeproof conform controller-manager plan.yaml --only '^pause' -v")
 
 
+@pytest.mark.slow
 @needs_components
 def test_generated_plans(terminal):
     link(terminal, "old/kube-scheduler", "kube-scheduler")
@@ -90,6 +94,7 @@ def test_generated_plans(terminal):
         assert PASSED.search(terminal.run(fill_in(command, {"300": 2})))
 
 
+@pytest.mark.slow
 @needs_components
 @pytest.mark.parametrize(
     "command", [SERVERS, FORKED_SERVERS, pytest.param(KINE, marks=needs("kine"))], ids=["release", "fork", "kine"]

@@ -13,14 +13,12 @@ pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 
 @needs("helm")
-@pytest.mark.slow
 def test_helm_installs_a_chart(terminal):
     terminal.copy(ROOT / "docs/tutorial/shop", "chart")
     assert "STATUS: deployed" in terminal.run(read_block("docs/control-plane.md", "helm install"))
 
 
 @needs("kubectl")
-@pytest.mark.slow
 def test_a_cluster_with_faults(terminal):
     with terminal.start(read_block("docs/control-plane.md", "--faults pause,partition")) as output:
         assert "are ready" in output.readline()
@@ -29,19 +27,18 @@ def test_a_cluster_with_faults(terminal):
 
 
 @needs("etcdctl")
-@pytest.mark.slow
 def test_the_store_alone(terminal):
     [port] = find_free_ports(1)
     for command in fill_in(read_block("docs/control-plane.md", "serve --etcd"), {"23790": port}).splitlines():
         with terminal.start(command) as output:
             terminal.variables["ETCDCTL_ENDPOINTS"] = re.search(r"127\.0\.0\.1:\d+", output.readline())[0]
             terminal.variables["ETCDCTL_COMMAND_TIMEOUT"] = "5m"
-            assert terminal.run("etcdctl put a 1; etcdctl get a").split() == ["OK", "a", "1"]
+            # A fault may come at any time, and fail a request.
+            wait_until(lambda: terminal.run("etcdctl put a 1 && etcdctl get a || true").split() == ["OK", "a", "1"], every_s=1)
         assert terminal.run("kubeproof check run.ndjson").startswith("HOLDS")
 
 
 @needs("kubectl")
-@pytest.mark.slow
 def test_collecting_the_logs_of_pods(terminal):
     """The reference stands for the kubelet. A container that has never restarted has no previous log."""
     start = "kubectl run -n kube-system kube-scheduler-a --image scheduler -l tier=control-plane\n"
@@ -63,7 +60,6 @@ def test_the_members_of_etcd(terminal):
 
 
 @needs("etcd", "openssl")
-@pytest.mark.slow
 def test_an_etcd_that_requires_a_client_certificate(terminal):
     port, peer_port = find_free_ports(2)
     url = f"https://127.0.0.1:{port}"

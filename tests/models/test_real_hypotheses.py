@@ -441,7 +441,6 @@ def test_only_binders_bind(cluster: Cluster) -> None:
     assert claim["status"]["capacity"] == {"storage": "1Gi"}
 
 
-@pytest.mark.slow
 def test_provisioned_volumes_win(cluster: Cluster) -> None:
     cluster.create_volume("-static")
     claim = cluster.bind_claim()
@@ -452,7 +451,6 @@ def test_provisioned_volumes_win(cluster: Cluster) -> None:
     assert not is_deleted(cluster.get(CLAIMS))
 
 
-@pytest.mark.slow
 def test_volumes_stay(cluster: Cluster) -> None:
     cluster.create_volume()
     first = cluster.bind_claim("-first")

@@ -72,7 +72,6 @@ def test_the_release_holds_behind_the_same_proxy(test):
     assert result.verdict is Verdict.HOLDS, result.message
 
 
-@pytest.mark.slow
 def test_an_accepted_bug_neither_fails_nor_holds():
     with accept_keys(()) as found:
         assert check_fork("ExceededSurge", *ROLLOUT).verdict is Verdict.VIOLATED

@@ -1,18 +1,17 @@
 """One plan of each kind on the released components, if they are on the PATH."""
 
 import json
-import os
 import shlex
 import shutil
 import subprocess
 import sys
-from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
 
 from kubeproof.conformance.operators.harness.inputs import EVENTS
 from tests.blocks import read_block
+from tests.conformance.conform.releases import find_manager
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
@@ -81,9 +80,7 @@ def test_the_example_of_the_manual_finds_the_deleted_claim():
 @pytest.mark.slow
 def test_a_crash_in_a_step_is_a_violation(tmp_path):
     """1.34.0 panics at a policy about a schema with `additionalProperties: true` (kubernetes#135155)."""
-    program = Path(os.environ.get("KUBERNETES_RELEASES", ""), "1.34.0/bin/kube-controller-manager")
-    if not program.is_file():
-        pytest.skip("KUBERNETES_RELEASES has no 1.34.0")
+    program = find_manager("1.34.0")
     schema = {"type": "object", "properties": {"spec": {"type": "object", "additionalProperties": True}}}
     version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
     definition = {
@@ -101,11 +98,10 @@ def test_a_crash_in_a_step_is_a_violation(tmp_path):
     }
     plan = {"replaces": ["validatingadmissionpolicy-status-controller"], "setup": [definition], "steps": [{"create": policy}]}
     (tmp_path / "plan.yaml").write_text(json.dumps(plan))
-    result = conform("controller-manager", str(tmp_path / "plan.yaml"), "--only", "^down", "--jobs", "1", "--", str(program))
+    result = conform("controller-manager", str(tmp_path / "plan.yaml"), "--only", "^down", "--jobs", "1", "--", program)
     assert (result["verdict"], result["property"]) == ("violated", "no_exit")
 
 
-@pytest.mark.slow
 def test_a_step_can_race_with_a_request_of_a_component():
     result = conform("controller-manager", "released-dependent", "--only", "^next-step 1 delete")
     assert (result["verdict"], result["coverage"]) == ("holds", {"next-step": 1}), result["message"]

@@ -1,9 +1,7 @@
 """Older releases: their flags, their API server, what they lack, and upgrades from them."""
 
 import json
-import os
 import re
-from pathlib import Path
 
 import pytest
 
@@ -19,6 +17,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.impl.client.requests import JOBS, create, merge
 from tests.conformance.conform.reference_runs import patch, run, workload
+from tests.conformance.conform.releases import find_manager
 
 cluster = pytest.importorskip("kubeproof.conformance.operators.harness.cluster")
 
@@ -82,12 +81,9 @@ def test_an_upgrade_follows_a_step_or_a_write_of_the_older_version():
 @pytest.mark.slow
 @pytest.mark.parametrize(("version", "verdict"), [("1.34.0", Verdict.VIOLATED), ("1.34.3", Verdict.HOLDS)])
 def test_the_upgrade_that_restarts_stateful_sets_is_found(version, verdict):
-    folder = os.environ.get("KUBERNETES_RELEASES", "")
-    older, newer = (Path(folder, release, "bin", MANAGER.executable) for release in ("1.32.2", version))
-    if not (older.exists() and newer.exists()):
-        pytest.skip(f"KUBERNETES_RELEASES has no folders 1.32.2/bin and {version}/bin")
-    options = Options(only=re.compile("^upgrade 1$"), upgrade_from=(str(older),))
-    result = check_component("statefulset-lifetime", ComponentUnderTest(MANAGER, (str(newer),)), options, Limits())
+    older, newer = find_manager("1.32.2"), find_manager(version)
+    options = Options(only=re.compile("^upgrade 1$"), upgrade_from=(older,))
+    result = check_component("statefulset-lifetime", ComponentUnderTest(MANAGER, (newer,)), options, Limits())
     assert (result.verdict, result.details["version"]) == (verdict, f"v{version}"), result.message
 
 

@@ -218,6 +218,6 @@ def test_the_enumeration_finds_the_races_of_finalizers(tmp_path):
 @pytest.mark.xdist_group("processes")
 @needs_kubernetes
 def test_kubernetes_holds_under_all_faults(tmp_path):
-    result = conform("--out", tmp_path)
+    result = conform_here("--out", tmp_path)  # On a busy machine, it takes longer than tests.commands.run waits.
     assert result["verdict"] == "holds", result["message"]
     assert result["faults"] == list(FAULTS)

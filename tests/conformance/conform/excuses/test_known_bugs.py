@@ -32,6 +32,7 @@ from kubeproof.impl.release import Release
 from tests.conformance.conform.excuses.near_misses_of_bugs import ADDITIONS, NEAR_MISSES
 from tests.conformance.conform.excuses.record_known_bugs import EXAMPLES, find_component, make_plan, record
 from tests.conformance.conform.excuses.recording import Recording
+from tests.sampling import sample
 
 BUGS = {bug.id: bug for bug in KNOWN_BUGS}
 RACE = "victim_ends_first"
@@ -173,9 +174,9 @@ def test_a_change_that_overtakes_the_report_of_the_scheduler_is_recognised():
     assert [finding.excuse for finding in run.findings] == [BUGS["affinity_overlooks_own_labels"]]
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @pytest.mark.xdist_group("processes")
-@pytest.mark.parametrize("name", BUGS)
+@pytest.mark.parametrize("name", sample(BUGS, ["repelling_pod_leaves"]))
 def test_the_release_has_the_bug_until_its_fix(name):
     plan = make_plan(name)
     program = find_component(plan).executable

@@ -18,7 +18,9 @@ from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rule
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONFORM
 from kubeproof.impl.release import Release
 from tests.conformance.conform.generated.examples import build_plan
+from tests.conformance.conform.releases import find_manager
 from tests.conformance.operators.violated_rules import find_violated_rules
+from tests.sampling import sample
 
 ROWS = yaml.safe_load(Path(__file__).with_name("planted_mistakes.yaml").read_text())["rules"]
 MANAGER = COMPONENTS["controller-manager"]
@@ -49,12 +51,10 @@ def test_the_rule_holds_and_finds_its_mistake(runner, rule):
             function.__code__ = code
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @pytest.mark.xdist_group("processes")
-@pytest.mark.parametrize("rule", [rule for rule, row in ROWS.items() if "release" in row])
+@pytest.mark.parametrize("rule", sample([rule for rule, row in ROWS.items() if "release" in row], ["manual_updates_complete"]))
 def test_the_rule_finds_the_bug_of_a_release(rule):
-    program = Path(os.environ.get("KUBERNETES_RELEASES", ""), ROWS[rule]["release"], "bin", MANAGER.executable)
-    if not program.is_file():
-        pytest.skip(f"KUBERNETES_RELEASES has no {ROWS[rule]['release']}")
-    with closing(Runner(ComponentUnderTest(MANAGER, (str(program),)), Options())) as runner:
+    program = find_manager(ROWS[rule]["release"])
+    with closing(Runner(ComponentUnderTest(MANAGER, (program,)), Options())) as runner:
         assert rule in find_violated_rules(runner.run(build_plan(*ROWS[rule]["plan"]), 3).record)

@@ -181,7 +181,8 @@ def test_a_refused_eviction_is_no_failure_and_dependents_can_be_orphaned(plan):
     assert [{"ownerReferences", "deletionTimestamp"} & metadata.keys() for metadata in pods] == [set(), set()]
 
 
-@pytest.mark.slow
+@pytest.mark.long
+@pytest.mark.xdist_group("processes")
 @pytest.mark.skipif(not shutil.which("kube-controller-manager"), reason="kube-controller-manager is not on the PATH")
 def test_the_real_node_controller_notices_only_the_lost_node(plan):
     flags = "--kubeconfig={kubeconfig} --secure-port=0 --leader-elect=false --controllers=node-lifecycle-controller"
