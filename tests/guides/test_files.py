@@ -41,7 +41,6 @@ def test_a_scenario(terminal):
     assert "68 states" in terminal.run("kubeproof explore scenario.yaml")
 
 
-@pytest.mark.slow
 def test_the_search_of_a_failover_in_ci(terminal):
     terminal.write("kubeproof.toml", read_block("docs/failover.md", "search = true"))
     terminal.write("cluster.yaml", "{zones: {a: {control-plane: 3, workers: 3}}, failures: [machine_loss]}")
@@ -67,7 +66,7 @@ def test_an_invariant_on_the_command_line(terminal):
     assert {result["properties"]["few"] for result in results} == {"holds"}
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @needs("helm")
 def test_a_chart_from_a_pipe_and_a_change(terminal):
     piped, _, changed = read_block("docs/manifests.md", "helm template . |").splitlines()
@@ -96,7 +95,7 @@ def test_an_annotation_accepts_a_violation(terminal):
     assert "the cache is rebuilt in minutes" in terminal.run(f"{command} -v")
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @needs("helm")
 def test_the_configuration_of_manifests(terminal):
     terminal.write("kubeproof.toml", read_block("docs/manifests.md", "[[accept]]"))

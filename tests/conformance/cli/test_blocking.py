@@ -26,6 +26,7 @@ from tests.conformance.systems.kubernetes.inputs.test_gitops import (
     make_remote_release,
     needs_kustomize,
 )
+from tests.sampling import sample_first
 
 REJECTED = SETTINGS | {"data": {"mode": 1}}
 CACHE = plain("Cache", "example.com/v1", "cache", spec={"replicas": 2})
@@ -149,10 +150,9 @@ def test_no_property_of_a_changed_custom_owner_holds():
     assert "Cache cache" in validate(comparison).not_modelled[0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "faulty",
-    [[web(), rename(service(), "<NAME>")], [web(colour="red")], [web(), service(80), service(81)]],
+    sample_first([[web(), rename(service(), "<NAME>")], [web(colour="red")], [web(), service(80), service(81)]]),
     ids=["placeholder", "unknown field", "two versions"],
 )
 def test_an_old_error_hides_no_violation_and_no_new_error(faulty):

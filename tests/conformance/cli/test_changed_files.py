@@ -32,6 +32,7 @@ from tests.conformance.systems.kubernetes.inputs.test_gitops import (
     needs_kustomize,
 )
 from tests.recorded import EXTERNAL, skip_without
+from tests.sampling import sample
 
 pytestmark = [pytest.mark.long, needs_helm, needs_kustomize]
 CHART = {
@@ -117,9 +118,8 @@ def test_no_edit_of_any_file_goes_unnoticed(layout, seed):
 
 
 @needs_oracle
-@pytest.mark.slow
 @skip_without("trials/gate-adoption")
-@pytest.mark.parametrize("kind", ["helm", "helmfile", "jobs", "kustomize", "remote", "unread"])
+@pytest.mark.parametrize("kind", sample(["helm", "helmfile", "jobs", "kustomize", "remote", "unread"], quick=["remote"]))
 def test_each_file_of_an_outside_repository_is_accounted_for(kind, tmp_path, monkeypatch):
     bases = sorted(EXTERNAL.glob(f"trials/gate-adoption/{kind}/*/base"))
     assert bases

@@ -130,7 +130,7 @@ def test_a_placeholder_hides_no_workload(image, value):
     assert verify() in (1, 3), "a value that becomes a placeholder is not filled in"
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @needs_kustomize
 def test_a_remote_chart_fails_only_as_lost_coverage():
     def make_overlay(*versions):

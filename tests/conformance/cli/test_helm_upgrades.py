@@ -15,6 +15,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.capabilities import find_he
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import needs_helm, write
+from tests.sampling import sample_first
 
 pytestmark = [needs_helm, pytest.mark.long]
 
@@ -146,18 +147,19 @@ def test_the_real_helm_agrees(case, kubeconfig):
     assert bool(upgrade.returncode) == (find_helm_version() in failing)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("case", "upgrade", "expected"),
-    [
-        ("variable twice", {}, 0),
-        ("variable twice", {"serverSideApply": "enabled"}, 1),
-        ("hook becomes ordinary", {}, 0),
-        ("hook becomes ordinary", {"disableTakeOwnership": True}, 1),
-        ("new definition", {}, 1),
-        ("new definition", {"crds": "CreateReplace"}, 0),
-        ("kept by lookup", {}, 0),
-    ],
+    sample_first(
+        [
+            ("variable twice", {}, 0),
+            ("variable twice", {"serverSideApply": "enabled"}, 1),
+            ("hook becomes ordinary", {}, 0),
+            ("hook becomes ordinary", {"disableTakeOwnership": True}, 1),
+            ("new definition", {}, 1),
+            ("new definition", {"crds": "CreateReplace"}, 0),
+            ("kept by lookup", {}, 0),
+        ]
+    ),
 )
 def test_a_helm_release_has_its_own_options(case, upgrade, expected):
     old, new, _, _ = CASES[case]
@@ -183,7 +185,6 @@ def test_a_renamed_release_meets_the_objects_of_the_former_one(takes_ownership):
     assert (code, "refuses to adopt" in said) == ((0, False) if takes_ownership else (1, True))
 
 
-@pytest.mark.slow
 def test_a_packed_dependency_looks_up_its_objects():
     write({"part/Chart.yaml": CHART.replace("web", "part"), "part/templates/salt.yaml": SALT % "salt"})
     subprocess.run(["helm", "package", "part", "-d", "web/charts"], check=True)

@@ -20,6 +20,7 @@ from tests.conformance.cli.test_pull_requests import commit, configure, folder  
 from tests.conformance.cli.test_repositories import write
 from tests.conformance.manifests import builders as b
 from tests.conformance.systems.kubernetes.inputs.test_gitops import make_application
+from tests.sampling import sample
 
 FIRST = tomllib.loads(read_block("docs/invariants.md", "[invariants.pinned]"))["invariants"]
 TEN = tomllib.loads(read_block("docs/invariants.md", "[invariants.two_zones]"))["invariants"]
@@ -116,7 +117,6 @@ def test_only_a_new_offender_fails(text):
     assert find_offenders() == {"Deployment api"}
 
 
-@pytest.mark.slow
 def test_a_count_is_checked_for_the_first_pods_that_it_selects():
     text = """{ objectSelector.matchLabels.app = "web", always = 'objects("pods").size() >= 2' }"""
     commit(rule(text) | {"app/api.yaml": dump(b.workload("api", 1))})
@@ -125,8 +125,9 @@ def test_a_count_is_checked_for_the_first_pods_that_it_selects():
         assert find_offenders() == offenders
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["two_zones", "half_survives", "one_version", "apart", "self_healing", "connections"])
+@pytest.mark.parametrize(
+    "name", sample(["two_zones", "half_survives", "one_version", "apart", "self_healing", "connections"], quick=["two_zones"])
+)
 def test_separate_searches_find_the_offences_of_a_joint_one(name):
     [invariant] = read_invariants({name: TEN[name]}, "", has_tables=True)
     objects = (*b.nodes(2), web(2), b.workload("api", 1, strategy=RECREATE))
@@ -147,7 +148,6 @@ def test_an_undecidable_invariant_does_not_hide_that_another_violation_is_new():
     assert find_offenders() == {None}
 
 
-@pytest.mark.slow
 def test_a_count_may_improve_but_not_get_worse():
     commit(rule("'objects(\"pods\").size() >= 4'", "install") | {"web.yaml": dump(web(2))})
     for replicas, offenders in (3, set()), (1, {None}):

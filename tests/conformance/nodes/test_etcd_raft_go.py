@@ -16,6 +16,7 @@ from kubeproof.conformance.scenarios.explore import explore_scenario
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
 from tests.conformance.nodes.go import NODE, needed, nodes_of
+from tests.sampling import sample_first
 from tests.timing import TIMEOUT_S
 
 
@@ -49,15 +50,17 @@ def test_a_planted_bug_is_found_and_nothing_without_it(bug: str, tmp_path: Path,
     assert explore_scenario(name, nodes_of(name, NODE, [], []), Limits()).verdict is Verdict.HOLDS
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @needed
 @pytest.mark.parametrize(
     ("bug", "name", "broken"),
-    [
-        ("vote_not_stored", "raft-crash", "election_safety"),
-        ("sent_before_written", "raft-sent-before-written", "election_safety"),
-        ("last_entries_lost_at_restart", "raft-last-entries-lost-at-restart", "leader_completeness"),
-    ],
+    sample_first(
+        [
+            ("sent_before_written", "raft-sent-before-written", "election_safety"),
+            ("vote_not_stored", "raft-crash", "election_safety"),
+            ("last_entries_lost_at_restart", "raft-last-entries-lost-at-restart", "leader_completeness"),
+        ]
+    ),
 )
 def test_planted_bugs_end_in_what_raft_promises(
     bug: str, name: str, broken: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

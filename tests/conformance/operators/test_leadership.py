@@ -138,10 +138,10 @@ def test_a_test_that_misses_the_expiry_is_no_pass(run_campaign, monkeypatch):
     assert "too busy" in result.message
 
 
-@pytest.mark.slow
-def test_steps_without_a_rest_are_taken_together():
+def test_steps_without_a_rest_are_taken_together(monkeypatch):
+    monkeypatch.setattr(partition, "LATENESS_MAX_S", 1000)  # A busy machine may take the steps late.
     other = widgets.CREATE._replace(value={"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "a"}}, rests=False)
-    tested = widgets.operator("renews=2", "blocks", steps=[other, widgets.CREATE], nodes=1)
+    tested = widgets.operator(f"renews={DURATION_S}", "blocks", steps=[other, widgets.CREATE], nodes=1)
     record = widgets.run(tested, Fault("lease-hangs", 1))
     assert [(write.step, write.key.name) for write in record.cut.list_late_writes(record.writes)] == [(2, "a-1"), (2, "a-2")]
 

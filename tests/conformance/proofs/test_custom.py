@@ -420,7 +420,6 @@ def test_a_ring_gets_no_clause_that_the_prover_cannot_decide(prove):
     assert "exists(" not in results["one"].details["strengthening"]
 
 
-@pytest.mark.slow
 def test_a_guess_that_rests_on_few_elements_is_repaired(prove):
     assert verdicts(prove(HANDOVER)) == {"holds"}
 

@@ -67,7 +67,6 @@ def test_a_counterexample(name):
     require_reproduction(find("explore", name), "run")
 
 
-@pytest.mark.slow
 def test_a_violation_of_liveness_does_not_pass_as_a_trace_of_raft():
     found = find("explore", "raft-lost-append-not-repeated")
     assert check_file(found["counterexample"], None, Limits()).verdict == "holds"
@@ -168,7 +167,7 @@ def test_a_recording_of_etcd_is_checked():
     assert draw("replay", "run")[0] == draw("report", "run")[0] == "violated"
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @pytest.mark.skipif(shutil.which("kubectl") is None, reason="no kubectl is installed")
 def test_a_served_cluster(tmp_path):
     done = commands.run(["serve", "--out", "run", "--", "kubectl", "create", "configmap", "a"], tmp_path)

@@ -133,7 +133,6 @@ def stop_early():
     searches.GROWTH = 0
 
 
-@pytest.mark.slow
 def test_a_size_that_is_too_large_is_not_tried_again():
     arguments = [*SEARCH, "chart.yaml", "--set", "fault=pause", "workload=creation"]
     first, second = [read_results(arguments, patches=[stop_early]) for _ in range(2)]

@@ -11,6 +11,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.compare import compare, compare_at_random
 from tests.conformance.nodes.go import NODE, needed
+from tests.sampling import sample_first
 from tests.timing import expire_after
 
 pytestmark = [pytest.mark.long, needed]
@@ -44,20 +45,21 @@ def test_both_are_equal(scenario: str) -> None:
     assert (result.details["states"], result.details["local_transitions"]) == EQUAL[scenario]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
-    [
-        ["proposals=1", "heartbeats=1", "apply_while_writing=true", "candidates=1"],
-        ["proposals=2", "window=1", "page_bytes=1", "candidates=1"],
-        ["proposals=2", "apply_bytes=1", "slow_applies=1", "candidates=1"],
-        ["proposals=1", "slow_writes=1", "slow_answers=1", "candidates=1"],
-        ["changes=2", "spares=1", "replace=true", "explicit=true", "candidates=1", "members=4", "messages=2"],
-        ["changes=1", "remove_leader=true", "step_down_on_removal=true", "candidates=1"],
-        ["changes=2", "spares=1", "add_learner=true", "promote=true", "as_v2=true", "candidates=1"],
-        ["check_quorum=true", "lease_based_reads=true", "reads=1", "terms=1", "candidates=1"],
-        ["check_quorum=true", "pre_vote=true", "pre_vote_rollout=true", "crashes=1", "forget_leader=true", "terms=1"],
-    ],
+    sample_first(
+        [
+            ["proposals=1", "heartbeats=1", "apply_while_writing=true", "candidates=1"],
+            ["proposals=2", "window=1", "page_bytes=1", "candidates=1"],
+            ["proposals=2", "apply_bytes=1", "slow_applies=1", "candidates=1"],
+            ["proposals=1", "slow_writes=1", "slow_answers=1", "candidates=1"],
+            ["changes=2", "spares=1", "replace=true", "explicit=true", "candidates=1", "members=4", "messages=2"],
+            ["changes=1", "remove_leader=true", "step_down_on_removal=true", "candidates=1"],
+            ["changes=2", "spares=1", "add_learner=true", "promote=true", "as_v2=true", "candidates=1"],
+            ["check_quorum=true", "lease_based_reads=true", "reads=1", "terms=1", "candidates=1"],
+            ["check_quorum=true", "pre_vote=true", "pre_vote_rollout=true", "crashes=1", "forget_leader=true", "terms=1"],
+        ]
+    ),
     ids=" ".join,
 )
 def test_both_are_equal_in_other_settings(settings: list[str]) -> None:

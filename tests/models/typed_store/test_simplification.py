@@ -129,7 +129,7 @@ def test_an_object_has_a_name_of_the_design_only_if_that_matters(condition, name
     assert str(simplify(outline, outline.properties[0], run).versions[0].values["name"]) == name
 
 
-@pytest.mark.parametrize("seed", sample(range(4), []))
+@pytest.mark.parametrize("seed", sample(range(4), [0]))
 def test_the_solver_and_the_concrete_rules_agree_on_one_process(seed):
     outline = Outline.of(load(draw_design(random.Random(seed))))
     search = Search(outline, GLANCE, has_one_process=True)

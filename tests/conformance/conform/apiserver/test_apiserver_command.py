@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import HAZARDS,
 from tests.commands import run
 from tests.conformance.conform.apiserver.front import Bug, run_front
 from tests.conformance.serve.server import served
+from tests.sampling import sample_first
 
 needs_kubernetes = pytest.mark.skipif(
     not (shutil.which("kube-apiserver") and shutil.which("etcd")), reason="needs kube-apiserver and etcd"
@@ -98,15 +99,16 @@ def test_the_reference_holds_and_is_left_as_it_was(server, tmp_path):
     assert check(str(tmp_path / "configmaps.ndjson"))["watch_reliable"] == "holds"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "verdict", "expected"),
-    [
-        (["--resource", "nodes"], "invalid", "expected a namespaced resource"),
-        (["--resource", "pods"], "invalid", "--object: expected an object of pods"),
-        (["--no-races", "--fault", "mine=echo denied; exit 7"], "invalid", "got 7: denied"),
-        (["--seconds", 3600, "--time-limit", 10], "unknown", "time limit"),
-    ],
+    sample_first(
+        [
+            (["--resource", "nodes"], "invalid", "expected a namespaced resource"),
+            (["--resource", "pods"], "invalid", "--object: expected an object of pods"),
+            (["--no-races", "--fault", "mine=echo denied; exit 7"], "invalid", "got 7: denied"),
+            (["--seconds", 3600, "--time-limit", 10], "unknown", "time limit"),
+        ]
+    ),
 )
 def test_an_incomplete_test_does_not_hold_and_cleans_up(server, arguments, verdict, expected, tmp_path):
     before = list_objects(server)

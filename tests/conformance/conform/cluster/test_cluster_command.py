@@ -203,7 +203,6 @@ def test_a_scheduler_that_ignores_selectors_fails_no_controller():
     assert list_features(tested) == {"kube-scheduler": "differs", "replicaset-controller": "conforms"}
 
 
-@pytest.mark.slow
 def test_a_step_waits_for_the_rejection_of_a_pod(monkeypatch):
     monkeypatch.setattr("kubeproof.conformance.conform.cluster.campaign.QUICK_S", 0)
     monkeypatch.setattr("kubeproof.conformance.conform.cluster.player.UNSEEN_S", PATIENT_S)
@@ -299,7 +298,6 @@ def test_a_configuration_names_no_failover():
         kubeproof.verify()
 
 
-@pytest.mark.slow
 def test_a_step_that_cannot_be_taken_is_named():
     step = "- {optional: true, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: unrelated}}}"
     Path("scaling.yaml").write_text(SCALING + step)

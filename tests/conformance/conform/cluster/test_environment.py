@@ -122,7 +122,6 @@ def test_a_step_that_a_policy_refuses_ends_its_plan():
         assert_unknown(play_after_learning(bed, "node-filters"), "ValidatingAdmissionPolicy 'strict'")
 
 
-@pytest.mark.slow
 def test_a_cluster_that_admits_no_pod_is_refused_with_its_message():
     with serving() as api:
         forbid_pods(api, "true")

@@ -164,7 +164,6 @@ def test_the_usual_workloads_have_the_hazards_of_the_built_in_ones(release):
     assert {key: found.get(key) for key in expected} == expected
 
 
-@pytest.mark.slow
 def test_a_stateful_set_that_deletes_claims_has_the_hazards_of_the_built_in_one(tmp_path):
     claim = {
         "metadata": {"name": "data"},

@@ -17,7 +17,6 @@ def test_an_outage_that_was_too_long_must_not_become_permanent(tmp_path):
     assert find_worsening(slow, slow, Limits()) == ""
 
 
-@pytest.mark.slow
 def test_a_longer_lease_must_not_let_the_jobs_of_a_cron_job_overlap(tmp_path):
     template = make_workload(restartPolicy="Never")["spec"]["template"]
     job = {"spec": {"activeDeadlineSeconds": 600, "template": template}}

@@ -116,7 +116,6 @@ def test_a_useless_change_is_refuted(monkeypatch):
     assert "hostPort" not in violation["remains"]
 
 
-@pytest.mark.slow
 def test_a_host_port_that_blocks_the_rollout_is_not_advised():
     rules = keep_apart("web")
     [term] = rules["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
@@ -193,7 +192,6 @@ def test_a_deadline_counts_only_if_it_leaves_time_in_the_shortest_interval(sched
     assert (measure_slack(cron, ()), choose_deadline(cron, ())) == (slack, deadline)
 
 
-@pytest.mark.slow
 def test_the_text_says_which_workload_a_fix_is_for():
     app = write_objects(Path("app.yaml"), APART, make_workload("Deployment", "zoned", 2, keep_apart("zoned", ZONE)))
     arguments = ["failover", app, "--search", "--jobs", "1", "--set", "fault=pause", "workload=creation"]

@@ -160,7 +160,6 @@ def test_a_second_fault_on_the_recovery_path() -> None:
     assert (record.ending.reason, record.reached) == ("completed", (2, 3))
 
 
-@pytest.mark.slow
 def test_points_of_invented_names_have_no_name() -> None:
     tested = operator("invents")
     with Harness(tested) as harness:

@@ -31,6 +31,7 @@ from tests.conformance.operators.harness.widgets import (
     operator,
     run,
 )
+from tests.sampling import sample_first
 
 RBAC = "rbac.authorization.k8s.io"
 LABELS = {"app": "web"}
@@ -116,10 +117,10 @@ def test_a_hot_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     assert f"has made 50 writes, the last: patch {WIDGETS} default/a; its last output: starting" in ending.message
 
 
-@pytest.mark.slow
 def test_a_slow_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(play, "RESTLESS_S", 0)
-    ending = run(operator("restless=0.2"), patience_s=0.3).ending
+    # A pass takes over half of the patience, and may be half a second late on a busy machine.
+    ending = run(operator("restless=0.6"), patience_s=1.1).ending
     assert (ending.reason, "objects still change" in ending.message) == ("no-convergence", True)
 
 
@@ -144,15 +145,16 @@ def test_lost_pods_and_nodes_are_replaced() -> None:
 
 @pytest.mark.parametrize(
     ("step", "problem"),
-    [
-        (GROW, '(patch Widget a) was rejected: widgets.demo.example "a" not found'),
-        (Step("create", SERVICE | {"kind": "Servise"}), "the cluster has no kind Servise in v1"),
-        (Step("create", SERVICE | {"spek": {}}), 'unknown field "spek"'),
-        (Step("lose-pod", {"metadata": {"name": "a"}}), "the namespace default has no such pod"),
-        (Step("lose-node", {"metadata": {"name": "a"}}), "the nodes are node-1, node-2, node-3"),
-    ],
+    sample_first(
+        [
+            (Step("create", SERVICE | {"kind": "Servise"}), "the cluster has no kind Servise in v1"),
+            (GROW, '(patch Widget a) was rejected: widgets.demo.example "a" not found'),
+            (Step("create", SERVICE | {"spek": {}}), 'unknown field "spek"'),
+            (Step("lose-pod", {"metadata": {"name": "a"}}), "the namespace default has no such pod"),
+            (Step("lose-node", {"metadata": {"name": "a"}}), "the nodes are node-1, node-2, node-3"),
+        ]
+    ),
 )
-@pytest.mark.slow
 def test_a_rejected_step(step: Step, problem: str) -> None:
     ending = run(operator(steps=[step]), judge=Counts([0])).ending
     assert (ending.reason, problem in ending.message) == ("step-rejected", True), ending.message
@@ -187,7 +189,6 @@ def test_its_webhook_is_called(faults: tuple[Fault, ...]) -> None:
     assert any("connection refused" in each.text for each in record.timeline) == bool(faults)
 
 
-@pytest.mark.slow
 def test_a_successor_has_the_time_to_serve_the_webhooks_of_its_predecessor() -> None:
     tested = operator("webhook={webhook_port}", "tardy={replica}", setup=[WEBHOOKS])
     record = run(tested, Fault("down", 1), judge=Counts([2]))

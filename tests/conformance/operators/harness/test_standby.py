@@ -303,14 +303,12 @@ def test_a_campaign_reports_its_standby(tmp_path, options, violated):
         assert result["properties"]["lease_is_released"] == "holds"
 
 
-@pytest.mark.slow
 def test_a_leader_that_ignores_sigterm_has_kept_its_lease():
     tested = operator(command=(*COMMAND, "ignores-sigterm"), steps=(CREATE,), nodes=1)
     record = run(tested, Fault("handover", 1), judge=Sizes(), startup=frozenset({WIDGETS, "(leads)"}), patience_s=0.5)
     assert (record.has_released_lock, record.kept_lock and record.kept_lock.key.name) == (False, "widgets")
 
 
-@pytest.mark.slow
 def test_a_user_can_require_the_release_of_the_lease(tmp_path):
     plan = tmp_path / "plan.yaml"
     plan.write_text(json.dumps({"setup": [DEFINITION], "nodes": 1, "steps": [{"create": CREATE.value}]}))

@@ -120,7 +120,6 @@ def test_files_with_the_gate_get_a_search_of_their_election(tmp_path):
     assert load_input("failover", ["feature_gates=CoordinatedLeaderElection=false"], inputs).system == "failover"
 
 
-@pytest.mark.slow
 def test_a_result_that_holds_names_a_permanent_outage(tmp_path):
     flags = {name: {"feature-gates": GATE} for name in ("kube-apiserver", SCHEDULER)}
     result = explore_input("failover", [f"workload={SCHEDULER}"], UserInputs([write(tmp_path, flags=flags)]), Limits(), How())

@@ -143,7 +143,6 @@ def test_edits(tmp_path: Path, kind: str, seeds: list[int], each: int) -> None:
         mutate(tmp_path / "history", history_of(kind, Random(seed), 8 if kind == "transactions" else 15), each)
 
 
-@pytest.mark.slow
 @skip_without("histories")
 def test_edits_of_recorded_histories(tmp_path: Path) -> None:
     appends = [{str(key): each for key, each in entry.items()} for _, entry in read((GIVEN / "kv" / "c01-ok.txt").read_text())]

@@ -113,8 +113,7 @@ def judged(name: str) -> Refinement:
     return refine(MEMBERSHIP, *taken(name))
 
 
-@pytest.mark.slow  # `kubeproof verify` checks the same steps
-@pytest.mark.parametrize("name", REFINING)
+@pytest.mark.parametrize("name", sample(REFINING, quick=["raft-replication"]))
 def test_every_local_step_is_one_of_the_specification(name: str) -> None:
     found = judged(name)
     assert found.refused == []

@@ -344,12 +344,10 @@ def test_an_unedited_log_holds(path, specifications):
     assert [name for name in specifications.split() if not count(result, name).accepted] == []
 
 
-@pytest.mark.slow
 def test_a_paused_former_leader_excuses_a_healthy_node_that_is_declared_unreachable():
     assert count(check_recorded("kubernetes/kcm_zombie", "nodes"), "nodes").outside == 2
 
 
-@pytest.mark.slow
 def test_a_simulated_kubelet_may_report_the_start_of_a_pod_that_is_deleted():
     assert check_recorded("kubernetes/kcm_zombie", "kubelets").verdict is Verdict.HOLDS
 
@@ -359,7 +357,6 @@ def test_a_watch_shows_no_forced_deletion():
     assert "7 writes could not be checked, since only an audit log tells whether its kubelet has removed a pod" in message
 
 
-@pytest.mark.slow
 def test_lost_writes_are_no_reason_for_a_specification_without_writes():
     assert "the logs lack a Job" in check_recorded("kubernetes/restore_bump", "job").message
 

@@ -34,7 +34,6 @@ def objects(exploration: Exploration) -> set[object]:
     return {step.state for _, _, _, step in exploration.taken_steps() if isinstance(step.state, Stored)}
 
 
-@pytest.mark.slow
 def test_a_plain_search_visits_the_same_states() -> None:
     found = explored(masters=2, nodes=1, symmetry=False).statistics
     plain = naive(model(masters=2, nodes=1, symmetry=False))

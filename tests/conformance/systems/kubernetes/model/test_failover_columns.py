@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import column_steps
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import OVERVIEW
 from kubeproof.impl.release import Release
-from tests.sampling import sample
+from tests.sampling import sample, sample_first
 
 STATES_MAX = 2500
 """A larger search is compared up to the level that exceeds this."""
@@ -129,8 +129,7 @@ def test_a_service():
     compare({"workload": "service", "fault": "pause,apiserver", "nodes": 1, "deletions": 0})
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", range(16))
+@pytest.mark.parametrize("seed", sample(range(16), quick=[0]))
 def test_random_settings(seed):
     random = Random(seed)
     workload = random.choice(OVERVIEW)
@@ -178,24 +177,24 @@ def test_each_documented_bug_has_the_same_counterexample(guarantee, bug, setting
     assert found["counterexample"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("hazard", "settings"),
-    [
-        ("more_pods", {"workload": "replicaset", "fault": "crash", "bugs": ["any_state_at_the_start"]}),
-        ("more_pods", {"workload": "replicaset", "fault": "crash", "bugs": ["own_writes_not_awaited"]}),
-        ("overcommitted_node", {"workload": "replicaset", "fault": "crash", "replicas": 2, "release": Release.V1_34}),
-        ("exceeded_budget", {"workload": "disruption-budget", "fault": "pause"}),
-        ("deleted_orphan", {"workload": "orphan-deletion", "fault": "none"}),
-        ("unexpected_job", {"workload": "cronjob", "fault": "crash"}),
-        ("two_leaders", {"given": {"kind": "DaemonSet"}, "fault": "pause"}),
-    ],
+    sample_first(
+        [
+            ("more_pods", {"workload": "replicaset", "fault": "crash", "bugs": ["own_writes_not_awaited"]}),
+            ("more_pods", {"workload": "replicaset", "fault": "crash", "bugs": ["any_state_at_the_start"]}),
+            ("overcommitted_node", {"workload": "replicaset", "fault": "crash", "replicas": 2, "release": Release.V1_34}),
+            ("exceeded_budget", {"workload": "disruption-budget", "fault": "pause"}),
+            ("deleted_orphan", {"workload": "orphan-deletion", "fault": "none"}),
+            ("unexpected_job", {"workload": "cronjob", "fault": "crash"}),
+            ("two_leaders", {"given": {"kind": "DaemonSet"}, "fault": "pause"}),
+        ]
+    ),
 )
 def test_a_hazard_has_the_same_path(hazard, settings, sharing):
     assert hazard in compare(settings, sharing=sharing, states_max=4 * STATES_MAX)["hazards"]
 
 
-@pytest.mark.slow
 def test_an_invariant_has_the_same_counterexample():
     invariants = {"one_pod": {"always": "size(objects('pods')) <= 1"}}
     assert compare({"workload": "replicaset", "fault": "pause", "invariants": invariants})["verdict"] == "one_pod"

@@ -10,6 +10,7 @@ from kubeproof.conformance.scenarios.refine import find_refinement_map
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, model
 from kubeproof.impl.release import Release
 from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
+from tests.sampling import sample, sample_first
 
 CONTROLLER = import_module("kubeproof.impl.controllers.endpoint_slice")
 
@@ -39,10 +40,12 @@ def test_the_search_refines_the_specification_and_reaches_its_bound(settings, le
     assert count_copies(exploration) == leaders + lapses
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("release", [Release.V1_34, Release.V1_36])
+@pytest.mark.parametrize("release", sample([Release.V1_34, Release.V1_36], quick=[Release.V1_36]))
 @pytest.mark.parametrize(
-    "settings", [*[{"fault": fault} for fault in faults.KINDS], {"deletions": 1}, {"fault": "pause,crash,machine", "faults": 2}]
+    "settings",
+    sample_first(
+        [*[{"fault": fault} for fault in faults.KINDS], {"deletions": 1}, {"fault": "pause,crash,machine", "faults": 2}]
+    ),
 )
 def test_each_fault_refines_the_specification(settings, release):
     assert not find_rejections("endpoints", search(**settings, release=release))

@@ -14,6 +14,7 @@ from kubeproof.impl.client.requests import PODS, delete_by_name
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.release import Release
 from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
+from tests.sampling import sample, sample_first
 
 EVICTOR = import_module("kubeproof.impl.controllers.taint_eviction")
 LIFECYCLE = import_module("kubeproof.impl.controllers.node_lifecycle")
@@ -72,15 +73,16 @@ def test_the_late_requests_of_a_paused_leader_refine_the_specification():
     assert all(result.actions[action] for action in ("restart", "apply_taint", "apply_eviction"))
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("release", [Release.V1_34, Release.V1_36])
+@pytest.mark.parametrize("release", sample([Release.V1_34, Release.V1_36], quick=[Release.V1_36]))
 @pytest.mark.parametrize(
     "settings",
-    [
-        *[{"fault": fault, "outages": int(fault != faults.NODE)} for fault in faults.KINDS],
-        {"fault": "pause,apiserver", "faults": 2},
-        {"workload": "statefulset"},
-    ],
+    sample_first(
+        [
+            *[{"fault": fault, "outages": int(fault != faults.NODE)} for fault in faults.KINDS],
+            {"fault": "pause,apiserver", "faults": 2},
+            {"workload": "statefulset"},
+        ]
+    ),
 )
 def test_each_fault_refines_the_specification(settings, release):
     assert not find_rejections("taint_eviction", search(**settings, delays=1, release=release))

@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import faults, mode
 from kubeproof.impl.release import Release
 from tests.conformance.systems.kubernetes.model.lagging_managers import count_pods
 from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
+from tests.sampling import sample, sample_first
 
 OLD, NEW = Release.V1_34, Release.V1_36
 CONTROLLER = import_module("kubeproof.impl.controllers.job")
@@ -40,17 +41,18 @@ def test_the_search_refines_the_specification_and_reaches_its_bound(settings, le
     assert count_most_pods(exploration) == leaders + lapses
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("release", [OLD, NEW])
+@pytest.mark.parametrize("release", sample([OLD, NEW], quick=[NEW]))
 @pytest.mark.parametrize(
     "settings",
-    [
-        *[{"fault": fault} for fault in faults.KINDS],
-        {"fault": ",".join(faults.OF_CONTROL_PLANE), "faults": 2},
-        {"fault": "none", "deletions": 2},
-        {"delays": 2},
-        {"fault": "partition", "nodes": 2, "replicas": 2},
-    ],
+    sample_first(
+        [
+            *[{"fault": fault} for fault in faults.KINDS],
+            {"fault": ",".join(faults.OF_CONTROL_PLANE), "faults": 2},
+            {"fault": "none", "deletions": 2},
+            {"delays": 2},
+            {"fault": "partition", "nodes": 2, "replicas": 2},
+        ]
+    ),
 )
 def test_each_fault_refines_the_specification(settings, release):
     assert not find_rejections("job", search(**settings, release=release))

@@ -35,8 +35,8 @@ from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.garbage_collector import garbage_collector
 from kubeproof.impl.controllers.pods import is_deleted
 from kubeproof.impl.controllers.stateful_set import stateful_set
+from tests.sampling import sample
 
-pytestmark = pytest.mark.slow
 SCALE_UP = send("PATCH", STATEFUL_SETS.path(DEFAULT, NAME), {"spec": {"replicas": 1}})
 
 
@@ -119,7 +119,7 @@ CLUSTERS = {
 }
 
 
-@pytest.mark.parametrize("hazard", CLUSTERS)
+@pytest.mark.parametrize("hazard", sample(CLUSTERS, quick=["missing_pod"]))
 def test_the_model_with_informers_finds_the_hazard(hazard, monkeypatch):
     def search(is_control):
         monkeypatch.setattr(small_clusters, "CLUSTERS", {hazard: lambda _: CLUSTERS[hazard](is_control)})

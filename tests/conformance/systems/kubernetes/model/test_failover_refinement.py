@@ -17,6 +17,7 @@ from kubeproof.impl.client.controller import Failed
 from kubeproof.impl.client.requests import REPLICA_SETS, create
 from kubeproof.impl.controllers import deployment_revisions
 from kubeproof.impl.controllers.rollout import Rollout
+from tests.sampling import sample_first
 
 
 def reasons(*specifications: str, **settings: Any) -> set[str]:
@@ -60,22 +61,23 @@ def test_a_controller_that_acts_before_its_cache_has_its_own_write_is_rejected(m
     assert "grow.own_write_is_observed" in reasons("surge", workload="deployment")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("specifications", "settings"),
-    [
-        (("replica_set",), {"nodes": 3, "replicas": 2, "scalings": 1, "deletions": 1}),
-        (("replica_set",), {"fault": "crash", "scalings": 2, "delays": 2}),
-        (("replica_set", "scheduling"), {"fault": "node"}),
-        (("stateful_set",), {"workload": "statefulset", "fault": "crash", "deletions": 1}),
-        (("job", "scheduling"), {"workload": "job", "fault": "crash", "replicas": 2, "fixes": "awaits_own_writes"}),
-        (("kubelets", "scheduling"), {"workload": "statefulset-claims", "fault": "crash"}),
-        (("kubelets", "scheduling"), {"workload": "cronjob"}),
-        (("kubelets", "scheduling"), {"workload": "disruption-budget"}),
-        (("kubelets", "scheduling"), {"workload": "foreground-deletion"}),
-        (("kubelets",), {"workload": "job", "fault": "machine", "deletions": 1}),
-        (("kubelets",), {"workload": "statefulset", "fault": "pause", "deletions": 1}),
-    ],
+    sample_first(
+        [
+            (("kubelets",), {"workload": "job", "fault": "machine", "deletions": 1}),
+            (("replica_set",), {"nodes": 3, "replicas": 2, "scalings": 1, "deletions": 1}),
+            (("replica_set",), {"fault": "crash", "scalings": 2, "delays": 2}),
+            (("replica_set", "scheduling"), {"fault": "node"}),
+            (("stateful_set",), {"workload": "statefulset", "fault": "crash", "deletions": 1}),
+            (("job", "scheduling"), {"workload": "job", "fault": "crash", "replicas": 2, "fixes": "awaits_own_writes"}),
+            (("kubelets", "scheduling"), {"workload": "statefulset-claims", "fault": "crash"}),
+            (("kubelets", "scheduling"), {"workload": "cronjob"}),
+            (("kubelets", "scheduling"), {"workload": "disruption-budget"}),
+            (("kubelets", "scheduling"), {"workload": "foreground-deletion"}),
+            (("kubelets",), {"workload": "statefulset", "fault": "pause", "deletions": 1}),
+        ]
+    ),
 )
 def test_larger_clusters_refine(specifications: tuple[str, ...], settings: dict[str, Any]) -> None:
     assert not reasons(*specifications, **settings)

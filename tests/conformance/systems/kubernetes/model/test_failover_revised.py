@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.model.objects import LABELS
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.release import Release
 from tests.conformance.systems.kubernetes.model import test_failover_columns as columns
-from tests.sampling import sample
+from tests.sampling import sample, sample_first
 
 SMALL = {"pods_per_node": 10, "is_revised": True}
 CREATION = {"given": SMALL | {"kind": "ReplicaSet", "activity": "creation"}}
@@ -100,18 +100,18 @@ def test_a_documented_bug_is_found_in_no_more_steps(bug):
     assert len(reduced["counterexample"]) <= len(plain["counterexample"])
 
 
-@pytest.mark.slow
 def test_an_invariant_sees_the_objects_of_the_plain_search():
     original = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "metadata": {"name": "web", "namespace": "default"}}
     original["spec"] = {"template": {"metadata": {"labels": LABELS}, "spec": {"containers": [{"name": "c"}]}}}
     budget = original | {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "spec": {"minAvailable": 1}}
     settings = EVICTION | {"given": BUDGETED | {"originals": [original, budget]}, "fault": "crash", "nodes": 1, "delays": 0}
-    watched = search(settings | {"invariants": {"few": {"always": 'objects("pods").size() < 9'}}})
-    assert {state.items for state in watched["states"]} == {state.items for state in search_plainly(settings)["states"]}
+    # The invariant decides which details of pods a search keeps, so the plain search needs it, too.
+    settings |= {"invariants": {"few": {"always": 'objects("pods").size() < 9'}}}
+    reduced, plain = search(settings), search_plainly(settings)
+    assert {state.items for state in reduced["states"]} == {state.items for state in plain["states"]}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("settings", [STATEFUL, JOB], ids=["stateful", "job"])
+@pytest.mark.parametrize("settings", sample([STATEFUL, JOB], quick=[JOB]), ids=["stateful", "job"])
 def test_evictions_from_a_node_that_is_ready_again_add_no_hazard(monkeypatch, settings):
     settings = settings | {"fault": "node"}
     without = search(settings)
@@ -128,7 +128,6 @@ def test_the_groups_of_faults_together_have_what_one_search_of_all_has():
     assert summarize(*groups) == summarize(search_plainly(CREATION | {"fault": ",".join(faults.KINDS)}))
 
 
-@pytest.mark.slow
 def test_the_evictions_of_a_deployment_have_the_hazards_of_its_replica_set():
     def measure(kind):
         found = search(EVICTION | {"given": BUDGETED | {"kind": kind}, "fault": "pause,restore", "nodes": 1})
@@ -137,8 +136,7 @@ def test_the_evictions_of_a_deployment_have_the_hazards_of_its_replica_set():
     assert measure("ReplicaSet") == measure("Deployment")
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("settings", [ROLLOUT, STATEFUL, JOB], ids=["rollout", "stateful", "job"])
+@pytest.mark.parametrize("settings", sample([ROLLOUT, STATEFUL, JOB], quick=[JOB]), ids=["rollout", "stateful", "job"])
 def test_a_kubelet_treats_small_pods_independently(monkeypatch, settings):
     def omit_addresses(found):
         """A kubelet numbers the addresses of its pods. Its requests have them, but no stored object."""
@@ -203,8 +201,7 @@ def test_a_lost_node_gets_no_pod_until_it_is_ready_again(is_revised, of_lost_nod
     assert bool(targets & of_lost_node) == (not is_revised)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("is_revised", "verdict"), [(True, "bound_once"), (False, "holds")])
+@pytest.mark.parametrize(("is_revised", "verdict"), sample_first([(True, "bound_once"), (False, "holds")]))
 def test_only_free_placement_lets_two_schedulers_disagree_in_a_rollout(is_revised, verdict):
     spec = {"strategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}
     given = ROLLOUT["given"] | {"is_revised": is_revised, "spec": spec}

@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import faults, mode
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import StatefulSet, select_collection
 from kubeproof.impl.release import Release
 from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
+from tests.sampling import sample, sample_first
 
 OLD, NEW = Release.V1_34, Release.V1_36
 CONTROLLER = import_module("kubeproof.impl.controllers.stateful_set")
@@ -31,15 +32,16 @@ def test_the_search_refines_the_specification_and_reaches_its_bound(settings):
     assert count_most_pods(exploration) == 1
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("release", [OLD, NEW])
+@pytest.mark.parametrize("release", sample([OLD, NEW], quick=[NEW]))
 @pytest.mark.parametrize(
     "settings",
-    [
-        *[{"fault": fault, "deletions": 1} for fault in faults.KINDS],
-        {"fault": "crash,pause,partition,apiserver,etcd-leader,machine", "faults": 2},
-        {"nodes": 2, "scalings": 1},
-    ],
+    sample_first(
+        [
+            *[{"fault": fault, "deletions": 1} for fault in faults.KINDS],
+            {"fault": "crash,pause,partition,apiserver,etcd-leader,machine", "faults": 2},
+            {"nodes": 2, "scalings": 1},
+        ]
+    ),
 )
 def test_each_fault_refines_the_specification(settings, release):
     assert not find_rejections("stateful_set", search(**settings, release=release))

@@ -19,6 +19,7 @@ from kubeproof.impl.client.requests import delete
 from kubeproof.impl.release import Release
 from kubeproof.models.ownership.state import owner, removed
 from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
+from tests.sampling import sample, sample_first
 
 TWO_LEADERS = Path(__file__).parents[5] / "traces/specifications/audit/two-leaders-owners.log.gz"
 COLLECTOR = import_module("kubeproof.impl.controllers.garbage_collector")
@@ -32,18 +33,19 @@ def find_mapping(exploration):
     return find_refinement_map("ownership", exploration.model)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("release", [Release.V1_34, Release.V1_36])
-@pytest.mark.parametrize("workload", ["orphan-deletion", "foreground-deletion"])
+@pytest.mark.parametrize("release", sample([Release.V1_34, Release.V1_36], quick=[Release.V1_36]))
+@pytest.mark.parametrize("workload", sample(["orphan-deletion", "foreground-deletion"], quick=["orphan-deletion"]))
 @pytest.mark.parametrize(
     "settings",
-    [
-        *[{"fault": fault} for fault in faults.KINDS],
-        {"fault": "crash", "delays": 0},
-        {"fault": ",".join(faults.KINDS), "faults": 2, "delays": 0},
-        {"fault": "pause,partition,apiserver", "faults": 2},
-        {"fault": "pause", "delays": 2},
-    ],
+    sample_first(
+        [
+            *[{"fault": fault} for fault in faults.KINDS],
+            {"fault": "crash", "delays": 0},
+            {"fault": ",".join(faults.KINDS), "faults": 2, "delays": 0},
+            {"fault": "pause,partition,apiserver", "faults": 2},
+            {"fault": "pause", "delays": 2},
+        ]
+    ),
 )
 def test_each_fault_refines_the_specification(settings, workload, release):
     assert not find_rejections(

@@ -14,6 +14,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
 from kubeproof.impl.controllers.rollout import Rollout, size
 from kubeproof.impl.release import Release
+from tests.sampling import sample, sample_first
 
 MIXED = ",".join(faults.OF_CONTROL_PLANE)
 
@@ -35,9 +36,10 @@ class Search:
         return check_theorems([self._mapping], self._search, Limits())["surge.rollout_recovers"]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("release", [Release.V1_34, Release.V1_36])
-@pytest.mark.parametrize(("fault", "number"), [*((kind, 1) for kind in faults.KINDS), pytest.param(MIXED, 2, id="mixed")])
+@pytest.mark.parametrize("release", sample([Release.V1_34, Release.V1_36], quick=[Release.V1_36]))
+@pytest.mark.parametrize(
+    ("fault", "number"), sample_first([*((kind, 1) for kind in faults.KINDS), pytest.param(MIXED, 2, id="mixed")])
+)
 def test_one_update_refines_under_each_fault(release, fault, number):
     assert not Search(fault=fault, faults=number, delays=1, release=release).reasons
 

@@ -25,6 +25,7 @@ from kubeproof.impl.scheduler.cache import Cache
 from kubeproof.impl.scheduler.plugins.node_affinity import NodeAffinity
 from kubeproof.impl.scheduler.queue import SchedulingQueue
 from kubeproof.models.hypotheses import ONE_WRITER
+from tests.sampling import sample, sample_first
 
 RECOVERS = "scheduling.scheduling_recovers"
 
@@ -55,15 +56,16 @@ def test_each_leader_and_each_lost_response_adds_one_pod_to_a_node_for_one(fault
     assert max(count_fullest(state) for _, state, *_ in steps) == most
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("release", [Release.V1_34, Release.V1_36])
+@pytest.mark.parametrize("release", sample([Release.V1_34, Release.V1_36], quick=[Release.V1_36]))
 @pytest.mark.parametrize(
     ("fault", "number", "size"),
-    [
-        *((kind, 1, 2) for kind in faults.KINDS),
-        pytest.param(",".join(faults.OF_CONTROL_PLANE), 2, 2, id="mixed components"),
-        pytest.param(",".join(faults.KINDS), 2, 1, id="mixed kinds"),
-    ],
+    sample_first(
+        [
+            *((kind, 1, 2) for kind in faults.KINDS),
+            pytest.param(",".join(faults.OF_CONTROL_PLANE), 2, 2, id="mixed components"),
+            pytest.param(",".join(faults.KINDS), 2, 1, id="mixed kinds"),
+        ]
+    ),
 )
 def test_the_scheduler_refines_under_each_fault(release, fault, number, size):
     model, steps = explore_failover(fault=fault, faults=number, replicas=size, nodes=size, release=release)

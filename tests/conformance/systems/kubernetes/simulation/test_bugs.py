@@ -17,6 +17,7 @@ from kubeproof.impl.control_plane.bugs import NAMES
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS as ETCD_BUGS
 from kubeproof.impl.store import KNOWN_BUGS as STORE_BUGS
 from tests.conformance.systems.kubernetes.simulation.seeds import run
+from tests.sampling import sample
 
 QUICK = ("renewals_not_observed",)
 EXPLORED = {
@@ -56,8 +57,7 @@ def test_a_violation_names_the_request_that_has_caused_it(tmp_path: Path) -> Non
     assert all(map(history.sentence, history.events))
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("bug", EXPLORED)
+@pytest.mark.parametrize("bug", sample(EXPLORED, quick=["ended_pods_published"]))
 def test_a_bug_without_a_seed_is_found_by_exploration(bug: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     result = check_bug(EXPLORED[bug], Limits())

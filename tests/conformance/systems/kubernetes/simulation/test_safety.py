@@ -13,6 +13,7 @@ from kubeproof.impl.control_plane.api_server import Unobserved
 from kubeproof.impl.control_plane.cluster import Cluster, Options
 from kubeproof.impl.control_plane.operations import restore_etcd
 from kubeproof.impl.sim.world import World
+from tests.sampling import sample_first
 
 SLOW = "own_writes_awaited_briefly", "evicted_pods_forgotten", "ranges_of_unseen_nodes_free", "unseen_owners_missing"
 
@@ -28,8 +29,7 @@ def test_simulate_and_check_find_a_bug_by_the_same_rule(bug, tmp_path):
     assert simulated.message in checked.message  # its line may be that of a watch, where the simulation names the request
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("seed", "workload"), [(1, ["agents"]), (2, []), (25, [])])
+@pytest.mark.parametrize(("seed", "workload"), sample_first([(1, ["agents"]), (2, []), (25, [])]))
 def test_check_accepts_a_correct_cluster_under_faults(seed, workload, tmp_path):
     """The agents have a second scheduler profile. With seed 25, an owner is deleted while a restore has broken its watch."""
     out = str(tmp_path / "run.ndjson")

@@ -32,7 +32,6 @@ def test_clusters_are_safe_and_come_to_rest(seed: int, topology: str) -> None:
     assert outcome.details["not_judged"]["updates_kept"] == "this run had no --workload scripts"
 
 
-@pytest.mark.slow
 def test_a_rule_that_is_not_awaited_must_hold_after_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
     correct = run(15)
     monkeypatch.setattr(CreateRoute, "change", lambda _, resources: resources)

@@ -127,7 +127,6 @@ def test_the_rules_can_be_chosen(tmp_path: Path) -> None:
     assert [check_file(str(BAD), None, Limits(), rules=each).details["rules"] for each in (None, "raft")] == ["etcd", "raft"]
 
 
-@pytest.mark.slow
 def test_recordings_of_other_libraries() -> None:
     rows = [line.split("\t") for line in (OTHERS / "EXPECTED.tsv").read_text().splitlines() if ".gz\t" in line]
     assert rows

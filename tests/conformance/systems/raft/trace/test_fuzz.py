@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.raft.trace import CannotBeJudged, RaftChecker
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from tests.conformance.systems.raft.trace.random_events import Script
 from tests.conformance.systems.raft.trace.samples import HEADER, first_start, run_lines, trace_lines
+from tests.sampling import sample
 
 FUZZ = settings(
     derandomize=True,
@@ -191,8 +192,7 @@ def test_any_json(tmp_path: Path, objects: list[Any], header: bool) -> None:
 # ---- events
 
 
-@pytest.mark.parametrize("batch", range(8))
-@pytest.mark.slow
+@pytest.mark.parametrize("batch", sample(range(8), quick=[0]))
 def test_events_that_come_far(batch: int) -> None:
     """The checker accepts or rejects every event of sequences that it has accepted so far."""
     accepted = 0
