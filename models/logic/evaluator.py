@@ -139,17 +139,23 @@ class _Changed(Lazily):
 
 
 class _Assigned(Mapping[tuple[Any, ...], Any]):
-    """The known values of a function after a step, computed on demand."""
+    """The known values of a function after a step, computed on demand.
 
-    __slots__ = ("_before", "_function", "_update")
+    Each is computed once: an update may read the former value several times, which multiplies along a sequence of actions.
+    """
+
+    __slots__ = ("_before", "_computed", "_function", "_update")
 
     def __init__(self, function: Function, update: Update, before: _Before) -> None:
         self._function, self._update, self._before = function, update, before
+        self._computed: dict[tuple[Any, ...], Any] = {}
 
     def get(self, at: tuple[Any, ...], default: Any = None) -> Any:
-        (parameters, body), (structure, variables, elements) = self._update, self._before
-        compiled, more = _compiled_term(body, (*variables, *parameters))
-        found = compiled(structure, [*elements, *at, *more])
+        if at not in self._computed:
+            (parameters, body), (structure, variables, elements) = self._update, self._before
+            compiled, more = _compiled_term(body, (*variables, *parameters))
+            self._computed[at] = compiled(structure, [*elements, *at, *more])
+        found = self._computed[at]
         return default if found is UNKNOWN else found
 
     def __getitem__(self, at: tuple[Any, ...]) -> Any:
