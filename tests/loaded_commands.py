@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import pkgutil
+from functools import cache
 from importlib import import_module
 
 from kubeproof import conformance, impl, models
@@ -26,3 +27,6 @@ with throttle_collector():
 hash_program()
 hash_program(SEARCHING_PARTS)
 gc.freeze()  # A collection in a fork would copy all inherited memory.
+# Each search asks whether anything is frozen. Counting all these objects again would take longer than a small search.
+gc.get_freeze_count = cache(gc.get_freeze_count)
+gc.get_freeze_count()

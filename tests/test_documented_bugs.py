@@ -1,11 +1,13 @@
 """Every documented bug is found after its pinned number of states, and nothing is found without it."""
 
 import json
+import re
 from functools import cache
 from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.catalogue import OF_KUBERNETES
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios import track_record
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
@@ -146,9 +148,13 @@ def test_a_pinned_violation_needs_no_second_search_for_the_same_counterexample(m
     assert list_steps(load("raft-vote-granted-twice")) == expected
 
 
-@pytest.mark.parametrize(
-    "id_", sample([id_ for id_ in IDS if load(id_).find_release() and id_ not in FIXED], quick=["api-quota-leak"])
-)
+def list_bugs_of_kubernetes():
+    """Loading all scenarios would slow down each collection of the tests."""
+    systems = {path.stem: re.search(r"^system: ([\w-]+)", path.read_text(), re.MULTILINE)[1] for path in list_shipped(BUGS)}
+    return [id_ for id_, system in systems.items() if system in OF_KUBERNETES and id_ not in FIXED]
+
+
+@pytest.mark.parametrize("id_", sample(list_bugs_of_kubernetes(), quick=["api-quota-leak"]))
 def test_a_bug_of_kubernetes_is_found_in_the_release_of_its_file(id_):
     result = track_record.check_bug(id_, Limits())
     assert (result.verdict, result.message) == ("holds", "")

@@ -17,9 +17,10 @@ from kubeproof.conformance.nodes.pysyncobj.process import LEADER, Local, freeze_
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios import track_record as bugs
+from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
 from tests.sampling import sample
 
-ROWS = {id_: scenario for id_, scenario in bugs.load_bugs().items() if id_.startswith("pysyncobj-")}
+ROWS = {path.stem: load(str(path)) for path in list_shipped(BUGS) if path.stem.startswith("pysyncobj-")}
 QUICK = ("pysyncobj-older-term-committed",)
 OLD, FORGETS, NEW = "0.3.11", "0.3.14", "0.3.17"
 

@@ -21,7 +21,7 @@ def _with_a_small_limit(monkeypatch):
     monkeypatch.setattr(collector, "MANY", 5000)
     monkeypatch.setattr(collector, "_exempted_counts", [])
     gc.unfreeze()
-    gc.collect()
+    gc.collect(0)  # This resets the count of new objects. A full collection takes seconds among all tests.
     yield
     gc.unfreeze()
 

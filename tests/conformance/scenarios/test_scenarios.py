@@ -125,6 +125,7 @@ def test_whatever_holds_refines_a_specification_that_speaks_of_it() -> None:
     # Specifications do not judge third-party nodes.
     unrefined = {name for name, each in holding.items() if not (each.refines or each.system == "scripted" or each.node)}
     assert unrefined == set(NOT_REFINING)
-    for scenario in holding.values():
-        for spec in scenario.refines:
-            find_refinement_map(spec, scenario.model())
+    # `kubeproof verify --shipped` explores the quick ones, and needs their mappings for that.
+    for name in sorted(holding.keys() & {path.stem for path in list_shipped(FULL)}):
+        for spec in holding[name].refines:
+            find_refinement_map(spec, holding[name].model())

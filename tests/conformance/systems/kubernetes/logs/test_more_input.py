@@ -22,7 +22,7 @@ from kubeproof.impl.client.requests import (
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 from tests.conformance.systems.kubernetes.logs.test_snapshots import as_json, as_transcript, take_snapshot
 
-SEEDS = [*range(4), *[pytest.param(seed, marks=pytest.mark.slow) for seed in range(4, 100)]]
+SEEDS = [*range(2), *[pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 100)]]
 
 
 @cache

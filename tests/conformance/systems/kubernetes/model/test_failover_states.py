@@ -211,7 +211,7 @@ def find_missing(seed, folder, fields=(), **settings):
     return [measure.expression for measure in chosen], search(case, chosen, observed, folder)
 
 
-@pytest.mark.parametrize("seed", [*range(8), *[pytest.param(seed, marks=pytest.mark.slow) for seed in range(8, 25)]])
+@pytest.mark.parametrize("seed", [*range(5), *[pytest.param(seed, marks=pytest.mark.slow) for seed in range(5, 25)]])
 def test_each_state_of_the_reference_is_a_state_of_the_search(seed, tmp_path):
     expressions, missing = find_missing(seed, tmp_path)
     assert not missing, f"{draw_case(seed).settings}: {expressions}"
