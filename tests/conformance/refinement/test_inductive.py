@@ -78,10 +78,10 @@ def test_invariants_hold_in_every_state(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", BIG)
-@pytest.mark.parametrize(("seed", "steps"), [(0, 80), *[pytest.param(seed, 200, marks=pytest.mark.slow) for seed in range(3)]])
-def test_invariants_hold_along_random_runs(name: str, seed: int, steps: int) -> None:
+@pytest.mark.parametrize("seed", sample(range(3), [0]))
+def test_invariants_hold_along_random_runs(name: str, seed: int) -> None:
     scenario, settings = BIG[name]
-    held = hold_along(load_first_mapping(name), load(scenario, settings).model(), steps, Random(seed))
+    held = hold_along(load_first_mapping(name), load(scenario, settings).model(), 200, Random(seed))
     assert held.states > 15
 
 
