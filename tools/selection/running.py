@@ -17,7 +17,7 @@ import pytest
 
 from tools.selection.record import Case, Record
 from tools.selection.recording.imports import read_imports
-from tools.selection.recording.recorder import ROOT_VARIABLE, TABLE_VARIABLE, create_table
+from tools.selection.recording.recorder import CACHE_VARIABLE, ROOT_VARIABLE, TABLE_VARIABLE, create_table
 
 WORKERS_FROM_S = 60
 """Each worker takes about ten seconds to import kubeproof and to start its fork server, so a short run has none."""
@@ -54,7 +54,11 @@ def run_due_tests(root: Path, record: Record, options: Sequence[str]) -> tuple[i
     with TemporaryDirectory(ignore_cleanup_errors=True) as name:
         folder = Path(name)
         (folder / "plan").write_bytes(msgspec.json.encode(Plan(record.due, set(record.cases))))
-        variables = os.environ | {ROOT_VARIABLE: str(root), TABLE_VARIABLE: str(create_table(folder / "first.table"))}
+        variables = os.environ | {
+            ROOT_VARIABLE: str(root),
+            TABLE_VARIABLE: str(create_table(folder / "first.table")),
+            CACHE_VARIABLE: os.environ.get("XDG_CACHE_HOME", ""),
+        }
         handler = signal.signal(signal.SIGINT, lambda *_: None)  # The terminal sends Ctrl-C to pytest, too.
         try:
             code = subprocess.call([*command, *options, *sorted(record.due)], cwd=root, env=variables)

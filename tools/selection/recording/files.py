@@ -7,7 +7,6 @@ import re
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from importlib.util import source_from_cache
 from types import FrameType
 from typing import Any
 
@@ -19,6 +18,8 @@ IMPORTING = frozenset({"read_code", "_fill_cache"})
 NAMING_CACHES = frozenset({"hash_program", "has_program_changed", "find_dependencies", "compute_cache_key"})
 """These read most of kubeproof only to name its caches, so each search would seem to depend on every file."""
 EXEMPT = IMPORTING | NAMING_CACHES
+BYTECODE = re.compile(r"__pycache__/([^./]+)\.[^/]*\.pyc$")
+"""Of Python or of pytest. It stands for its source."""
 
 
 def watch_files(recorder: Recorder) -> None:
@@ -42,7 +43,14 @@ def watch_files(recorder: Recorder) -> None:
             with suppress(FileNotFoundError):  # A test has deleted the working directory.
                 handlers[event](*arguments)
 
+    def getmtime(filename: Any) -> float:
+        """Jinja opens a template only once. For each later use, it asks whether the file has changed."""
+        listen("open", (filename,))
+        return get_time_plainly(filename)
+
     sys.addaudithook(listen)
+    get_time_plainly = os.path.getmtime
+    os.path.getmtime = getmtime  # type: ignore[assignment]
 
 
 class _Watcher:
@@ -51,10 +59,7 @@ class _Watcher:
 
     def note_open(self, file: Any, *_: object) -> None:
         if path := self._locate(file):
-            if path.endswith(".pyc"):
-                with suppress(ValueError):
-                    path = source_from_cache(path)
-            self._recorder.mark(Use.OPENS, path)
+            self._recorder.mark(Use.OPENS, BYTECODE.sub(r"\1.py", path))
 
     def note_listing(self, folder: Any) -> None:
         if path := self._locate("." if folder is None else folder):

@@ -16,6 +16,7 @@ from pathlib import Path
 from types import CodeType, ModuleType
 
 from tools.selection.recording.instrumenting import is_instrumented, load_code
+from tools.selection.recording.memos import KNOWN_STEPS, bypass_shared_steps
 from tools.selection.recording.recorder import Recorder
 from tools.selection.recording.slots import Use
 
@@ -64,6 +65,8 @@ def watch_imports(recorder: Recorder) -> None:
         assert code is not None
         with note_import(recorder, path):
             exec(code, vars(module))
+        if path == KNOWN_STEPS:
+            bypass_shared_steps(module)
 
     def import_module(name: str, package: str | None = None) -> ModuleType:
         module = import_plainly(name, package)
@@ -85,8 +88,8 @@ def note_import(recorder: Recorder, path: str) -> Iterator[None]:
         yield
     finally:
         work = recorder.end_work(notes)
-    if work.marks:
-        content = marshal.dumps((path, sorted(work.marks)), 2)  # Later versions of the format depend on reference counts.
+    if work.slots:
+        content = marshal.dumps((path, sorted(work.slots)), 2)  # Later versions of the format depend on reference counts.
         with suppress(OSError), (recorder.folder / f"{sha256(content).hexdigest()}{SUFFIX}").open("xb") as file:
             file.write(content)
 

@@ -6,17 +6,38 @@ Otherwise only the first test that needs a result would seem to depend on the co
 from __future__ import annotations
 
 import functools
+import os
 import sys
 from collections.abc import Callable
 from typing import Any
 
-from tools.selection.recording.recorder import Recorder, Work
+from tools.selection.recording.recorder import CACHE_VARIABLE, Recorder, Work
+
+KNOWN_STEPS = "conformance/explore/known_steps.py"
+SHARED_CACHE = os.environ.get(CACHE_VARIABLE)
 
 
 def watch_memos(recorder: Recorder) -> None:
     """Change `lru_cache`, with which `cache` is built, and `cached_property`."""
     _watch_caches(recorder)
     _watch_properties(recorder)
+
+
+def bypass_shared_steps(known_steps: Any) -> None:
+    """Let searches compute their steps, unless the test has a cache folder of its own.
+
+    A search that reads its steps from the disk would execute nothing of the system that it explores.
+    """
+
+    def bypass(function: Callable[..., Any]) -> Callable[..., Any]:
+        @functools.wraps(function)
+        def call(*arguments: Any) -> Any:
+            return 0 if os.environ.get("XDG_CACHE_HOME", "") == SHARED_CACHE else function(*arguments)
+
+        return call
+
+    known_steps.recall = bypass(known_steps.recall)
+    known_steps.keep = bypass(known_steps.keep)
 
 
 def _is_in_checkout(recorder: Recorder, function: object) -> bool:

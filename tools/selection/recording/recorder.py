@@ -10,6 +10,7 @@ import builtins
 import mmap
 import os
 from collections.abc import Callable
+from functools import lru_cache
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -17,6 +18,8 @@ from tools.selection.recording.slots import SLOTS, Use, find_slot
 
 TABLE_VARIABLE = "KUBEPROOF_RECORDING_TABLE"
 ROOT_VARIABLE = "KUBEPROOF_RECORDING_ROOT"
+CACHE_VARIABLE = "KUBEPROOF_RECORDING_CACHE"
+"""The value that XDG_CACHE_HOME had when the run started."""
 MARKS = "__marks__"
 """The built-in name under which instrumented functions find the table."""
 TURN_BYTES = 8
@@ -28,19 +31,29 @@ T = TypeVar("T")
 class Work:
     """The dependencies of a result that is computed once and used by several tests, such as that of a memo or a fixture."""
 
-    __slots__ = ("marks", "turn")
+    __slots__ = ("slots", "turn")
 
     def __init__(self, slots: frozenset[int]) -> None:
-        self.marks = dict.fromkeys(slots, 1)
+        self.slots = slots
         self.turn = -1
         """The last turn in which this process has copied the marks to the shared table."""
 
 
-class _Notes(dict[int, int]):
-    """Takes the place of the shared table while such a result is computed."""
+class _Notes(dict[int | Work, int]):
+    """Takes the place of the shared table while such a result is computed. Other results that it uses are marked as a whole."""
 
     __eq__ = object.__eq__  # `list.remove` must find this very one.
     involves_other_processes = False
+
+
+@lru_cache(1 << 14)
+def _combine(marks: frozenset[int | Work]) -> Work:
+    """A search fills its memos millions of times, but by few different paths."""
+    own = frozenset(mark for mark in marks if isinstance(mark, int))
+    return _intern(own.union(*(mark.slots for mark in marks if isinstance(mark, Work))))
+
+
+_intern = lru_cache(1 << 14)(Work)
 
 
 def create_table(path: Path) -> Path:
@@ -54,7 +67,6 @@ class Recorder:
 
     def __init__(self, root: str, table: Path) -> None:
         self.root = root
-        self._works: dict[frozenset[int], Work] = {}
         self.use_table(table)
         # A fork never returns from the work that its parent was doing, so its notes would be lost.
         os.register_at_fork(after_in_child=lambda: self._push(self._shared))
@@ -98,13 +110,14 @@ class Recorder:
 
     def end_work(self, notes: _Notes) -> Work:
         """Return the marks since `begin_work`. They count for no test until they are replayed."""
+        if (latest := self._tables[-1]) is not notes and isinstance(latest, _Notes):
+            notes.update(latest)  # Another thread has begun a work since, which has got the marks of both.
         self._tables.remove(notes)
         builtins.__dict__[MARKS] = self._tables[-1]
-        slots = frozenset(notes)
         if notes.involves_other_processes:
             # Their marks cannot be told from the others of this test.
-            slots = slots.union(self._read())
-        return self._works.get(slots) or self._works.setdefault(slots, Work(slots))
+            notes.update(dict.fromkeys(self._read(), 1))
+        return _combine(frozenset(notes))
 
     def perform(self, function: Callable[..., T], /, *arguments: Any, **keywords: Any) -> tuple[T, Work]:
         """Call a function, and return its result with its dependencies. The caller has these, too."""
@@ -120,10 +133,10 @@ class Recorder:
         """Note all dependencies of a result that is used again."""
         table = self._tables[-1]
         if table is not self._shared:
-            table.update(work.marks)
+            table[work] = 1
         elif work.turn != self._turn[0]:
             work.turn = self._turn[0]
-            for slot in work.marks:
+            for slot in work.slots:
                 table[slot] = 1
 
     def end_turn(self) -> list[int]:
