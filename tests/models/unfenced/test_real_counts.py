@@ -33,9 +33,8 @@ def test_a_success_outlives_the_deletion_of_its_pod(cluster):
 
 
 def test_a_leader_without_the_job_drops_the_success_of_a_deleted_pod(cluster):
-    former = cluster.elect("job")
+    former, successor = cluster.elect_many("job", 2)
     former.hold_events(JOBS, PODS)
-    successor = cluster.elect("job")
     cluster.create_workload(JOBS, completions=COMPLETIONS)
     (pod,) = cluster.wait_for_pods(1)
     successor.kill()
@@ -56,7 +55,9 @@ def test_a_former_leader_counts_a_removed_pod_for_all_completions(cluster):
     (pod,) = cluster.wait_for_pods(1)
     former.settle(SYNC_DELAY_S)
     former.hold_events(PODS, JOBS)
+    former.pause()
     successor = cluster.elect("job")
+    former.resume()
     cluster.report(pod, "Succeeded")
     wait_until(lambda: count_successes(cluster) == 1, every_s=0.2)
     successor.kill()
