@@ -128,8 +128,8 @@ def test_families_of_checks_share_the_time() -> None:
     ]
 
 
-@pytest.mark.parametrize("table", [UNSAFE, MISSED], ids=lambda path: path.stem)
-def test_the_mutants_of_the_selection_still_fit_the_source(table: Path) -> None:
+@pytest.mark.parametrize("table", [UNSAFE, MISSED, UNSAFE.with_name("drawn.tsv")], ids=lambda path: path.stem)
+def test_the_listed_mutants_still_fit_the_source(table: Path) -> None:
     mutations = listed(table)
     assert len({*mutations}) == len(table.read_text().splitlines()) - 1
     for mutation in mutations:
