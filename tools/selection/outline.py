@@ -109,16 +109,18 @@ class _Module:
         return Part(kind, defines, ast.dump(definition), self._list_uses(evaluated))
 
     def _describe_statement(self, statement: ast.stmt) -> Part:
-        defines = self._qualify(*_list_bound_names(statement))
-        if not _only_binds(statement):
-            # It is there for its effect, as `TABLE[key] = value` or `add_rules(spec)`, on any of the objects that it names.
-            defines |= self._find_objects(_list_read_names([statement]))
+        defines = self._qualify(*_list_bound_names(statement)) | self._find_changed_objects(statement)
         match statement:
             case ast.Assign(value=ast.Dict(keys=[])) | ast.AnnAssign(value=ast.Dict(keys=[])):
                 kind = Kind.TABLE
             case _:
                 kind = Kind.COMPUTATION if self._runs_project([statement]) else Kind.DECLARATION
         return Part(kind, defines, ast.dump(statement), self._list_uses([statement]))
+
+    def _find_changed_objects(self, statement: ast.stmt) -> frozenset[str]:
+        """Return the objects that a statement may change. What a test sets up in the product is no change of the product."""
+        package = self.name.partition(".")[0]
+        return frozenset(name for name in self._find_objects(_list_changed_names(statement)) if name.startswith(package))
 
     def _runs_project(self, nodes: Iterable[ast.AST]) -> bool:
         """Return whether some code reads a name of the project, through which it may call a function or find a file."""
@@ -196,11 +198,20 @@ def _only_imports(statement: ast.stmt) -> bool:
     return isinstance(statement, ast.Import | ast.ImportFrom)
 
 
-def _only_binds(statement: ast.stmt) -> bool:
-    match statement:
-        case ast.Assign(targets=[ast.Name() | ast.Tuple()]) | ast.AnnAssign(target=ast.Name()):
-            return True
-    return False
+def _list_changed_names(statement: ast.stmt) -> set[str]:
+    """Return the names of the objects that a statement may change, unlike the functions and constants that it only uses."""
+    changed: list[ast.AST] = []
+    for node in ast.walk(statement):
+        match node:
+            case ast.Attribute(ctx=ast.Store() | ast.Del()) | ast.Subscript(ctx=ast.Store() | ast.Del()):
+                changed.append(node.value)  # TABLE[key] = value
+            case ast.Expr(value=ast.Call(func=ast.Attribute(value=owner))):
+                changed.append(owner)  # TABLE.update(rows)
+            case ast.Expr(value=ast.Call(args=arguments)):
+                changed += arguments  # add_rules(spec)
+            case ast.Call(func=ast.Attribute(value=ast.Name(id=name) as owner)) if name.islower():
+                changed.append(owner)  # leader = spec.relation(...)
+    return _list_read_names(changed)
 
 
 def _spell(node: ast.AST) -> str:

@@ -17,7 +17,7 @@ from tools.selection.recording.imports import name_module
 from tools.selection.recording.instrumenting import is_instrumented, is_test_module
 from tools.selection.recording.slots import Use, find_slot
 
-SHARED_BY_ALL = ("pyproject.toml", "requirements.txt", "tests/conftest.py", "tools/selection/")
+SHARED_BY_ALL = ("pyproject.toml", "requirements.txt", "tests/conftest.py", "tests/loaded_commands.py", "tools/selection/")
 
 
 class CannotJudge(Exception):
@@ -31,6 +31,7 @@ def apply_changes(record: Record, files: Files) -> Record:
     reach = _Reach(files, record.imports)
     for path in list_changes(record.files, files):
         reach.add_file(path, record.files.get(path))
+    reach.add_entries(_list_entries(record.files) ^ _list_entries(files))
     reach.spread()
 
     reached = find_dependent_cases(record.cases, reach.slots)
@@ -73,8 +74,6 @@ class _Reach:
         file = PurePosixPath(path)
         self._add_slots(Use.OPENS, [file])
         self._add_slots(Use.HANDS_OVER, [file, *file.parents])
-        if old is None or path not in self._files:
-            self._add_slots(Use.LISTS, file.parents)
         if is_test_module(path):
             self.test_modules.add(path)
         elif file.name == "conftest.py":
@@ -86,6 +85,10 @@ class _Reach:
             self._add_tables([path])
         else:
             self._add_tables(module for module in self._modules.values() if dirname(module) == dirname(path))
+
+    def add_entries(self, paths: Iterable[str]) -> None:
+        """Add files and folders that are new or removed."""
+        self._add_slots(Use.LISTS, (dirname(path) or "." for path in paths))
 
     def spread(self) -> None:
         """Follow the changes until they reach nothing new."""
@@ -195,6 +198,12 @@ class _Reach:
     def _list_imported_modules(self, parts: list[Part]) -> set[str]:
         names = {name for part in parts if part.kind is Kind.IMPORT for name in part.uses}
         return {name if name in self._modules else name.rpartition(".")[0] or name for name in names}
+
+
+def _list_entries(paths: Iterable[str]) -> set[str]:
+    """Return some paths with all folders above them."""
+    entries = set(paths) - {""}
+    return entries and entries | _list_entries(map(dirname, entries))
 
 
 def _list_computations(parts: list[Part], others: list[Part]) -> list[Part]:

@@ -137,16 +137,44 @@ def first():
 @rules.add
 def second():
     pass
+--- impl/more_rules.py
+from impl.limits import BASE, triple
+from impl.rules import Rules
+
+more = Rules()
+added = more.add(triple)
+more.extend([BASE, "last"])
 --- impl/plugin.py
 NAME = "plugin"
 --- conformance/explore/compiled/kernel.py
 def step():
     return 21
+--- conformance/explore/known_steps.py
+from pathlib import Path
+
+def recall():
+    return int(Path("steps").read_text()) if Path("steps").exists() else 0
+
+def keep(steps):
+    Path("steps").write_text(str(steps))
 --- conformance/search.py
+from conformance.explore import known_steps
 from conformance.explore.compiled.kernel import step
 
 def search():
     return step()
+
+def compute_steps():
+    return 14
+
+def explore():
+    steps = known_steps.recall() or compute_steps()
+    known_steps.keep(steps)
+    return steps
+--- pages/page.html
+{% include "part.html" %}
+--- pages/part.html
+Welcome
 --- traces/a.txt
 alpha
 --- traces/b.txt
@@ -183,9 +211,10 @@ def fork(method, function):
 --- tests/test_code.py
 from importlib import import_module
 
-from conformance.search import search
+from conformance.search import explore, search
 from impl import prices
 from impl.limits import Circle
+from impl.more_rules import more
 from impl.rules import rules
 from impl.stock.by_hand import look_up
 
@@ -207,11 +236,21 @@ def test_fixture_2(request): assert request.getfixturevalue("prepared") == 44
 def test_rules(): assert rules == ["first", "second"]
 def test_plugin(): assert import_module("impl." + "plugin").NAME == "plugin"
 def test_kernel(): assert search() == 21
+def test_steps_1(): assert explore() == 14
+def test_steps_2(): assert explore() == 14
+def test_more(): assert more == ["triple", 10, "last"]
 
 counters = []
 
 def test_closure_1(): counters.append(prices.make_counter())
 def test_closure_2(): assert (counters or [prices.make_counter()])[0]() == 33
+--- tests/test_pages.py
+from jinja2 import Environment, FileSystemLoader
+
+PAGES = Environment(loader=FileSystemLoader("pages"))
+
+def test_template_1(): assert PAGES.get_template("page.html").render() == "Welcome"
+def test_template_2(): assert PAGES.get_template("page.html").render() == "Welcome"
 --- tests/test_processes.py
 from impl.prices import in_fork, in_server
 from tests.helpers import ask_child, fork, run_python
@@ -232,6 +271,7 @@ import pytest
 
 def test_opened(): assert Path("traces/a.txt").read_text() == "alpha\n"
 def test_listed(): assert len(os.listdir("traces")) == 2
+def test_listed_above(): assert "traces" in os.listdir()
 def test_handed_over(): assert subprocess.check_output(["cat", "traces/b.txt"]) == b"beta\n"
 
 @pytest.mark.slow

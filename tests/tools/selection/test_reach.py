@@ -24,7 +24,7 @@ EDITS = {
     "function": (PRICES, "return 1 ", "return 2 ", "plain", ""),
     "comment": (PRICES, "# the price", "# the cost", "", ""),
     "unused function": (PRICES, "def plain", "def unused():\n    pass\n\ndef plain", "", ""),
-    "constant of a constant": (LIMITS, "BASE = 10", "BASE = 20", "derived", ""),
+    "constant of a constant": (LIMITS, "BASE = 10", "BASE = 20", "derived more", ""),
     "function that an import calls": (LIMITS, "3 * number", "4 * number", "tripled", ""),
     "default of a field": (LIMITS, "int = 4", "int = 5", "ordered", ""),
     "overriding method": (LIMITS, "    pass", "    def name(self):\n        return 'circle'", "circle", ""),
@@ -35,6 +35,10 @@ EDITS = {
     "closure": (PRICES, "return 33", "return 34", "closure_2", "closure_1"),
     "registered function": (RULES, SECOND, f"{SECOND}\n{SECOND.replace('second', 'third')}", "rules", ""),
     "order of registration": (RULES, FIRST + SECOND, SECOND + FIRST, "rules", ""),
+    "constant that registers": ("impl/more_rules.py", "add(triple)", "add(print)", "more", ""),
+    "statement that only uses a constant": ("impl/more_rules.py", '"last"', '"final"', "more", ""),
+    "steps on the disk": ("conformance/search.py", "return 14", "return 15", "steps_1 steps_2", ""),
+    "template": ("pages/part.html", "Welcome", "Goodbye", "template_1 template_2", ""),
     "module of a computed name": ("impl/plugin.py", '"plugin"', '"other"', "plugin", ""),
     "function for numba": ("conformance/explore/compiled/kernel.py", "21", "22", "kernel", ""),
     "child": (PRICES, "return 55", "return 56", "child", ""),
@@ -46,7 +50,7 @@ EDITS = {
     "file of another program": ("traces/b.txt", "beta", "gamma", "handed_over", ""),
     "new file": ("traces/c.txt", "", "gamma", "listed", ""),
     "file that an import reads": ("impl/motto.txt", "fair", "foul", "motto", "derived property_1 property_2"),
-    "test": ("tests/test_files.py", "== 2", "== 3", "listed", "opened handed_over"),
+    "test": ("tests/test_files.py", "== 2", "== 3", "listed", "opened listed_above handed_over"),
 }
 
 
@@ -66,7 +70,7 @@ def test_an_edit_selects_the_tests_that_it_can_reach(shop, kind):
 
 
 def test_a_plain_pytest_agrees_which_tests_the_edits_break(shop):
-    """The edits are made together, since no two break the same test."""
+    """The edits are made together, since none repairs what another breaks."""
     broken = set()
     for kind, (path, old, new, names, _) in EDITS.items():
         if kind not in ("order of registration", "test"):
@@ -82,10 +86,11 @@ def test_a_removed_file_selects_its_readers_and_its_tests_are_forgotten(shop):
     (shop / "tests/test_processes.py").unlink()
     record = apply_changes(read_record(shop.with_name("record")), read_files(shop))
     assert record.due.keys() == {"tests/test_files.py"}
-    assert [case for case in record.cases if "test_code.py" not in case] == ["tests/test_files.py::test_handed_over"]
+    remaining = {case.partition("::")[2] for case in record.cases if "test_files.py" in case or "test_processes.py" in case}
+    assert remaining == {"test_listed_above", "test_handed_over"}
 
 
-@pytest.mark.parametrize("path", ["pyproject.toml", "requirements.txt", "tests/conftest.py"])
+@pytest.mark.parametrize("path", ["pyproject.toml", "requirements.txt", "tests/conftest.py", "tests/loaded_commands.py"])
 def test_what_all_tests_share_cannot_be_judged(shop, path):
     edit(shop, path, "", "# new\n")
     with pytest.raises(CannotJudge, match=f"{path} has changed"):

@@ -50,7 +50,7 @@ def watch_files(recorder: Recorder) -> None:
 
     sys.addaudithook(listen)
     get_time_plainly = os.path.getmtime
-    os.path.getmtime = getmtime  # type: ignore[assignment]
+    os.path.getmtime = getmtime
 
 
 class _Watcher:
