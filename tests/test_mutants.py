@@ -71,12 +71,13 @@ def test_a_mutation_applies_to_frozen_functions_and_must_change_one() -> None:
     import_module(MUTATION.module)
     gc.freeze()
     replaced = apply(MUTATION)
-    found = outage()
-    for function, code in replaced:
-        function.__code__ = code
-    assert found == "no outage"
-    with pytest.raises(ValueError, match="the mutation changes no function"):
-        apply(Mutation.of(PATH, "down and down ==", "down and down =="))
+    try:
+        assert outage() == "no outage"
+        with pytest.raises(ValueError, match="the mutation changes no function"):
+            apply(MUTATION)
+    finally:
+        for function, code in replaced:
+            function.__code__ = code
 
 
 @pytest.mark.long
