@@ -45,7 +45,7 @@ def _list_written(call: Call) -> Iterable[Field]:
         # Controllers mark a pod before they delete it, and the scheduler says why it waits. No count depends on either.
         return (STATUS,) if at(call.body, "status", "phase") else ()
     if call.subresource == "status":
-        return (STATUS,)
+        return (ANYTHING,) if _clears_finalizers(call) else (STATUS,)
     if call.sender and call.method == "PUT" and call.resource in (ENDPOINTS, ENDPOINT_SLICES):
         return ()  # Each sync computes anew all that it overwrites.
     if call.subresource == "scale":
@@ -53,6 +53,12 @@ def _list_written(call: Call) -> Iterable[Field]:
     if (call.sender, call.method, call.resource) == (DEPLOYMENT.name, "PUT", REPLICA_SETS):
         return {*SCALE, ("metadata", "annotations")}
     return (ANYTHING,)
+
+
+def _clears_finalizers(call: Call) -> bool:
+    """Whether a patch removes finalizers without naming them. The service controller does so through the status."""
+    metadata = at(call.body, "metadata")
+    return call.method == "PATCH" and isinstance(metadata, dict) and "finalizers" in metadata and not metadata["finalizers"]
 
 
 def find_unsteady(version: Version, later: Sequence[Version]) -> set[Field]:

@@ -24,7 +24,7 @@ from kubeproof.impl.cloud.routes import CREATED
 from kubeproof.impl.cloud.taints import SHUTDOWN_TAINT, UNINITIALIZED
 from kubeproof.impl.release import Release
 from tests.recorded import TESTDATA
-from tests.sampling import sample
+from tests.sampling import sample, sample_first
 
 REAL = TESTDATA / "trials" / "cloud-and-nodes" / "audit"
 NODE, ROUTE, SERVICE = CONTROLLERS = "cloud-node-controller", "route-controller", "service-controller"
@@ -224,8 +224,7 @@ def test_the_added_write_is_a_violation_if_the_log_goes_on(check, name):
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "writes_are_explained")
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["one-account.log.gz", "own-accounts.log.gz"])
+@pytest.mark.parametrize("name", sample_first(["one-account.log.gz", "own-accounts.log.gz"]))
 def test_no_part_of_a_real_log_has_an_unexplained_write(check, name):
     events = read_real(name)
     cuts = [line for line, event in enumerate(events) if USER_AGENT in event["userAgent"] and "requestObject" in event]
