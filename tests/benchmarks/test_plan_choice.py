@@ -76,7 +76,6 @@ def test_the_default_plans_reach_each_situation():
     assert sorted(reached) == sorted(situation.__name__ for situation in SITUATIONS)
 
 
-@pytest.mark.slow
 def test_the_program_ships_a_plan_that_stays_in_a_sandbox(tmp_path):
     options = ["--rounds", "1", "--family", "host-ports", "--measured", tmp_path / "measured", "--out", tmp_path]
     subprocess.run([sys.executable, "-m", "benchmarks.plan_choice", *options], cwd=ROOT, check=True)

@@ -8,6 +8,7 @@ from kubeproof.models.typed_store.outline import Outline
 from kubeproof.models.typed_store.remedies import find_remedy
 from kubeproof.models.typed_store.verification import GLANCE, Verification
 from tests.models.typed_store.variants import load
+from tests.sampling import sample
 
 DESIGNS = Path(__file__).parents[2] / "benchmarks" / "real_operators"
 CHANGED = {
@@ -18,8 +19,6 @@ CHANGED = {
 }
 """The decisions that all need a precondition."""
 
-pytestmark = pytest.mark.slow
-
 
 def refute(name):
     outline = Outline.of(load((DESIGNS / f"{name}.py").read_text()))
@@ -28,13 +27,13 @@ def refute(name):
     return outline, work.runs
 
 
-@pytest.mark.parametrize("name", ["clustersecret", "metallb", "reloader"])
+@pytest.mark.parametrize("name", sample(["clustersecret", "metallb", "reloader"], quick=["clustersecret"]))
 def test_each_property_is_violated(name):
     outline, runs = refute(name)
     assert runs.keys() >= {*outline.properties}
 
 
-@pytest.mark.parametrize("name", CHANGED)
+@pytest.mark.parametrize("name", sample(CHANGED, quick=["jobset"]))
 def test_a_violated_property_is_proven_with_preconditions_in_several_writes(name):
     outline, runs = refute(name)
     (claim,) = outline.properties

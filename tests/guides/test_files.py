@@ -173,7 +173,6 @@ def test_the_printed_audit_policy_logs_no_content_of_secrets(terminal):
     assert "secrets" in first["resources"][0]["resources"]
 
 
-@pytest.mark.slow
 def test_the_command_that_measures_the_checkers_selects_tests(terminal):
     """The tiers run those tests themselves."""
     terminal.folder = ROOT
@@ -194,7 +193,6 @@ def test_the_configuration_of_the_guide_is_accepted(terminal):
     assert [*read_project(terminal.folder).require] == ["election_safety"]
 
 
-@pytest.mark.slow
 def test_a_link_and_its_mutants(terminal):
     show, prove = read_block("docs/proofs.md", "--mutants").splitlines()
     assert "end_to_end" in terminal.run(show)

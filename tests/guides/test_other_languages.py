@@ -7,7 +7,7 @@ from kubeproof.conformance.run.cache import locate_cache_folder
 from tests.blocks import ROOT, read_block
 from tests.guides.terminal import fill_in, needs
 
-pytestmark = [pytest.mark.long, pytest.mark.slow]
+pytestmark = pytest.mark.long
 
 HASHICORP = """package application
 
@@ -46,6 +46,7 @@ def test_the_call_in_go(terminal):
     terminal.run("kubeproof recorder hashicorp-raft internal/recorder; go build .")
 
 
+@pytest.mark.slow
 @needs("cargo")
 @pytest.mark.parametrize(
     ("library", "program", "block"),
@@ -62,6 +63,7 @@ def test_the_calls_in_rust(terminal, library, program, block):
     terminal.run("cargo check --quiet --locked --config profile.dev.debug=false --example guide")
 
 
+@pytest.mark.slow
 @needs("go")
 def test_a_suite_of_envtest(terminal):
     terminal.copy(ROOT / "tests/guides/envtest", ".")

@@ -69,7 +69,6 @@ def test_a_new_image_passes_beside_an_old_violation_also_in_a_second_pipeline(va
         assert "1 of 2 applications" in done.stdout
 
 
-@pytest.mark.slow
 @needs_helm
 def test_a_large_file_in_the_cache_is_no_part_of_a_chart_at_the_root(variables, tmp_path):
     files = {name.removeprefix("charts/web/"): text for name, text in CHART.items()}

@@ -83,7 +83,6 @@ def test_it_needs_nothing_but_python() -> None:
     assert imported == {"json", "sys"}
 
 
-@pytest.mark.slow
 def test_a_search_of_another_program_is_not_resumed(tmp_path: Path, scenario: Path) -> None:
     """The command line is the same, the file that it names is not."""
     command = edited(tmp_path, {})

@@ -61,7 +61,6 @@ def as_sent(step: Step) -> tuple[object, ...]:
     return step.state, sorted(step.sends, key=lambda message: message.to)
 
 
-@pytest.mark.slow
 def test_renaming_there_and_back_is_nothing(taken: list[Transition]) -> None:
     cluster = model(PySyncObj(NEW, 3), 3, 1, {}, capacity=1, symmetry=True)
     assert cluster.symmetry is not None

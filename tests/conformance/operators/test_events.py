@@ -173,7 +173,6 @@ def test_each_event_reveals_a_planted_bug(tmp_path: Path, monkeypatch: pytest.Mo
     assert {name.split()[0] for group in confirmed for name in group.faults} == {*kinds.split()}, result
 
 
-@pytest.mark.slow
 def test_a_correct_operator_withstands_the_events(tmp_path: Path) -> None:
     result = run_campaign(tmp_path, "^(.*-child|reuse-name|foreground|resync|unavailable|forbidden) [23]")
     assert (result.verdict, len(result.coverage)) == ("holds", 7), result

@@ -115,7 +115,6 @@ def test_what_client_go_allows_is_a_hazard(run_campaign, tmp_path, options, id_)
     assert format_plain_text([present(result)]).startswith("HAZARD ") == is_late
 
 
-@pytest.mark.slow
 def test_a_release_does_not_excuse_another_bug(run_campaign):
     result = run_campaign("releases=2.9 persists")
     assert [name for group in result.details.groups for name in group.faults] == ["lease-fails 1"]

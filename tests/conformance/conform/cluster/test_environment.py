@@ -18,6 +18,7 @@ from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.requests import create, delete_by_name, get
 from tests.conformance.conform.cluster.served import conform, list_features, open_testbed, serving
+from tests.sampling import sample_first
 from tests.timing import TIMEOUT_S, wait_until
 
 ADMISSION = "/apis/admissionregistration.k8s.io/v1"
@@ -106,8 +107,7 @@ def test_pods_that_a_policy_refuses_earn_a_controller_no_pass():
     assert_unknown(played, "refuses a Pod of the ReplicaSet web with status 422")
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("plan", "kind"), [("scaling.yaml", "ReplicaSet"), ("job", "Job")])
+@pytest.mark.parametrize(("plan", "kind"), sample_first([("scaling.yaml", "ReplicaSet"), ("job", "Job")]))
 def test_a_policy_that_refuses_only_the_controllers_is_no_difference(plan, kind):
     with open_testbed() as bed:
         forbid_pods(bed.api, "has(object.metadata.ownerReferences)")
@@ -115,7 +115,6 @@ def test_a_policy_that_refuses_only_the_controllers_is_no_difference(plan, kind)
     assert_unknown(played, f"refuses a write for the {kind}")
 
 
-@pytest.mark.slow
 def test_a_step_that_a_policy_refuses_ends_its_plan():
     with open_testbed() as bed:
         forbid_pods(bed.api, "has(object.spec.containers[0].ports)")
@@ -179,14 +178,13 @@ def test_a_pod_of_others_on_a_simulated_node_is_noticed_and_goes_with_it(ignores
     assert (bed.watches.stranded, left) == ({"default/web"}, {"agent", "on-real-node", "on-node-of-other-run"})
 
 
-@pytest.mark.slow
 def test_the_taints_of_new_nodes_are_tolerated():
     def add_taint(node):
         if taints := node.get("spec", {}).get("taints"):
             taints += [] if "example.com/new" in str(taints) else [{"key": "example.com/new", "effect": "NoSchedule"}]
 
     with serving(edit("PATCH", ("node-1", "node-2"), add_taint)):
-        assert list_features(conform("binding", patience_s=25)) == {"kube-scheduler": "conforms"}
+        assert list_features(conform("binding")) == {"kube-scheduler": "conforms"}
 
 
 @pytest.mark.slow

@@ -119,7 +119,7 @@ def test_a_later_run_removes_what_one_without_a_connection_has_left(monkeypatch)
         assert not list_leftovers(api)
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @pytest.mark.skipif(not shutil.which("kubectl"), reason="needs kubectl")
 def test_the_commands_of_the_manual_remove_a_killed_run():
     with serving() as api:

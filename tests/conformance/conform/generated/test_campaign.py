@@ -147,7 +147,6 @@ def test_a_stateful_set_may_recreate_its_revision_until_its_pods_are_removed(run
     assert run.findings == []
 
 
-@pytest.mark.slow
 def test_an_accepted_mistake_neither_fails_nor_holds(planted):
     with accept_keys(()) as found:
         assert check_generated(MANAGER, planted, Options(jobs=1), Limits()).verdict is Verdict.VIOLATED

@@ -121,7 +121,6 @@ def test_every_local_step_is_one_of_the_specification(name: str) -> None:
     assert found.judged >= len(members) > 500  # and the steps that lead to where the search begins
 
 
-@pytest.mark.slow
 def test_every_action_is_used() -> None:
     used: Counter[str] = sum((judged(name).actions for name in ("raft-membership", "all threads are slow")), Counter())
     assert set(spec.membership.actions) == set(used)

@@ -115,7 +115,6 @@ def test_every_scenario_is_judged_or_has_what_raft_leaves_out() -> None:
     assert {name: what for name, what in left_out.items() if what} == {name: [what] for name, what in LEFT_OUT.items()}
 
 
-@pytest.mark.slow
 def test_every_action_is_used() -> None:
     used: Counter[str] = sum(
         (judged(name).actions for name in ("raft-snapshot", "transfers with PreVote", "slow apply threads")), Counter()

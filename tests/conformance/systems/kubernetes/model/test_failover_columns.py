@@ -124,7 +124,6 @@ def test_each_workload_and_fault(workload, fault, sharing):
     compare({"workload": workload, "fault": fault}, sharing=sharing)
 
 
-@pytest.mark.slow
 def test_a_service():
     compare({"workload": "service", "fault": "pause,apiserver", "nodes": 1, "deletions": 0})
 

@@ -122,7 +122,6 @@ def test_evictions_from_a_node_that_is_ready_again_add_no_hazard(monkeypatch, se
     assert found["statistics"].generated > without["statistics"].generated
 
 
-@pytest.mark.slow
 def test_the_groups_of_faults_together_have_what_one_search_of_all_has():
     groups = [search(CREATION | {"fault": group}) for group in (LEADERS, "restore", "node")]
     assert summarize(*groups) == summarize(search_plainly(CREATION | {"fault": ",".join(faults.KINDS)}))

@@ -44,7 +44,6 @@ def test_one_update_refines_under_each_fault(release, fault, number):
     assert not Search(fault=fault, faults=number, delays=1, release=release).reasons
 
 
-@pytest.mark.slow
 def test_a_paused_leader_does_not_exceed_the_surge_of_one_update():
     search = Search(replicas=2, nodes=2, delays=1)
     assert (search.reasons, max(map(sum, search.sizes))) == (set(), 3)

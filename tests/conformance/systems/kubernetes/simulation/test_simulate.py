@@ -92,7 +92,6 @@ def test_the_result_says_how_long_the_api_was_down() -> None:
     assert outcome.details["without_writes_s"] > 30
 
 
-@pytest.mark.slow
 def test_a_paused_leader_of_a_real_release_writes_without_its_lease() -> None:
     results = (simulate("cluster", nodes=5, seed=seed, faults=["pause"]) for seed in range(3, 20))
     result = next(result for result in results if "a former leader has written" in result.message)
