@@ -16,7 +16,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec, time
 from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
-from tests.conformance.systems.kubernetes.logs.naive import ORACLES
+from tests.conformance.systems.kubernetes.logs.naive import ORACLES, bindings, writes
 
 USERS = "scheduler-1", "scheduler-2", "scheduler-3"
 NODES = "node-1", "node-2"
@@ -180,7 +180,9 @@ def watch_falls_silent(logs, source):
 
 
 def write_is_altered(logs, source):
-    logs.write("admin", "services", "other/altered", spec={"clusterIP": "10.0.2.1", "ports": [80]})
+    """An update leaves the value that the creation has set. An unseen policy could explain an altered creation."""
+    for _ in range(2):
+        logs.write("admin", "services", "other/altered", spec={"clusterIP": "10.0.2.1", "ports": [80]})
     logs.audit[-1]["requestObject"]["spec"]["ports"] = [source.choice([80, 81])]
 
 
@@ -219,7 +221,18 @@ def violated(actions: Steps, damage: Steps, source: Random) -> tuple[set[str], s
     expected = {name for name, oracle in ORACLES.items() if oracle(logs)}
     if "revision_not_reused" in expected:  # then most properties are not checked
         expected &= verdicts.keys()
-    return {name for name, verdict in verdicts.items() if verdict is Verdict.VIOLATED}, expected
+    found = {name for name, verdict in verdicts.items() if verdict is Verdict.VIOLATED}
+    # This rule allows for the lag of a scheduler's cache, which the searches do not model. So only its alarms are checked.
+    if "taints_are_tolerated" in found:
+        found.remove("taints_are_tolerated")
+        assert binds_to_a_tainted_node(logs)
+    return found, expected
+
+
+def binds_to_a_tainted_node(logs: Logs) -> bool:
+    """Whether a pod is bound to a node that has a taint at some time. No pod of these runs has a toleration."""
+    tainted = {write.name for write in writes(logs) if write.spec.get("taints")}
+    return any(f"/{line['requestObject']['target']['name']}" in tainted for line in bindings(logs))
 
 
 def compare(actions, damage, source, missed=None):
