@@ -15,7 +15,7 @@ from hypothesis.internal.conjecture import providers
 
 from kubeproof.conformance.run import kept
 from kubeproof.conformance.run.limits import Limits, resident_mb
-from tests import internal_errors
+from tests import internal_errors, only_slow
 from tests.sampling import parse_shard
 from tools.selection.record import name_function
 from tools.tiers import read_table
@@ -39,6 +39,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    config.pluginmanager.register(only_slow)
     # In a job on GitHub, commands would print annotations, and tests of the action would write to the job's own files.
     for name in list(os.environ):
         if name.startswith("GITHUB_"):
