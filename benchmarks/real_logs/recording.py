@@ -28,6 +28,7 @@ from kubeproof.conformance.conform.real.client import API_SERVER
 from kubeproof.conformance.conform.real.control_plane import require_executables
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import COMMAND
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
 SNAPSHOTS = ("start.txt", "middle.txt", "end.txt")
 SUMMARY = "recording.json"
@@ -69,6 +70,7 @@ def record(folder: Path, families: Sequence[Family], seed: int, plan_count: int,
     random.shuffle(deck)
     with ExitStack() as stack:
         cluster = RealCluster(stack, log)
+        require_releases(log)
         for name, labels in zip(NODE_NAMES, NODE_LABELS, strict=False):
             cluster.add_machine(name, labels)
         objects = ObjectCache(cluster)
@@ -99,6 +101,14 @@ def record(folder: Path, families: Sequence[Family], seed: int, plan_count: int,
     summary = {"version": cluster.version, "seed": seed, "steps": sum(plan.step_count for plan in plans), "line": skipped + 1}
     (folder / SUMMARY).write_text(json.dumps(summary) + "\n")
     print(f"recorded  {folder}: {summary['steps']} steps on Kubernetes {cluster.version}", flush=True)
+
+
+def require_releases(log: Path) -> None:
+    """Raise InvalidInput if a component does not name its release in its user agent. `check` would decide fewer of its writes."""
+    for name in CONTROLLER_MANAGER, SCHEDULER:
+        if f'"userAgent":"{name}/v0.0.0'.encode() in log.read_bytes():
+            flag = "-X k8s.io/client-go/pkg/version.gitVersion=VERSION"
+            raise InvalidInput(name, None, f"expected its release in its user agent, got v0.0.0: link it with {flag}")
 
 
 def _take_snapshot(cluster: RealCluster, path: Path) -> None:

@@ -9,7 +9,7 @@ import pytest
 from benchmarks.explain_speed import AuditedCluster, write_log
 from benchmarks.ordinary_logs.__main__ import main
 from benchmarks.ordinary_logs.applications import load_applications
-from benchmarks.real_logs.recording import SNAPSHOTS, SUMMARY
+from benchmarks.real_logs.recording import SNAPSHOTS, SUMMARY, require_releases
 from benchmarks.snapshot_speed import list_objects
 from benchmarks.wrong_writes.mutations import ACCOUNT, list_mutants
 from kubeproof.conformance.conform.generated.grammar import build_strategy
@@ -78,6 +78,15 @@ def test_a_folder_of_binaries_must_have_all_components(run, tmp_path):
     (tmp_path / "kube-apiserver").touch()
     with pytest.raises(InvalidInput, match="expected a folder that contains kube-controller-manager"):
         run("--kubernetes", str(tmp_path))
+
+
+def test_a_component_must_name_its_release(tmp_path):
+    log = tmp_path / "audit.log"
+    log.write_text('{"userAgent":"kube-scheduler/v1.36.3 (linux/amd64)"}')
+    require_releases(log)
+    log.write_text('{"userAgent":"kube-scheduler/v0.0.0 (linux/amd64)"}')
+    with pytest.raises(InvalidInput, match="expected its release in its user agent"):
+        require_releases(log)
 
 
 def test_all_moves_have_their_parts():
