@@ -109,8 +109,10 @@ invariants:
   root_ca_certificate_publisher_controller: objects("configmaps").exists(c, c.metadata.name == "kube-root-ca.crt")
   namespace_controller: objects("namespaces").size() == 2
   node_lifecycle_controller: objects("nodes").exists(n, n.spec.taints.exists(t, t.key == "node.kubernetes.io/unschedulable"))
-  taint_eviction_controller: >-  # A wrong one may remove the pod despite its finalizer.
-    objects("pods").exists(p, p.metadata.name == "fits")
+  # A wrong one may remove the pod despite its finalizer, so another pod must show that the cluster admits pods at all.
+  # The test deletes `fits` if a wrong scheduler binds it to a real node.
+  taint_eviction_controller: >-
+    objects("pods").exists(p, p.metadata.name in ["fits", "held"])
     && !objects("pods").exists(p, p.metadata.name == "evicted" && !has(p.metadata.deletionTimestamp))
   pod_garbage_collector_controller: objects("pods").exists(p, p.metadata.name == "held" && p.status.phase == "Failed")
   persistentvolume_binder_controller: objects("persistentvolumes").exists(v, v.status.phase != "Pending")

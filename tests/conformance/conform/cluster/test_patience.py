@@ -53,8 +53,14 @@ def test_a_known_difference_shortens_the_wait_only_after_the_scheduler_has_react
 
 @pytest.mark.parametrize(
     ("pods", "has_reacted"),
-    [({"fits": {}, "evicted": {}}, False), ({"fits": {}, "evicted": DELETED}, True), ({"fits": {}}, True), ({}, False)],
-    ids=["stays", "terminates", "removed", "refused"],
+    [
+        pytest.param({"fits": {}, "evicted": {}}, False, id="stays"),
+        pytest.param({"fits": {}, "evicted": DELETED}, True, id="terminates"),
+        pytest.param({"fits": {}}, True, id="removed"),
+        pytest.param({}, False, id="refused"),
+        pytest.param({"held": DELETED, "evicted": {}}, False, id="stays despite a wrong scheduler"),
+        pytest.param({"held": DELETED, "evicted": DELETED}, True, id="terminates despite a wrong scheduler"),
+    ],
 )
 def test_a_taint_eviction_that_removes_a_pod_at_once_is_a_reaction(pods, has_reacted):
     objects = [{"metadata": {"name": name, **metadata}} for name, metadata in pods.items()]
