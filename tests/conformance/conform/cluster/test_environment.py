@@ -17,7 +17,7 @@ from kubeproof.conformance.conform.cluster.steps import furnish
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.requests import create, delete_by_name, get
-from tests.conformance.conform.cluster.served import conform, list_features, open_testbed, serving
+from tests.conformance.conform.cluster.served import PATIENT_S, conform, list_features, open_testbed, serving
 from tests.sampling import sample_first
 from tests.timing import TIMEOUT_S, wait_until
 
@@ -107,11 +107,14 @@ def test_pods_that_a_policy_refuses_earn_a_controller_no_pass():
     assert_unknown(played, "refuses a Pod of the ReplicaSet web with status 422")
 
 
-@pytest.mark.parametrize(("plan", "kind"), sample_first([("scaling.yaml", "ReplicaSet"), ("job", "Job")]))
-def test_a_policy_that_refuses_only_the_controllers_is_no_difference(plan, kind):
+@pytest.mark.parametrize(
+    ("plan", "kind", "patience_s"), sample_first([("scaling.yaml", "ReplicaSet", PATIENT_S), ("job", "Job", 8)])
+)
+def test_a_policy_that_refuses_only_the_controllers_is_no_difference(plan, kind, patience_s):
+    """A ReplicaSet reports the refusal in its status. That of a Job is looked for only after the patience."""
     with open_testbed() as bed:
         forbid_pods(bed.api, "has(object.metadata.ownerReferences)")
-        played = play_after_learning(bed._replace(patience_s=8), plan)
+        played = play_after_learning(bed._replace(patience_s=patience_s), plan)
     assert_unknown(played, f"refuses a write for the {kind}")
 
 
