@@ -218,10 +218,10 @@ def test_a_step_waits_for_the_rejection_of_a_pod(monkeypatch):
     assert len(pods) == 4
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_the_nodes_of_the_cluster_run_the_pods():
     with serving():
-        tested = conform("deployment", "cordon", generate=1, families="service", cluster_nodes="pause", patience_s=25)
+        tested = conform("deployment", "cordon", generate=1, families="service", cluster_nodes="pause")
     assert tested
     assert tested.skipped_plans == {"cordon": "simulated nodes"}
     assert "absent" not in list_features(tested).values()
