@@ -144,6 +144,14 @@ from impl.rules import Rules
 more = Rules()
 added = more.add(triple)
 more.extend([BASE, "last"])
+--- impl/wrapped.py
+class Wrapper:
+    def __init__(self, inner):
+        self.append = inner.append
+
+inner = []
+wrapper = Wrapper(inner)
+wrapper.append("old")
 --- impl/plugin.py
 NAME = "plugin"
 --- conformance/explore/compiled/kernel.py
@@ -216,6 +224,7 @@ from impl import prices
 from impl.limits import Circle
 from impl.more_rules import more
 from impl.rules import rules
+from impl.wrapped import inner
 from impl.stock.by_hand import look_up
 
 def test_plain(): assert prices.plain() == 1
@@ -233,6 +242,7 @@ def test_by_hand_1(): assert look_up("a") == 12
 def test_by_hand_2(): assert look_up("a") == 12
 def test_fixture_1(prepared): assert prepared == 44
 def test_fixture_2(request): assert request.getfixturevalue("prepared") == 44
+def test_wrapped(): assert inner == ["old"]
 def test_rules(): assert rules == ["first", "second"]
 def test_plugin(): assert import_module("impl." + "plugin").NAME == "plugin"
 def test_kernel(): assert search() == 21

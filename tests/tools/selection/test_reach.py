@@ -39,6 +39,7 @@ EDITS = {
     "statement that only uses a constant": ("impl/more_rules.py", '"last"', '"final"', "more", ""),
     "steps on the disk": ("conformance/search.py", "return 14", "return 15", "steps_1 steps_2", ""),
     "template": ("pages/part.html", "Welcome", "Goodbye", "template_1 template_2", ""),
+    "object in a wrapper": ("impl/wrapped.py", '"old"', '"new"', "wrapped", ""),
     "module of a computed name": ("impl/plugin.py", '"plugin"', '"other"', "plugin", ""),
     "function for numba": ("conformance/explore/compiled/kernel.py", "21", "22", "kernel", ""),
     "child": (PRICES, "return 55", "return 56", "child", ""),
