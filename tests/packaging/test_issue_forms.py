@@ -21,17 +21,19 @@ def read_commands(form):
     return tuple(re.findall(r"`(kubeproof verify .*?|tar .*?)`", field["attributes"]["description"]))
 
 
-def test_the_commands_of_the_forms_pack_a_run_that_replays(tmp_path):
+def test_the_commands_of_the_forms_pack_runs_that_replay(tmp_path):
     [(save, pack)] = {read_commands(FORMS[name]) for name in ("false-alarm", "wrong-holds")}
     (tmp_path / "manifests.yaml").write_text(read_block("README.md", "kind: PodDisruptionBudget"))
     assert commands.run(shlex.split(save)[1:], tmp_path).returncode == 1
     subprocess.run(shlex.split(pack), cwd=tmp_path, check=True)
     with tarfile.open(tmp_path / "runs.tar.gz") as archive:
-        [run] = [name for name in archive.getnames() if name.endswith(".ndjson")]
+        runs = [name for name in archive.getnames() if name.endswith(".ndjson")]
+    assert sorted(run.partition("-")[0] for run in runs) == ["runs/drain", "runs/upgrade"]
     (tmp_path / "manifests.yaml").unlink()
-    done = commands.run(["replay", run], tmp_path)
-    assert done.returncode == 0, done.stdout + done.stderr
-    assert "billing" in (tmp_path / run).read_text(), "the forms warn that a Run has the names of objects"
+    for run in runs:
+        done = commands.run(["replay", run], tmp_path)
+        assert done.returncode == 0, done.stdout + done.stderr
+        assert "billing" in (tmp_path / run).read_text(), "the forms warn that a Run has the names of objects"
 
 
 @pytest.mark.parametrize("name", FORMS)
