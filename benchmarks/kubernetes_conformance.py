@@ -107,9 +107,11 @@ def find_exclusion(name: str) -> str | None:
 
 def find_failure(name: str, report: Path, exit_code: int) -> str | None:
     """Return why a test has not passed, or None if both the report and the exit code say that it has."""
-    if not report.exists():
-        return f"the binary exited with {exit_code}, and wrote no report"
-    spec = next((spec for spec in read_report(report) if spec.name == name), None)
+    try:
+        specs = read_report(report)
+    except (FileNotFoundError, json.JSONDecodeError):
+        return f"the binary exited with {exit_code}, and wrote no complete report"
+    spec = next((spec for spec in specs if spec.name == name), None)
     if spec is None:
         return "the report does not contain the test"
     if spec.state != "passed":

@@ -71,7 +71,9 @@ def test_a_name_that_selects_nothing_is_an_error(binary: Path) -> None:
 
 def test_a_pass_needs_a_report_of_that_test_and_a_clean_exit(tmp_path: Path) -> None:
     report = tmp_path / "report.json"
-    assert find_failure("runs", report, 0) == "the binary exited with 0, and wrote no report"
+    assert find_failure("runs", report, 0) == "the binary exited with 0, and wrote no complete report"
+    report.touch()
+    assert find_failure("runs", report, -9) == "the binary exited with -9, and wrote no complete report"
     spec = {"LeafNodeType": "It", "ContainerHierarchyTexts": None, "LeafNodeText": "runs", "State": "passed"}
     report.write_text(json.dumps([{"SpecReports": [spec]}]))
     assert find_failure("runs", report, 0) is None
