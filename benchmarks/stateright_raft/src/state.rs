@@ -12,7 +12,7 @@ pub const NO_ENTRY: u8 = 0;
 
 /// The new number of each server.
 type Renaming = [u8; SERVERS];
-const OTHER_RENAMINGS: [Renaming; 5] = [[0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]];
+const RENAMINGS: [Renaming; 6] = [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]];
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Role {
@@ -100,6 +100,14 @@ impl Server {
         self.log[usize::from(self.log_length)] = NO_ENTRY;
     }
 
+    /// A number that no renaming changes.
+    fn rank(&self) -> u64 {
+        let [first, second, third] = self.log;
+        let has_voted = u8::from(self.voted_for != 0);
+        let responses = self.votes_responded.count_ones() as u8;
+        u64::from_le_bytes([self.term, self.role as u8, self.commit_index, has_voted, responses, first, second, third])
+    }
+
     fn rename(&self, new: &Renaming) -> Server {
         let rename_set = |set: u8| (0..SERVERS).map(|old| (set >> old & 1) << new[old]).sum();
         Server {
@@ -163,16 +171,11 @@ impl Hash for State {
 }
 
 impl Representative for State {
-    /// The least of all renamings. Sorting the servers would be quicker, but would count some symmetric states twice.
+    /// The least of the renamings that sort the servers by rank. One of them alone would count some symmetric states twice.
     fn representative(&self) -> State {
-        let mut least = *self;
-        for new in &OTHER_RENAMINGS {
-            let renamed = self.rename(new);
-            if renamed.pack() < least.pack() {
-                least = renamed;
-            }
-        }
-        least
+        let ranks = self.servers.map(|server| server.rank());
+        let sorting = RENAMINGS.iter().filter(|new| permute(ranks, new).is_sorted());
+        sorting.map(|new| self.rename(new)).min_by_key(State::pack).expect("some renaming sorts the servers")
     }
 }
 
