@@ -241,7 +241,11 @@ def compare(actions, damage, source, missed=None):
     if missed:
         assert found
         expected.remove(missed)
-    assert (found >= expected and bool(found) == bool(expected)) if read_old_version in damage else found == expected
+    if read_old_version in damage:
+        assert found >= expected
+        assert bool(found) == bool(expected)
+    else:
+        assert found == expected
     return found
 
 
@@ -275,5 +279,9 @@ def test_same_properties_violated_in_many_runs():
     for seed in range(2000):
         source = Random(seed)
         damage = source.choices(DAMAGE, k=source.randrange(3)) if seed % 5 else [source.choice(LAST)]
-        seen |= compare(source.choices(ACTIONS, k=source.randint(5, 30)), damage, source, MISSED.get(seed))
+        try:
+            seen |= compare(source.choices(ACTIONS, k=source.randint(5, 30)), damage, source, MISSED.get(seed))
+        except Exception as error:
+            error.add_note(f"The run has the seed {seed}.")
+            raise
     assert seen == ORACLES.keys()
