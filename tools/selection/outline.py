@@ -211,7 +211,7 @@ def _list_changed_names(statement: ast.stmt) -> set[str]:
                 changed += arguments  # add_rules(spec)
             case ast.Call(func=ast.Attribute(value=ast.Name(id=name) as owner)) if name.islower():
                 changed.append(owner)  # leader = spec.relation(...)
-            case ast.Assign(targets=[ast.Name(id=name)], value=ast.Call(args=arguments)) if name.islower():
+            case ast.Assign(targets=[ast.Name(id=name)], value=ast.Call(func=ast.Name(), args=arguments)) if name.islower():
                 # After `live = Liveness(spec)`, a change of `live` changes `spec`.
                 changed += (argument for argument in arguments if isinstance(argument, ast.Name) and argument.id.islower())
     return _list_read_names(changed)
