@@ -6,6 +6,7 @@ import runpy
 import shlex
 import subprocess
 import sys
+import warnings
 from pathlib import Path
 from typing import NamedTuple
 
@@ -62,7 +63,8 @@ def parse_arguments(command, folder, monkeypatch):
     monkeypatch.setattr(sys, "argv", [module, *(str(folder / word) if word.isupper() else word for word in arguments)])
     monkeypatch.setattr(argparse.ArgumentParser, "parse_args", stop_argparse)
     monkeypatch.setattr(click.Command, "parse_args", stop_click)
-    with pytest.raises(Parsed):
+    # runpy warns if another test has imported the module.
+    with warnings.catch_warnings(action="ignore", category=RuntimeWarning), pytest.raises(Parsed):
         runpy.run_module(module, run_name="__main__")
 
 
