@@ -119,6 +119,7 @@ def test_progress_that_comes_too_late_for_the_cache_is_found(check, monkeypatch)
     assert "but Kubernetes waits only 0.01 s" in check(Slow, "progress_requested").message
 
 
+@pytest.mark.essential
 def test_differences_that_kubernetes_ignores_do_not_fail(check):
     checked = check(Minimal, "|".join(["linearizable", "compaction_key", *(need.id for need in EXTRAS)]))
     assert checked.verdict == "holds", checked.message
@@ -239,6 +240,7 @@ def test_the_versions_of_which_kubernetes_requests_progress():
     assert [*filter(progress.is_progress_requested, versions)] == ["3.4.31", "3.5.13", "v3.6.0-alpha.0"]
 
 
+@pytest.mark.essential
 def test_a_time_limit_is_unknown(check):
     checked = check(Proxy, limits=Limits(0))
     assert checked.verdict == "unknown"

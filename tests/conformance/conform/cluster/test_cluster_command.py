@@ -114,7 +114,7 @@ def test_a_cluster_that_fails_later_keeps_its_differences():
     assert list_features(tested) == {"replicaset-controller": "differs", "kube-scheduler": "unknown"}
 
 
-@pytest.mark.long
+@pytest.mark.essential
 def test_the_reference_conforms_and_keeps_only_its_own_objects():
     with serving() as api:
         pod = {"metadata": {"name": "theirs"}, "spec": {"containers": [{"name": "app", "image": "app"}]}}
