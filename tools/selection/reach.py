@@ -18,6 +18,8 @@ from tools.selection.recording.instrumenting import is_instrumented, is_test_mod
 from tools.selection.recording.slots import Use, find_slot
 
 SHARED_BY_ALL = ("pyproject.toml", "requirements.txt", "tests/conftest.py", "tests/loaded_commands.py", "tools/selection/")
+MODULES_MAX = 500
+"""To follow a change further takes minutes, and ends with nearly all tests."""
 
 
 class CannotJudge(Exception):
@@ -35,6 +37,9 @@ def apply_changes(record: Record, files: Files) -> Record:
     reach.spread()
 
     reached = find_dependent_cases(record.cases, reach.slots)
+    for importer, imported in reach.new_imports:
+        # Some tests check what a command imports. Nothing changes for those that had imported the module anyway.
+        reached |= _find_importing_cases(record, importer) - _find_importing_cases(record, imported)
     due = defaultdict(float, dict.fromkeys(reach.test_modules, 0.0) | record.due)
     cases = {}
     for case_id, case in record.cases.items():
@@ -44,6 +49,10 @@ def apply_changes(record: Record, files: Files) -> Record:
         else:
             cases[case_id] = case
     return Record(PYTHON, dict(files), cases, record.imports, {path: due[path] for path in due if path in files})
+
+
+def _find_importing_cases(record: Record, module: str) -> set[str]:
+    return find_dependent_cases(record.cases, [find_slot(Use.IMPORTS, module)])
 
 
 def list_changes(before: Files, after: Files) -> list[str]:
@@ -58,6 +67,8 @@ class _Reach:
         self.slots: set[int] = set()
         self.test_modules: set[str] = set()
         """Those that must run whole, since their cases may be others now."""
+        self.new_imports: set[tuple[str, str]] = set()
+        """Pairs of a module and one that it has begun to import, as `Use.IMPORTS` names them."""
         self._files = files
         self._modules = {name_module(path): path for path in files if path.endswith(".py")}
         self._unaffected_imports = dict(imports)
@@ -113,8 +124,9 @@ class _Reach:
         if _list_computations(before, after) != _list_computations(after, before):
             for part in _list_computations(after, before):
                 self._add_part(path, part)
-        if self._list_imported_modules(before) != self._list_imported_modules(after):
-            self._add_slots(Use.IMPORTS, [path])  # Some tests check what a command imports.
+        if not path.startswith("tests/"):
+            added = self._list_imported_modules(after) - self._list_imported_modules(before)
+            self.new_imports.update((path, module) for module in added)
 
     def _add_tables(self, paths: Iterable[str]) -> None:
         """A memo that is written by hand hides what filled it. That is taken to be its module, and the data next to that."""
@@ -158,6 +170,8 @@ class _Reach:
                 self._waiting.append(name)
 
     def _add_users(self, name: str) -> None:
+        if len(self._searched) > MODULES_MAX:
+            raise CannotJudge(f"The changes reach the constants or classes of more than {MODULES_MAX} modules")
         for path in self._find_importers(self._find_module(name)):
             self._get_parts(path)
         for path, part in self._users[name]:
@@ -197,7 +211,12 @@ class _Reach:
 
     def _list_imported_modules(self, parts: list[Part]) -> set[str]:
         names = {name for part in parts if part.kind is Kind.IMPORT for name in part.uses}
-        return {name if name in self._modules else name.rpartition(".")[0] or name for name in names}
+        return {self._name_import(name) for name in names}
+
+    def _name_import(self, name: str) -> str:
+        """Return the file of the checkout that an imported name is or is in, or else the name of its package."""
+        module = name if name in self._modules else self._find_module(name)
+        return self._modules[module] if module else name.partition(".")[0]
 
 
 def _list_entries(paths: Iterable[str]) -> set[str]:

@@ -266,6 +266,8 @@ from impl.prices import in_fork, in_server
 from tests.helpers import ask_child, fork, run_python
 
 def test_child(): assert int(run_python("print(in_child())")) == 55
+def test_light(): assert run_python("import sys; print({'colorsys', 'impl.plugin'} & {*sys.modules})") == b"set()\n"
+def test_heavy(): assert run_python("import colorsys, impl.plugin; print(1)") == b"1\n"
 def test_fork(): assert fork("fork", in_fork) == 66
 def test_server_1(): assert fork("forkserver", in_server) == 77
 def test_server_2(): assert fork("forkserver", in_server) == 77

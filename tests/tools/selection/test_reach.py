@@ -82,6 +82,19 @@ def test_a_plain_pytest_agrees_which_tests_the_edits_break(shop):
     assert set(re.findall(r"^FAILED \S+::test_(\w+)", output, re.MULTILINE)) == broken
 
 
+@pytest.mark.parametrize("module", ["colorsys", "impl.plugin"])
+def test_a_new_import_selects_the_processes_that_did_not_have_it(shop, module):
+    edit(shop, PRICES, "from impl import limits", f"import {module} as added\nfrom impl import limits")
+    assert select(shop) & {"light", "heavy", "plain"} == {"light"}
+
+
+def test_a_change_that_spreads_too_far_cannot_be_judged(shop, monkeypatch):
+    monkeypatch.setattr("tools.selection.reach.MODULES_MAX", 1)
+    edit(shop, LIMITS, "BASE = 10", "BASE = 20")
+    with pytest.raises(CannotJudge, match="more than 1 modules"):
+        select(shop)
+
+
 def test_a_removed_file_selects_its_readers_and_its_tests_are_forgotten(shop):
     (shop / "traces/a.txt").unlink()
     (shop / "tests/test_processes.py").unlink()

@@ -17,7 +17,7 @@ class Use(StrEnum):
     REQUESTS = auto()
     """A fixture, by its name."""
     IMPORTS = auto()
-    """A module's file, for the first time in a process that the test has started."""
+    """A module's file, or the name of another project's package, for the first time in one of the test's processes."""
     LOADS = auto()
     """A module's file, by a computed name. The test may then use anything in it."""
     OPENS = auto()
