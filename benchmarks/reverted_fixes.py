@@ -32,7 +32,7 @@ PROCESSOR_S_MAX = 30
 """A check of a pull request should end within this time, so a slower one counts as a miss."""
 BLOCKED = "blocked"
 OUTCOMES = {0: "passed", 1: BLOCKED, 2: "unknown", 3: "invalid"}
-"""The outcome for each exit code. With any other, kubeproof has crashed or run out of time."""
+"""The outcome for each exit code. With any other, kubeproof has crashed, unless a signal has stopped it."""
 
 
 class Fix(NamedTuple):
@@ -66,7 +66,7 @@ def check_revert(repository: Path, commit: str) -> tuple[str, str]:
             preexec_fn=_limit_processor_time,
             check=False,
         )
-    return OUTCOMES.get(done.returncode, "stopped"), done.stdout
+    return OUTCOMES.get(done.returncode, "stopped" if done.returncode < 0 else "crashed"), done.stdout
 
 
 def _limit_processor_time() -> None:

@@ -79,7 +79,6 @@ def test_a_figure_names_its_commit_and_release(figure):
     assert re.fullmatch(r"none|1\.\d+(\.\d+)?( and 1\.\d+(\.\d+)?)?", figure.release)
 
 
-@pytest.mark.filterwarnings("ignore:.*found in sys.modules:RuntimeWarning")
 @pytest.mark.parametrize("figure", HEADLINES, ids=lambda figure: figure.result)
 def test_the_program_of_a_figure_accepts_its_command(figure, tmp_path, monkeypatch):
     [command] = re.fullmatch(r"`([^`]+)`", figure.command).groups()
