@@ -63,8 +63,8 @@ def parse_arguments(command, folder, monkeypatch):
     monkeypatch.setattr(sys, "argv", [module, *(str(folder / word) if word.isupper() else word for word in arguments)])
     monkeypatch.setattr(argparse.ArgumentParser, "parse_args", stop_argparse)
     monkeypatch.setattr(click.Command, "parse_args", stop_click)
-    # runpy warns if another test has imported the module.
-    with warnings.catch_warnings(action="ignore", category=RuntimeWarning), pytest.raises(Parsed):
+    with warnings.catch_warnings(), pytest.raises(Parsed):  # noqa: PT012
+        warnings.filterwarnings("ignore", ".*found in sys.modules", RuntimeWarning)  # Another test has imported the module.
         runpy.run_module(module, run_name="__main__")
 
 
