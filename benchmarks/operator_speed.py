@@ -1,4 +1,6 @@
-"""What the tests of an operator cost, and whether their results are stable: `operator_speed.py PLAN [OPTIONS] -- COMMAND...`.
+"""What the tests of an operator cost, and whether their results are stable.
+
+    python -m benchmarks.operator_speed PLAN [OPTIONS] -- COMMAND...
 
 It times single tests, compares the groups of failures of ten campaigns, and counts the alarms in 1,000 runs without a fault.
 `--busy` loads the processors meanwhile, and `--baseline` compares the costs with those of another installation.
@@ -18,6 +20,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from typing import Any
 
+from benchmarks.exiting import run_and_exit
 from kubeproof.conformance.operators.campaign import is_starved
 from kubeproof.conformance.operators.harness.inputs import ORDERS, OperatorTest
 from kubeproof.conformance.operators.learning import OperatorCampaign
@@ -157,18 +160,14 @@ def main() -> int:
         return 0
     given = parser.parse_args()
     options = Options(only=given.only, jobs=given.jobs)
-    try:
-        if given.baseline:
-            compare_costs(given.plan, given.command, given.baseline)
-            return 0
-        with busy(available_processors() if given.busy else 0):
-            agree = campaigns_agree(given.plan, given.command, options, given.campaigns)
-            found = alarms(given.plan, given.command, options, given.comparisons) if given.comparisons else 0
-    except InvalidInput as error:
-        print(error, file=sys.stderr)
-        return 3
+    if given.baseline:
+        compare_costs(given.plan, given.command, given.baseline)
+        return 0
+    with busy(available_processors() if given.busy else 0):
+        agree = campaigns_agree(given.plan, given.command, options, given.campaigns)
+        found = alarms(given.plan, given.command, options, given.comparisons) if given.comparisons else 0
     return int(bool(found) or not agree)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    run_and_exit(main)

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import argparse
 import os
-import sys
 from pathlib import Path
 
+from benchmarks.exiting import run_and_exit
 from benchmarks.ordinary_logs.applications import load_applications
 from benchmarks.provenance import print_provenance
 from benchmarks.real_logs.alarms import count_writes
@@ -73,8 +73,4 @@ def describe_writes(result: Result) -> str:
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except InvalidInput as error:
-        print(error, file=sys.stderr)
-        sys.exit(3)
+    run_and_exit(main)

@@ -6,16 +6,16 @@ The exit code is 1 if a log is violated or invalid. The PATH selects the release
 from __future__ import annotations
 
 import argparse
-import sys
 import time
 from collections import Counter
 from itertools import count
 from pathlib import Path
 
+from benchmarks.exiting import run_and_exit
 from benchmarks.real_logs.alarms import check_recording
 from benchmarks.real_logs.plans import load_unusual_families
 from benchmarks.real_logs.recording import record_once
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 
 
 def main() -> int:
@@ -46,8 +46,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except InvalidInput as error:
-        print(error, file=sys.stderr)
-        sys.exit(3)
+    run_and_exit(main)

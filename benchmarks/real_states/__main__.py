@@ -18,12 +18,12 @@ from random import Random
 import msgspec
 import yaml
 
+from benchmarks.exiting import run_and_exit
 from benchmarks.real_states.measures import find_measures
 from benchmarks.real_states.mining import Refuted, draw_refuted, list_states
 from benchmarks.real_states.plans import CONTROL_PLANE, Plan, draw_plan
 from benchmarks.real_states.recording import Recorder, Recording
 from kubeproof.conformance.conform.real.control_plane import require_executables
-from kubeproof.conformance.run.verdict import InvalidInput
 
 RECORDING = "recording.json"
 RELEASE = "release.txt"
@@ -105,8 +105,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except InvalidInput as error:
-        print(error, file=sys.stderr)
-        sys.exit(3)
+    run_and_exit(main)
