@@ -5,8 +5,8 @@
 ongardie_raft.py has the model for kubeproof, and stateright_raft/ has it in Rust. The latter needs cargo, which downloads the
 crate `stateright` and builds it in kubeproof's cache folder. Both tools must count the same number of states.
 
-Times are the processor seconds of whole processes, and the best of three rounds. Neither includes compilation: ours is printed
-separately, together with the start of Python.
+Times are processor seconds, and the best of three rounds. Stateright's is that of its whole process, and ours that of the
+exploration alone. Neither includes compilation: ours is printed separately, together with the start of Python.
 """
 
 from __future__ import annotations
