@@ -71,7 +71,7 @@ class Campaign:
         self.unrepeated: list[Sighting] = []
         """The differences that only one run of a plan has had."""
         self.skipped: dict[str, str] = {}
-        """The plans that have not run, each with what it needs."""
+        """The plans that have not run, or not to their end, each with what it needs."""
         self.absent: set[str] = set()
         self.hindered: dict[str, str] = {}
         """The components that the environment keeps from being tested, each with the reason."""
@@ -175,6 +175,8 @@ class Campaign:
         self.played.append(played)
         if played.lack:
             self.skipped[played.case.name] = played.lack
+        elif played.has_lost_unready_node:
+            self.skipped[played.case.name] = "a cloud that keeps an unready node"
         keys = [key for key, finding in played.differences.items() if not try_accept(finding, Account(), key)]
         if new := [key for key in keys if key not in self.examples]:
             self._tell(f"the plan {played.case.name} has a difference: {played.differences[new[0]].property}")
@@ -223,10 +225,6 @@ class Campaign:
         if is_alone and SWEEPER in self._survey.present.intersection(case.features):
             await_sweeps(self._bed)
         first = self._play(case, Pace(QUICK_S, self._confirmed, is_fenced))
-        # A cloud rightly deletes an unready node for which it has no machine (cloud-provider, MonitorNodes).
-        if first.lost_kinds == {"Node"} and case.has_unready_node:
-            self.skipped[case.name] = "a cloud that keeps an unready node"
-            return None
         if not is_alone and self._may_wait_for_other_plans(first):
             self._deferred.append(case)
             return None

@@ -40,6 +40,14 @@ class Interference:
         """Whether a policy has rejected a step. One that `may_fail` can also be rejected because of the plan's own objects."""
         return is_refusal(rejection, may_be_planned=may_fail and self._can_forbid)
 
+    def has_lost_only_unready_nodes(self) -> bool:
+        """Whether a cloud explains all losses. It deletes an unready node without a machine (cloud-provider, MonitorNodes).
+
+        A node that has recovered still counts, since the cloud may have read it before.
+        """
+        sandbox = self._sandbox
+        return bool(sandbox.lost) and sandbox.lost.keys() <= sandbox.unready
+
     def find_disturbance(self) -> str:
         """Return why the sandbox is no longer the one that the plan describes."""
         sandbox = self._sandbox

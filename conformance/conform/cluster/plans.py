@@ -24,7 +24,6 @@ from kubeproof.conformance.operators.plan import Plan, parse_plan, read_plan
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import message_of
-from kubeproof.conformance.systems.kubernetes.objects.fields import condition
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type_problem
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET
 from kubeproof.impl.control_plane.names import SCHEDULER
@@ -118,12 +117,6 @@ class Case(NamedTuple):
         # The setup of each generated plan labels nodes, which its steps need not use.
         steps = self.plan.steps if self.generated else self.steps
         return is_about_nodes or bool(self.plan.images) or any(map(needs_own_nodes, steps))
-
-    @property
-    def has_unready_node(self) -> bool:
-        """Whether one of its nodes reports that it is not ready."""
-        nodes = [step.value for step in self.steps if step.value.get("kind") == "Node"]
-        return any(condition(node, "Ready").get("status") == "False" for node in nodes)
 
     def list_obstacles(self) -> Iterator[str]:
         """Yield what it uses that a client cannot test."""

@@ -94,8 +94,8 @@ class Played(NamedTuple):
     is_fenced: bool = False
     hurried: Collection[str] = ()
     """The keys of the missing writes for which it has not waited the whole patience, so that they may only have been slow."""
-    lost_kinds: frozenset[str] = frozenset()
-    """The kinds of its nodes and namespaces that another client has deleted."""
+    has_lost_unready_node: bool = False
+    """Whether it has ended early since a node that it had made unready was deleted. A cloud may do that, so it is no gap."""
 
     @property
     def is_complete(self) -> bool:
@@ -161,7 +161,7 @@ def play(bed: Testbed, survey: Survey, case: Case, pace: Pace, failover: Failove
         [*sandbox.strays.values()],
         pace.is_fenced,
         player.hurried,
-        frozenset(sandbox.lost_kinds),
+        player.has_lost_unready_node,
     )
 
 
@@ -190,6 +190,7 @@ class _Player:
         self.reported_steps: dict[tuple[str, str], int] = {}
         self.hurried: set[str] = set()
         self.lack = ""
+        self.has_lost_unready_node = False
         self.outage: MeasuredOutage | None = None
         self._sandbox = sandbox
         self._bed = sandbox.bed
@@ -320,6 +321,9 @@ class _Player:
         self.rests.append((self._number, len(self.commands)))
 
     def _require_undisturbed(self) -> None:
+        if self._interference.has_lost_only_unready_nodes():
+            self.has_lost_unready_node = True
+            raise _Ended
         if reason := self._interference.find_disturbance():
             raise self._give_up(reason)
 

@@ -184,7 +184,7 @@ def _list_unplayed(agenda: Agenda, campaign: Campaign) -> dict[str, str]:
 
 def _list_gaps(agenda: Agenda, played: Sequence[Played]) -> Iterator[Gap]:
     """Yield the work that was asked for, and that something absent has prevented."""
-    if all(run.lack for run in played):
+    if all(run.lack or run.has_lost_unready_node for run in played):
         yield Gap(GapKind.UNCHECKED, "no plan has run, since each needs something that is absent")
     elif untried := sorted(agenda.failovers.keys() - {run.outage.name for run in played if run.outage}):
         yield Gap(GapKind.FAILED_WORK, f"no plan has come to the failover {join_names(untried)}", (RECOVERS,))

@@ -90,9 +90,10 @@ class Sandbox:
         self.has_foreign_pods = False
         self.strays: dict[str, str] = {}
         """By uid, a description of each of its pods that was bound to a real node, and that it has therefore deleted."""
-        self.lost_kinds: set[str] = set()
-        self.loss = ""
-        """A node or a namespace of it that another client has deleted."""
+        self.unready: set[str] = set()
+        """The paths of the nodes that a step has made unready so far."""
+        self.lost: dict[str, str] = {}
+        """By path, a description of each of its nodes and namespaces that another client has deleted."""
         self._deleted: set[str] = set()
         self._listed: dict[str, int] = {}
         self._observed: dict[str, int] = {}
@@ -113,6 +114,11 @@ class Sandbox:
     def is_current(self) -> bool:
         """Whether the cache has all events that have arrived, and all writes of the test."""
         return self._events.empty() and all(self._observed.get(kind, 0) >= version for kind, version in self._written.items())
+
+    @property
+    def loss(self) -> str:
+        """The first of its nodes and namespaces that another client has deleted, or ""."""
+        return next(iter(self.lost.values()), "")
 
     def record(self, action: str, **args: object) -> None:
         """Add a line to the trace."""
@@ -252,8 +258,7 @@ class Sandbox:
 
     def _note_deletion(self, value: Object) -> None:
         if value["kind"] in ("Node", "Namespace") and get_path(value) not in self._deleted:
-            self.lost_kinds.add(value["kind"])
-            self.loss = self.loss or f"the {value['kind']} {name(value)}"
+            self.lost[get_path(value)] = f"the {value['kind']} {name(value)}"
 
     def _is_removal(self, event: Event) -> bool:
         """Whether an event removes a cached object. Some servers give it the version before the removal."""

@@ -13,7 +13,7 @@ from kubeproof.conformance.operators.harness.steps import is_taken
 from kubeproof.conformance.operators.plan.steps import NODE_STARTS
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import HEADERS, QUERY
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, labels, name, namespace
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, condition, labels, name, namespace
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import create, delete_by_name, get, merge
 
@@ -71,6 +71,8 @@ def take_step(sandbox: Sandbox, step: Step, retry_s: float) -> Taken | None:
     if step.verb in NODE_STARTS and not rejection:
         # Admission taints a new node as not ready, and the controller that would remove that taint may be absent.
         sandbox.send(merge(get_path(value), {"spec": {"taints": sandbox.isolation.taints}}))
+    if value["kind"] == "Node" and not rejection and condition(value, "Ready").get("status") in ("False", "Unknown"):
+        sandbox.unready.add(get_path(value))
     return Taken(command, rejection)
 
 

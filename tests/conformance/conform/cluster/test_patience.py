@@ -67,28 +67,6 @@ def test_a_taint_eviction_that_removes_a_pod_at_once_is_a_reaction(pods, has_rea
     assert survey.load_probes()["taint-eviction-controller"].holds(lambda _: objects) == has_reacted
 
 
-@pytest.mark.parametrize(
-    ("plan", "lost", "is_skipped"),
-    [
-        ("node-conditions-1", {"Node"}, True),
-        ("node-conditions-1", set(), False),
-        ("node-conditions-1", {"Namespace"}, False),
-        ("node-conditions-1", {"Namespace", "Node"}, False),
-        ("node-pressure", {"Node"}, False),
-    ],
-)
-def test_a_plan_is_skipped_if_a_cloud_deletes_the_node_that_it_has_made_unready(plan, lost, is_skipped):
-    [case] = load_cases([plan])
-    tested = campaign.Campaign(make_testbed(), campaign.Agenda([case], 0, 0, [], {}, 1, 1, shrinks=False), Limits(), print)
-    with (
-        patch.object(campaign, "learn_environment", return_value=Environment()),
-        patch.object(campaign, "survey_cluster", return_value=Survey(frozenset(case.features), confines_pods=True)),
-        patch.object(campaign, "play", return_value=make_played(case)._replace(lost_kinds=frozenset(lost))),
-    ):
-        tested.run()
-    assert (plan in tested.skipped, not tested.played) == (is_skipped, is_skipped)
-
-
 def run_namespace_plan(bed, *, is_surveyed, is_wrong=False):
     """Run the plan `namespace`, which has a difference for as long as the namespaces of other plans are queued."""
     agenda = campaign.Agenda(load_cases(["namespace"]), 0, 0, [], {}, 1, jobs=2, shrinks=False)

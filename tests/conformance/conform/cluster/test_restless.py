@@ -72,7 +72,7 @@ def test_each_check_of_a_plan_ends_when_the_test_is_stopped():
     stopped.set()
     bed = make_testbed()._replace(stopped=stopped)
     trace = make_trace(record_loop())
-    sandbox = SimpleNamespace(bed=bed, trace=trace, loss="", lost_kinds=set(), close=lambda: None)
+    sandbox = SimpleNamespace(bed=bed, trace=trace, loss="", close=lambda: None)
     with patch.object(player, "Sandbox", return_value=sandbox), patch.object(player._Player, "run"), pytest.raises(Stopped):
         player.play(bed, SURVEY, *load_cases(["replicaset"]), player.Pace(0))
     with pytest.raises(Stopped):
