@@ -3,7 +3,8 @@
     python -m benchmarks.real_failover.bounds [RUNS.ndjson]
 
 The default is times.ndjson, so this needs no real component. A run is within the bounds if none of its times exceeds one. A time
-that `failover` does not bound, because it predicts a permanent outage, is not compared. No overloaded run is excused.
+that `failover` does not bound, because it predicts a permanent outage, is not compared, and a run that has only such times
+does not count. No overloaded run is excused.
 """
 
 from __future__ import annotations
@@ -103,22 +104,29 @@ def measure_outage(end_s: float | None, times: OutageTimes) -> float:
     return end_s - start_s
 
 
-def find_excesses(run: Object) -> dict[str, tuple[float, float]]:
-    """Return the outages of a run that exceed their bounds, each with its length and its bound."""
+def find_bounded(run: Object) -> dict[str, tuple[float, float]]:
+    """Return the outages of a run that have a bound, each with its length and that bound."""
     predicted = predict(run["story"], run["release"], run.get("last-ready", UNTIMED_START_S))
-    excesses = {}
+    bounded = {}
     for measure, end_s in run["times"].items():
         times = predicted["api-writes" if measure == "new-connections" else measure]
-        length_s = measure_outage(end_s, times)
-        if times.worst is not None and length_s > times.worst:
-            excesses[measure] = length_s, times.worst
-    return excesses
+        if times.worst is not None:
+            bounded[measure] = measure_outage(end_s, times), times.worst
+    return bounded
+
+
+def find_excesses(run: Object) -> dict[str, tuple[float, float]]:
+    """Return those of them that exceed their bounds."""
+    return {measure: (length_s, bound_s) for measure, (length_s, bound_s) in find_bounded(run).items() if length_s > bound_s}
 
 
 def print_comparison(runs: Sequence[Object]) -> None:
-    """Print each time that exceeds its bound, and a score for each kind of balancer."""
+    """Print each time that exceeds its bound, each run that does not count, and a score for each kind of balancer."""
     are_within: dict[str, list[bool]] = {}
     for line, run in enumerate(runs, 1):
+        if not find_bounded(run):
+            print(f"line {line}, {run['story']}: none of its times has a bound, so this run does not count")
+            continue
         excesses = find_excesses(run)
         for measure, (length_s, bound_s) in excesses.items():
             print(f"line {line}, {run['story']}: {measure} took {length_s:.1f} s, and the bound is {bound_s:.1f} s")
@@ -132,7 +140,10 @@ def main() -> None:
     """Compare the runs of a file."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.real_failover.bounds", description=__doc__)
     parser.add_argument("runs", type=Path, nargs="?", default=TIMES, help="a file that benchmarks.real_failover has written")
-    runs = read_runs(parser.parse_args().runs)
+    file = parser.parse_args().runs
+    runs = read_runs(file) if file.is_file() else []
+    if not runs:
+        parser.error(f"{file}: expected a file with at least one run")
     print_provenance(" and ".join(sorted({run["release"] for run in runs})))
     print_comparison(runs)
 

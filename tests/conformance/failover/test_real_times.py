@@ -53,6 +53,15 @@ def test_a_run_whose_takeover_is_too_late_or_never_happens_does_not_count(capsys
     assert score == "1 of 3 runs behind the scripted balancer are within the bounds"
 
 
+def test_a_run_without_any_bound_is_named_and_is_not_part_of_the_score(capsys):
+    permanent = next(run for run in RUNS if run["story"] == "majority-lost")
+    print_comparison([RUNS[0], permanent])
+    assert capsys.readouterr().out.splitlines() == [
+        "line 2, majority-lost: none of its times has a bound, so this run does not count",
+        "1 of 1 runs behind the scripted balancer are within the bounds",
+    ]
+
+
 @pytest.mark.parametrize("name", sample(STORIES, {*STORIES} - {"everything-restarts", "leader-dies-meanwhile"}))
 def test_the_typical_time_is_within_a_fifth_of_the_real_one(name):
     own = [run for run in RUNS if run["story"] == name]
