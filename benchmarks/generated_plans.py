@@ -69,15 +69,17 @@ def main() -> None:
     options = parser.parse_args()
     generation = Generation(options.plans, options.seed, families=tuple(options.families))
     components = [COMPONENTS[options.component]] if options.component else [*COMPONENTS.values()]
+    subjects = []
     for folder, component in product(options.programs or [None], components):
         if program := shutil.which(component.executable, path=folder):
-            command = (os.path.abspath(program),)
-            print_provenance(f"1.{read_minor(command)}")
-            measure_component(ComponentUnderTest(component, command), generation)
+            subjects.append(ComponentUnderTest(component, (os.path.abspath(program),)))
         elif folder:
             parser.error(f"expected {component.executable} in {folder}")
         else:
             print(f"no {component.executable}: it is skipped")
+    for subject in subjects:
+        print_provenance(f"1.{read_minor(subject.command)}")
+        measure_component(subject, generation)
 
 
 if __name__ == "__main__":
