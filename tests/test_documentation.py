@@ -38,8 +38,6 @@ SESSION = re.compile(r"^```console (session|continued)(?: exit=(\d+))?\n(.*?)^``
 EXCERPT = re.compile(r"^```\w+ (\S+\.\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 CALL = re.compile(r"kubeproof( [^|;&<>()$]*)?")
 """A command in which a shell has nothing to do but to split it, once variables are replaced."""
-LONG = re.compile(r"--node |--real|--all|record etcd| controller-| cluster-|-balancers|kubeproof failover |failover conformance/")
-"""An example that needs another program, or explores a large scenario."""
 PROGRESS = re.compile(r"^\d+ of \d+ searches have finished\n", re.MULTILINE)
 """Only a slow machine prints this."""
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted((ROOT / "docs").rglob("*.md"))]
@@ -57,8 +55,38 @@ def commands_in(page: Path, block: str, code: str = "") -> list[Example]:
     return [Example(str(page.relative_to(ROOT)), command, output, int(code or 0)) for command, _, output in parts]
 
 
-def examples() -> list[Example]:
-    return [each for page in PAGES for code, block in BLOCK.findall(page.read_text()) for each in commands_in(page, block, code)]
+def read_examples(page: Path) -> list[Example]:
+    return [each for code, block in BLOCK.findall(page.read_text()) for each in commands_in(page, block, code)]
+
+
+def read_sessions(page: Path) -> list[list[Example]]:
+    found: list[list[Example]] = []
+    for mark, code, block in SESSION.findall(page.read_text()):
+        *before, last = commands_in(page, block)
+        if mark == "session":
+            found.append([])
+        found[-1] += [*before, last._replace(exit_code=int(code or 0))]
+    return found
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    """Give each case only its place, so that it opens its own page.
+
+    If the import of this module read the pages, `make test-changed` would run all examples after an edit of any one.
+    """
+    if metafunc.function is test_example:
+        cases = [make_case(page, number, [each]) for page in PAGES for number, each in enumerate(read_examples(page))]
+        metafunc.parametrize(("page", "number"), cases)
+    elif metafunc.function is test_session:
+        cases = [make_case(page, number, each) for page in PAGES for number, each in enumerate(read_sessions(page))]
+        metafunc.parametrize(("page", "number"), cases)
+
+
+def make_case(page: Path, number: int, examples: list[Example]) -> object:
+    marks = []
+    if any("kopf run" in example.command for example in examples):  # kopf takes two seconds of processor time for each start.
+        marks = [pytest.mark.slow, pytest.mark.skipif(not find_spec("kopf"), reason="no kopf is installed")]
+    return pytest.param(page, number, marks=marks, id=f"{examples[0].page}: {examples[0].command[:50]}")
 
 
 def environment(folder: Path) -> dict[str, str]:
@@ -71,12 +99,9 @@ def check_output(example: Example, output: str) -> None:
     assert doctest.OutputChecker().check_output(example.output, output, flags), f"{example.command}: {output}"
 
 
-@pytest.mark.parametrize(
-    "example",
-    [pytest.param(example, marks=pytest.mark.long if LONG.search(example.command) else ()) for example in examples()],
-    ids=lambda example: f"{example.page}: {example.command[:50]}",
-)
-def test_example(example: Example, tmp_path: Path) -> None:
+@pytest.mark.long
+def test_example(page: Path, number: int, tmp_path: Path) -> None:
+    example = read_examples(page)[number]
     if "record etcd" in example.command and shutil.which("etcd") is None:
         pytest.skip("no etcd is installed")
     for node in re.findall(r"--node (\S+)", example.command):
@@ -104,31 +129,9 @@ def run(example: Example, folder: Path, variables: dict[str, str]) -> None:
     check_output(example, output)
 
 
-def sessions() -> list[list[Example]]:
-    found: list[list[Example]] = []
-    for page in PAGES:
-        for mark, code, block in SESSION.findall(page.read_text()):
-            *before, last = commands_in(page, block)
-            if mark == "session":
-                found.append([])
-            found[-1] += [*before, last._replace(exit_code=int(code or 0))]
-    return found
-
-
-def marked(session: list[Example]) -> object:
-    """kopf takes two seconds of processor time for each start."""
-    if not any("kopf run" in example.command for example in session):
-        return session
-    return pytest.param(
-        session, marks=[pytest.mark.slow, pytest.mark.skipif(not find_spec("kopf"), reason="no kopf is installed")]
-    )
-
-
 @pytest.mark.long
-@pytest.mark.parametrize(
-    "session", [*map(marked, sessions())], ids=lambda session: f"{session[0].page}: {session[0].command[:50]}"
-)
-def test_session(session: list[Example], tmp_path: Path) -> None:
+def test_session(page: Path, number: int, tmp_path: Path) -> None:
+    session = read_sessions(page)[number]
     for program in ("kubectl", "etcdctl"):
         if any(example.command.startswith(f"{program} ") for example in session) and shutil.which(program) is None:
             pytest.skip(f"no {program} is installed")
@@ -156,17 +159,13 @@ def test_session(session: list[Example], tmp_path: Path) -> None:
             check_output(example, process.stdout.readline())
 
 
-def excerpts() -> list[tuple[str, str, str]]:
-    """Page, file and text of each block that quotes a file of the project."""
-    return [(str(page.relative_to(ROOT)), *found) for page in PAGES for found in EXCERPT.findall(page.read_text())]
-
-
-@pytest.mark.parametrize(("page", "file", "text"), excerpts())
-def test_excerpts_are_in_their_files(page: str, file: str, text: str) -> None:
-    assert text in (ROOT / file).read_text(), f"{page} quotes {file} as it is no more"
+def test_excerpts_are_in_their_files() -> None:
+    excerpts = [(str(page.relative_to(ROOT)), *found) for page in PAGES for found in EXCERPT.findall(page.read_text())]
+    assert "CONTRIBUTING.md" in {page for page, _, _ in excerpts}
+    assert [f"{page} misquotes {file}" for page, file, text in excerpts if text not in (ROOT / file).read_text()] == []
 
 
 def test_there_are_examples() -> None:
-    assert "docs/verdicts.md" in {example.page for example in examples()}
-    assert "docs/start.md" in {session[0].page for session in sessions()}
-    assert {"CONTRIBUTING.md"} <= {page for page, _, _ in excerpts()}
+    """Since this reads every page, `make test-changed` also finds the first example of one."""
+    assert ROOT / "docs/verdicts.md" in [page for page in PAGES if read_examples(page)]
+    assert ROOT / "docs/start.md" in [page for page in PAGES if read_sessions(page)]
