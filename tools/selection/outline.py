@@ -205,16 +205,25 @@ def _list_changed_names(statement: ast.stmt) -> set[str]:
         match node:
             case ast.Attribute(ctx=ast.Store() | ast.Del()) | ast.Subscript(ctx=ast.Store() | ast.Del()):
                 changed.append(node.value)  # TABLE[key] = value
-            case ast.Expr(value=ast.Call(func=ast.Attribute(value=owner))):
-                changed.append(owner)  # TABLE.update(rows)
-            case ast.Expr(value=ast.Call(args=arguments)):
-                changed += arguments  # add_rules(spec)
-            case ast.Call(func=ast.Attribute(value=ast.Name(id=name) as owner)) if name.islower():
-                changed.append(owner)  # leader = spec.relation(...)
-            case ast.Assign(targets=[ast.Name(id=name)], value=ast.Call(func=ast.Name(), args=arguments)) if name.islower():
+            case ast.Expr(value=ast.Call(func=ast.Attribute(value=owner)) as call):
+                changed += [owner, *filter(_is_variable, _list_arguments(call))]  # TABLE.update(rows), helpers.add(spec)
+            case ast.Expr(value=ast.Call() as call):
+                changed += _list_arguments(call)  # add_rules(spec)
+            case ast.Call(func=ast.Attribute(value=owner)) if _is_variable(owner):
+                changed.append(owner)  # leader = link.product.relation(...)
+            case ast.Assign(targets=[target], value=ast.Call(func=ast.Name()) as call) if not _spell(target)[:1].isupper():
                 # After `live = Liveness(spec)`, a change of `live` changes `spec`.
-                changed += (argument for argument in arguments if isinstance(argument, ast.Name) and argument.id.islower())
+                changed += filter(_is_variable, _list_arguments(call))
     return _list_read_names(changed)
+
+
+def _list_arguments(call: ast.Call) -> list[ast.expr]:
+    return [*call.args, *(keyword.value for keyword in call.keywords)]
+
+
+def _is_variable(node: ast.AST) -> bool:
+    """Return whether an expression is a name in lower case, or an attribute of one. Constants and classes do not change."""
+    return _spell(node).partition(".")[0].islower()
 
 
 def _spell(node: ast.AST) -> str:

@@ -152,6 +152,25 @@ class Wrapper:
 inner = []
 wrapper = Wrapper(inner)
 wrapper.append("old")
+--- impl/indirect.py
+from types import SimpleNamespace
+
+def add(name, to):
+    to.append(name)
+    return name, name
+
+link = SimpleNamespace(names=[])
+by_keyword = []
+by_helper = []
+by_pair = []
+--- impl/indirect_changes.py
+from impl import indirect
+from impl.indirect import add, by_helper, by_keyword, by_pair, link
+
+added = link.names.append("member")
+add("keyword", to=by_keyword)
+indirect.add("helper", by_helper)
+left, right = add("pair", by_pair)
 --- impl/plugin.py
 NAME = "plugin"
 --- conformance/explore/compiled/kernel.py
@@ -220,7 +239,7 @@ def fork(method, function):
 from importlib import import_module
 
 from conformance.search import explore, search
-from impl import prices
+from impl import indirect, indirect_changes, prices
 from impl.limits import Circle
 from impl.more_rules import more
 from impl.rules import rules
@@ -243,6 +262,10 @@ def test_by_hand_2(): assert look_up("a") == 12
 def test_fixture_1(prepared): assert prepared == 44
 def test_fixture_2(request): assert request.getfixturevalue("prepared") == 44
 def test_wrapped(): assert inner == ["old"]
+def test_member(): assert indirect.link.names == ["member"]
+def test_keyword(): assert indirect.by_keyword == ["keyword"]
+def test_helper(): assert indirect.by_helper == ["helper"]
+def test_pair(): assert indirect.by_pair == ["pair"]
 def test_rules(): assert rules == ["first", "second"]
 def test_plugin(): assert import_module("impl." + "plugin").NAME == "plugin"
 def test_kernel(): assert search() == 21

@@ -16,6 +16,7 @@ pytestmark = pytest.mark.long
 PRICES = "impl/prices.py"
 LIMITS = "impl/limits.py"
 RULES = "impl/rules.py"
+INDIRECT = "impl/indirect_changes.py"
 FIRST = "@rules.add\ndef first():\n    pass\n\n"
 SECOND = "@rules.add\ndef second():\n    pass\n"
 
@@ -40,6 +41,10 @@ EDITS = {
     "steps on the disk": ("conformance/search.py", "return 14", "return 15", "steps_1 steps_2", ""),
     "template": ("pages/part.html", "Welcome", "Goodbye", "template_1 template_2", ""),
     "object in a wrapper": ("impl/wrapped.py", '"old"', '"new"', "wrapped", ""),
+    "member of an object": (INDIRECT, '"member"', '"other"', "member", ""),
+    "object in a keyword argument": (INDIRECT, '"keyword"', '"other"', "keyword", ""),
+    "argument of a method": (INDIRECT, '"helper"', '"other"', "helper", ""),
+    "call with two results": (INDIRECT, '"pair"', '"other"', "pair", ""),
     "module of a computed name": ("impl/plugin.py", '"plugin"', '"other"', "plugin", ""),
     "function for numba": ("conformance/explore/compiled/kernel.py", "21", "22", "kernel", ""),
     "child": (PRICES, "return 55", "return 56", "child", ""),
