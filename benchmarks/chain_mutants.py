@@ -37,11 +37,13 @@ from kubeproof.models.logic.unbounded import Status
 LAYERS = ("membership", "raft", "reads", "mvcc")
 
 LOST_MESSAGE = "a message is lost or says less, which the network can cause anyway"
+SAME_REVISION = "the revision that a restart derives is the stored one"
 HARMLESS = {
     "membership.apply.applied": "a member may apply any of its committed entries",
     "membership.become_leader.candidate": "only a candidacy for the current term can win",
     "mvcc.compact_remove_tombstone.record": "a tombstone that stays only takes space",
-    "mvcc.restart.applied_revision": "the revision that a restart derives is the stored one",
+    "mvcc.restart.applied_revision": SAME_REVISION,
+    "mvcc.restart.current_revision": SAME_REVISION,
     "mvcc.restart.keep": "the choice of an earlier compaction stays valid, since its revision was stored",
     "mvcc.tell_revision.told_revision": "no guard reads it; an acknowledgement has the revision of its transaction",
     "raft.acknowledge_committed.acked": LOST_MESSAGE,
