@@ -6,31 +6,29 @@
 
 PROGRAMS has the instrumented programs, and SOURCES is Go's module cache. `measure` runs all cases and prints the figures. The
 other two commands do that in parts. CASE and PACKAGE are patterns with the wildcards of a shell. RESULTS accumulates, so a case
-that has been explained runs again only if it changes.
+that has been explained runs again only if it changes. Use a new folder to compare everything with a changed reference.
 
-plans.py, probe.py, decisions.py and cloud/ make cases, counters.py runs them and keeps their counters, statements.py finds those
-in the source, and tables.py has the tables of what never ran. aggregation.py adds metrics and failed discovery to the harness.
+The reference behaves as the release that the programs report. `go`, etcd and a kube-apiserver of that version must be on the
+PATH. Only the cases of the cloud use the last two; the others run against the reference's API server.
 
-To get the `PROGRAMS`, make a Go module that requires k8s.io/kubernetes v1.34.3 and replaces its staging modules with v0.34.3.
-The main packages of `kube-controller-manager` and `kube-scheduler` run upstream's commands, and call `os.Exit` on SIGUSR1, as
-cloud/manager/main.go does, which is the main package of `cloud-controller-manager`.
-`scheduler-decisions` has the Go files of `tests/impl/scheduler/original`, with `releases/1.34.go`.
-Build each with `-cover -covermode=atomic`, and with its main package and those below in `-coverpkg`. Set `gitVersion` of
-k8s.io/component-base/version and k8s.io/client-go/pkg/version with `-ldflags -X`. That takes about 15 minutes of processor time.
+plans.py, probe.py, decisions.py and cloud/ make cases, counters.py runs them and keeps their counters, and statements.py finds
+those in the source. aggregation.py adds metrics and failed discovery to the harness. packages.txt lists the measured packages,
+and packages.tsv is the table that the last measurement printed.
 
-The tables in reasons/ list what has not run, by function. Their reasons are model-labelled. Statements leave the denominator if
-they only log, count a metric or record an Event, if no input or caller leads to them, or if they need other feature gates. Error
-handling that a failed request can reach stays in it. Of 40 random rows that take statements out of the denominator, a second
-model found 39 right by upstream's source (blind).
+To get the PROGRAMS, make a Go module that requires k8s.io/kubernetes v1.36.3 and replaces its staging modules with v0.36.3. Give
+it four main packages, each in a folder with the name of its program:
 
-packages.tsv has the figures of each package, and their sum. Its rows of `endpointslice*`, `api/v1/pod` and the controllers
-`endpointslice`, `namespace*`, `serviceaccount`, `volume/attachdetach*` and `volume/persistentvolume` rest on the 78 cases that
-concern them, on kube-controller-manager alone. The others rest on 454 of 533 cases. Some cases cannot count, since they differ
-in what is not modelled or have no write. `run` exits with 1 if any further case does not count.
+- `kube-controller-manager` and `kube-scheduler` have the main file of that folder of upstream's cmd/. They must also call
+  `os.Exit` on SIGUSR1, as cloud/manager/main.go does.
+- `cloud-controller-manager` has the files of cloud/manager/.
+- `scheduler-decisions` has the Go files of tests/impl/scheduler/original/, and its releases/1.36.go.
 
-A write may be explained by a cache as old as its case. Omitted writes and the findings of rules do not disqualify a case. `run`
-keeps the cases that its folder already has, so those of packages.tsv are compared with different versions of the reference. Use
-a new folder to compare everything again.
+Build them with `-mod=mod -cover -covermode=atomic`, and with `./...` and the lines of packages.txt in `-coverpkg`. With
+`-ldflags -X`, set `gitVersion` to v1.36.3, `gitMajor` to 1 and `gitMinor` to 36, in both k8s.io/component-base/version and
+k8s.io/client-go/pkg/version.
+
+A write may be explained by a cache as old as its case. Omitted writes and the findings of rules do not disqualify a case. Some
+cases cannot count, since they differ in what is not modelled or have no write. `run` exits with 1 if any further case does not.
 
 `run` prints what rules find, with the id of a known bug. Other findings are states that no controller repairs
 (docs/findings/generated-plans.md), or come from a probe that turns a controller off or writes in place of a CSI driver.

@@ -4,33 +4,25 @@ from __future__ import annotations
 
 import re
 import sys
-from collections import Counter
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
+from itertools import groupby
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import click
 
+from benchmarks.exiting import run_and_exit
 from benchmarks.provenance import print_provenance
 from benchmarks.upstream_coverage import decisions, plans
 from benchmarks.upstream_coverage.cloud import recording
 from benchmarks.upstream_coverage.counters import Case, Results
-from benchmarks.upstream_coverage.statements import VERSION, Block, list_compared_blocks
-from benchmarks.upstream_coverage.tables import (
-    RUN,
-    Reason,
-    Row,
-    count_statements,
-    find_row,
-    find_tables,
-    format_table,
-    read_table,
-)
+from benchmarks.upstream_coverage.programs import use_programs
+from benchmarks.upstream_coverage.statements import PACKAGES, Block, list_compared_blocks, locate_package
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.impl.release import Release
 
 FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
-COLUMNS = ("package", "statements", "run, of all", "can change a write", "not modelled", "not reached", "run", "share")
 NOT_MODELLED = (
     "plan/autoscaler+errors",
     "plan/device*",
@@ -54,13 +46,13 @@ def main() -> None:
 @main.command()
 @click.argument("programs", type=FOLDER)
 @click.argument("sources", type=FOLDER)
-@click.pass_context
-def measure(context: click.Context, programs: Path, sources: Path) -> None:
+def measure(programs: Path, sources: Path) -> None:
     """Run all cases anew, and print the coverage. A case that fails adds nothing to it."""
-    print_provenance(f"1.{VERSION}")
-    with TemporaryDirectory() as folder:
-        _run_cases(list_cases(), programs, Results(Path(folder)))
-        context.invoke(report, sources=sources, folder=Path(folder), patterns=(), source=False, update=False)
+    with use_programs(programs) as version, TemporaryDirectory() as folder:
+        packages = _locate_packages(version, sources, ())
+        results = Results(Path(folder))
+        _run_cases(list_cases(), version, results)
+        _print_coverage(packages, results, has_source=False)
 
 
 @main.command()
@@ -72,17 +64,35 @@ def run(programs: Path, folder: Path, patterns: Sequence[str]) -> None:
     cases = [case for case in list_cases() if _is_selected(case.name, patterns)]
     if not cases:
         raise click.UsageError("no case matches")
-    if failed := _run_cases(cases, programs, Results(folder)):
-        sys.exit(f"failed: {', '.join(failed)}")
+    with use_programs(programs) as version:
+        if failed := _run_cases(cases, version, Results(folder)):
+            sys.exit(f"failed: {', '.join(failed)}")
 
 
-def _run_cases(cases: Sequence[Case], programs: Path, results: Results) -> list[str]:
+@main.command()
+@click.argument("sources", type=FOLDER)
+@click.argument("folder", type=FOLDER)
+@click.argument("patterns", nargs=-1)
+@click.option("--source", is_flag=True, help="Print the statements that have not run.")
+def report(sources: Path, folder: Path, patterns: Sequence[str], *, source: bool) -> None:
+    """Print the coverage of each package."""
+    results = Results(folder)
+    _print_coverage(_locate_packages(results.read_version(), sources, patterns), results, has_source=source)
+
+
+def _run_cases(cases: Sequence[Case], version: str, results: Results) -> list[str]:
     """Print the outcome of each case that has not been explained yet, and return the names of those that fail."""
+    try:
+        release = Release.parse(version)
+    except ValueError as problem:
+        raise InvalidInput("the version of the programs", None, str(problem)) from None
+    results.keep_version(version)
+    print_provenance(version)
     failed = []
     for case in cases:
         if not results.has(case):
             try:
-                differences = results.measure(case, programs)
+                differences = results.measure(case, release)
             except InvalidInput as problem:
                 differences = [str(problem)]
             if not differences:
@@ -98,48 +108,38 @@ def _run_cases(cases: Sequence[Case], programs: Path, results: Results) -> list[
     return failed
 
 
-@main.command()
-@click.argument("sources", type=FOLDER)
-@click.argument("folder", type=FOLDER)
-@click.argument("patterns", nargs=-1)
-@click.option("--source", is_flag=True, help="Print the statements that are not reached.")
-@click.option("--update", is_flag=True, help="Rewrite the tables of reasons.")
-def report(sources: Path, folder: Path, patterns: Sequence[str], *, source: bool, update: bool) -> None:
-    """Print the coverage of each package."""
-    results = Results(folder)
+def _locate_packages(version: str, sources: Path, patterns: Sequence[str]) -> dict[str, Path]:
+    selected = [package for package in PACKAGES.read_text().split() if _is_selected(package, patterns)]
+    return {package: locate_package(package, version, sources) for package in selected}
+
+
+def _print_coverage(packages: dict[str, Path], results: Results, *, has_source: bool) -> None:
+    """Print the table that packages.tsv keeps. A package of unknown size would leave the sum unnoticed, so it prevents one."""
     cases = list_cases()
     profiles = {
         uncompared: results.read_blocks(case for case in cases if case.uncompared == uncompared)
         for uncompared in {case.uncompared for case in cases}
     }
-    print(f"{sum(map(results.has, cases))} of {len(cases)} cases count\n\n| {' | '.join(COLUMNS)} |\n{'|---' * len(COLUMNS)}|")
-    total = Counter[str]()
-    all_blocks = []
-    for package, table in find_tables().items():
-        if not _is_selected(package, patterns):
-            continue
-        blocks = list_compared_blocks(package, profiles, sources)
-        rows = read_table(table)
-        counts = count_statements(blocks, rows)
-        _print_row(package.removeprefix("kubernetes/pkg/"), blocks, counts)
-        total += counts
-        all_blocks += blocks
-        if source:
-            _print_unreached(blocks, rows)
-        if update and blocks:
-            table.write_text(format_table(blocks, rows))
-    _print_row("all", all_blocks, total)
+    print(f"{sum(map(results.has, cases))} of {len(cases)} cases count\n\npackage\tstatements\trun\tshare")
+    found = {package: list_compared_blocks(package, profiles, folder) for package, folder in packages.items()}
+    for package, blocks in found.items():
+        if blocks:
+            _print_row(package, blocks)
+        if has_source:
+            _print_source([block for block in blocks if not block.has_run])
+    if missing := [package for package, blocks in found.items() if not blocks]:
+        sys.exit(f"There is no sum, because no case that counts has counters for {', '.join(missing)}")
+    _print_row("all", [block for blocks in found.values() for block in blocks])
 
 
 def _is_selected(name: str, patterns: Sequence[str]) -> bool:
     return not patterns or any(fnmatchcase(name, pattern) for pattern in patterns)
 
 
-def _print_row(name: str, blocks: Sequence[Block], counts: Counter[str]) -> None:
-    raw = _format_share(sum(block.statements for block in blocks if block.has_run), counts.total())
-    parts = [counts[Reason.NOT_MODELLED], counts[Reason.NOT_REACHED], counts[RUN]]
-    numbers = " | ".join(f"{number:,}" for number in (sum(parts), *parts))
-    print(f"| {name} | {counts.total():,} | {raw} | {numbers} | {_format_share(counts[RUN], sum(parts))} |")
+def _print_row(name: str, blocks: Sequence[Block]) -> None:
+    whole = sum(block.statements for block in blocks)
+    part = sum(block.statements for block in blocks if block.has_run)
+    print(name, f"{whole:,}", f"{part:,}", _format_share(part, whole), sep="\t")
 
 
 def _format_share(part: int, whole: int) -> str:
@@ -147,15 +147,12 @@ def _format_share(part: int, whole: int) -> str:
     return f"{1000 * part // whole / 10} %" if whole else "-"
 
 
-def _print_unreached(blocks: Sequence[Block], rows: Sequence[Row]) -> None:
-    heading = None
-    for block in blocks:
-        if block.effective and not block.has_run and find_row(block, rows).reason is Reason.NOT_REACHED:
-            if heading != (block.file, block.function):
-                heading = block.file, block.function
-                print(*heading)
+def _print_source(blocks: Sequence[Block]) -> None:
+    for heading, group in groupby(blocks, lambda block: (block.file, block.function)):
+        print(*heading)
+        for block in group:
             print(f" {block.line}", " ".join(re.sub(r"//.*", "", block.text).split())[:120])
 
 
 if __name__ == "__main__":
-    main()
+    run_and_exit(main)

@@ -14,20 +14,25 @@ from typing import NamedTuple
 from unittest.mock import patch
 
 from kubeproof.conformance.operators.harness.process import DEATH_S, ProcessTree
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.impl.release import Release
 
 SAVE = signal.SIGUSR1
 """An instrumented program exits on this signal, and Go then writes its counters to GOCOVERDIR."""
 SCORES_AND_HINTS = (
-    r"/scheduler/.*([Ss]cor|_alloca|imagelocality|PreferNoSchedule|Preferred|prioritize|selectHost|isSchedulableAfter)"
+    r"/scheduler/.*([Ss]cor|_alloca|imagelocality|PreferNoSchedule|Preferred|prioritize|SignPod|isSchedulableAfter)"
 )
-"""Any node that passes the filters explains a binding, and a needless retry leaves no write."""
+"""Any node that passes the filters explains a binding, and a needless retry leaves no write.
+
+The signature of a pod only says whether the scores for the previous pod can be used again.
+"""
 
 
 class Case(NamedTuple):
-    """A comparison with the programs on the PATH. `run` returns a sentence for each difference."""
+    """A comparison with the programs on the PATH. `run` takes their release, and returns a sentence for each difference."""
 
     name: str
-    run: Callable[[], Sequence[str]]
+    run: Callable[[Release], Sequence[str]]
     content: str = ""
     """The counters are obsolete once this changes."""
     uncompared: str = SCORES_AND_HINTS
@@ -40,17 +45,28 @@ class Results:
     def __init__(self, folder: Path) -> None:
         self._folder = folder
 
+    def keep_version(self, version: str) -> None:
+        """Note the version of the programs. Raises InvalidInput if the folder has counters of another one."""
+        _write(self._folder / "version", version)
+        if (kept := self.read_version()) != version:
+            raise InvalidInput(str(self._folder), None, f"expected a new folder or results of {version}, got results of {kept}")
+
+    def read_version(self) -> str:
+        """Return the version of the programs. Raises InvalidInput."""
+        if not (self._folder / "version").exists():
+            raise InvalidInput(str(self._folder), None, "expected a folder that `run` has filled")
+        return (self._folder / "version").read_text()
+
     def has(self, case: Case) -> bool:
         """Whether a case has been explained."""
         return self._locate(case).exists()
 
-    def measure(self, case: Case, programs: Path) -> Sequence[str]:
+    def measure(self, case: Case, release: Release) -> Sequence[str]:
         """Run a case, and return its differences. It counts only without any."""
         self._locate(case).unlink(missing_ok=True)
         with TemporaryDirectory() as counters:
-            variables = {"GOCOVERDIR": counters, "PATH": f"{programs.resolve()}{os.pathsep}{os.environ['PATH']}"}
-            with patch.dict(os.environ, variables), patch.object(ProcessTree, "kill", _save_and_kill):
-                if differences := case.run():
+            with patch.dict(os.environ, GOCOVERDIR=counters), patch.object(ProcessTree, "kill", _save_and_kill):
+                if differences := case.run(release):
                     return differences
             if not any(Path(counters).glob("covcounters.*")):
                 return ["no program has written counters"]

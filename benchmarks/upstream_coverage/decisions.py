@@ -11,16 +11,16 @@ from pathlib import Path
 from random import Random
 
 from benchmarks.upstream_coverage.counters import Case
-from benchmarks.upstream_coverage.plans import RELEASE
+from benchmarks.upstream_coverage.programs import DECISIONS
+from kubeproof.impl.release import Release
 from tests.impl.scheduler.original.comparison import list_differences
 from tests.impl.scheduler.original.corners import make_case
 from tests.impl.scheduler.original.program import HERE, answers
 
-PROGRAM = Path("scheduler-decisions")
 BATCHES = 8
 BATCH_SIZE = 500
-EVICTIONS = r"/preemption\.go .*(prepareCandidate|NewEvaluator|Nominated)|/util/utils\.go (Patch|Delete)"
-"""The program sends them to a fake client, and does not report them."""
+UNREPORTED = r"/preemption/executor\.go |/util/utils\.go (Patch|Delete)|SignPod"
+"""The program sends evictions to a fake client, and reports neither them nor the signatures of pods."""
 
 
 def generate_cases() -> Iterator[Case]:
@@ -28,13 +28,13 @@ def generate_cases() -> Iterator[Case]:
     content = "".join(path.read_text() for path in sorted([*HERE.glob("*.py"), *HERE.glob("*.go")]))
     for batch in range(BATCHES):
         seeds = range(batch * BATCH_SIZE, (batch + 1) * BATCH_SIZE)
-        yield Case(f"decisions/{batch}", partial(_compare, seeds), content, EVICTIONS)
+        yield Case(f"decisions/{batch}", partial(_compare, seeds), content, UNREPORTED)
 
 
-def _compare(seeds: range) -> list[str]:
+def _compare(seeds: range, release: Release) -> list[str]:
     cases = [make_case(Random(seed)) for seed in seeds]
     return [
         f"seed {seed}: {difference}"
-        for seed, case, answer in zip(seeds, cases, answers(PROGRAM, cases), strict=True)
-        for difference in list_differences(case, answer, RELEASE)
+        for seed, case, answer in zip(seeds, cases, answers(Path(DECISIONS), cases), strict=True)
+        for difference in list_differences(case, answer, release)
     ]

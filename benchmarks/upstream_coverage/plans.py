@@ -34,7 +34,6 @@ from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.release import Release
 
-RELEASE = Release.parse("1.34")
 PLANS_PER_FAMILY = 5
 UNSERVED = frozenset({NODE_RANGES, "legacy-serviceaccount-token-cleaner-controller"})
 """The reference explains the writes of these controllers, although no served cluster runs them."""
@@ -59,9 +58,9 @@ def generate_cases() -> Iterator[Case]:
             yield with_errors
 
 
-def run_probe(probe: Probe) -> Record:
-    """Run a probe on the program of the PATH."""
-    plan = probe.plan._replace(release=RELEASE)
+def run_probe(probe: Probe, release: Release) -> Record:
+    """Run a probe on the program of the PATH, which is of that release."""
+    plan = probe.plan._replace(release=release)
     operator = make_operator(plan, _choose_program(plan.replaces, probe.flags))
     test = OperatorTest(probe.faults, patience_s=probe.patience_s, timer_s=get_batching_s(plan.replaces))
     filling = patch.object(play, "list_requests", lambda step, cluster: list_requests(fill_uids(step, cluster), cluster))
@@ -72,19 +71,19 @@ def run_probe(probe: Probe) -> Record:
     return record._replace(rule_findings=tuple(findings))
 
 
-def list_differences(record: Record) -> list[str]:
+def list_differences(record: Record, release: Release) -> list[str]:
     """Return why a run does not count. A write that the reference cannot decide is not explained."""
-    return [*_add_failures(*explain_record(record, RELEASE, (), is_modelled=True)), *compare_metrics(record)]
+    return [*_add_failures(*explain_record(record, release, (), is_modelled=True)), *compare_metrics(record)]
 
 
 def _generate_pair(name: str, make_probe: Callable[[], Probe], content: str) -> Iterator[Case]:
     errors: list[Fault] = []
 
-    def compare() -> list[str]:
+    def compare(release: Release) -> list[str]:
         probe = make_probe()
         if UNSERVED.isdisjoint(probe.plan.replaces) and not has_reference(probe.plan.make_operator(())):
             return ["the reference does not implement what this plan tests"]
-        record = run_probe(probe)
+        record = run_probe(probe, release)
         for fault, position in zip(probe.faults, record.reached, strict=True):
             if position is None:
                 print(f"{name}: the fault `{fault}` did not happen")
@@ -92,13 +91,13 @@ def _generate_pair(name: str, make_probe: Callable[[], Probe], content: str) -> 
             known = f" ({finding.excuse.id})" if finding.excuse else ""
             print(f"{name}: step {finding.step}: a rule finds{known}: {finding.message}")
         errors[:] = _generate_errors(record)
-        return list_differences(record)
+        return list_differences(record, release)
 
-    def compare_with_errors() -> list[str]:
-        if not errors and (differences := compare()):
+    def compare_with_errors(release: Release) -> list[str]:
+        if not errors and (differences := compare(release)):
             return differences
         probe = make_probe()
-        return list_differences(run_probe(probe._replace(faults=(*probe.faults, *errors))))
+        return list_differences(run_probe(probe._replace(faults=(*probe.faults, *errors)), release), release)
 
     yield Case(name, compare, content)
     yield Case(f"{name}+errors", compare_with_errors, content)
@@ -119,14 +118,14 @@ def _read_shipped(path: Path) -> Probe:
     return Probe(plan._replace(steps=(*plan.steps, Step("wait", {"seconds": PATIENCE_S})), lines=(*plan.lines, None)))
 
 
-def _compare_script(name: str, component: Component) -> list[str]:
+def _compare_script(name: str, component: Component, release: Release) -> list[str]:
     plan = make_script_plan(name, component)
     assert plan
-    return list_differences(run_probe(Probe(plan)))
+    return list_differences(run_probe(Probe(plan), release), release)
 
 
-def _compare_generated(family: Family, seed: int) -> list[str]:
-    with closing(Runner(_choose_program(family.replaces), Options(release=RELEASE))) as runner:
+def _compare_generated(family: Family, seed: int, release: Release) -> list[str]:
+    with closing(Runner(_choose_program(family.replaces), Options(release=release))) as runner:
         runner.is_modelled = True
         run = runner.run(GeneratedPlan(seed, seed, family.name, family.nodes[seed % len(family.nodes)]), PATIENCE_S)
     return _add_failures(run.record, run.differences)

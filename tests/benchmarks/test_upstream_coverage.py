@@ -9,9 +9,11 @@ from benchmarks.upstream_coverage import __main__ as command
 from benchmarks.upstream_coverage.counters import Case, Results
 from benchmarks.upstream_coverage.plans import NO_WRITE, list_differences, run_probe
 from benchmarks.upstream_coverage.probe import load_probes, parse_probe
-from benchmarks.upstream_coverage.statements import list_blocks
-from benchmarks.upstream_coverage.tables import RUN, Reason, Row, count_statements, find_tables, format_table, read_table
+from benchmarks.upstream_coverage.programs import INSTRUMENTED, VERSIONED, use_programs
+from benchmarks.upstream_coverage.statements import list_compared_blocks
 from kubeproof.conformance.conform.versions import read_minor
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.impl.release import Release
 from tests.sampling import sample
 
 SOURCE = """\
@@ -30,7 +32,7 @@ k8s.io/widgets/sync.go:3.33,5.3 1 0
 k8s.io/widgets/sync.go:6.2,6.18 1 4
 k8s.io/widgets/metrics/metrics.go:1.1,2.1 9 1
 """
-CASE = Case("probe/widget", list, "steps")
+CASE = Case("probe/widget", lambda _: [], "steps")
 
 
 @pytest.fixture
@@ -41,33 +43,54 @@ def results(tmp_path):
 
 
 @pytest.fixture
-def blocks(tmp_path, results):
-    module = tmp_path / "k8s.io" / "widgets@v0.34.3"
+def programs(tmp_path):
+    folder = tmp_path / "programs"
+    folder.mkdir()
+    for name in {*INSTRUMENTED, *VERSIONED}:
+        write_program(folder / name, "1.35.2")
+    return folder
+
+
+@pytest.fixture
+def sources(tmp_path, monkeypatch):
+    """A module cache with the only measured package. Its only case has the PROFILE."""
+
+    def measure(results, case, release):
+        assert release is Release.V1_35
+        results.add(case, PROFILE)
+        return []
+
+    module = tmp_path / "sources/k8s.io/widgets@v0.35.2"
     module.mkdir(parents=True)
     (module / "sync.go").write_text(SOURCE)
-    return list_blocks("widgets", results.read_blocks([CASE]), tmp_path)
+    (tmp_path / "packages.txt").write_text("k8s.io/widgets\n")
+    monkeypatch.setattr(command, "PACKAGES", tmp_path / "packages.txt")
+    monkeypatch.setattr(command, "list_cases", lambda: [CASE])
+    monkeypatch.setattr(Results, "measure", measure)
+    return tmp_path / "sources"
 
 
-@pytest.mark.parametrize(
-    ("lines", "reason", "expected"),
-    [
-        ("6", Reason.NO_WRITE, {RUN: 2, Reason.NO_WRITE: 1, Reason.NOT_REACHED: 1}),
-        ("3", Reason.NO_WRITE, {RUN: 2, Reason.NO_WRITE: 2}),
-        ("3", Reason.NOT_MODELLED, {RUN: 2, Reason.NO_WRITE: 1, Reason.NOT_MODELLED: 1}),
-        ("*", Reason.NO_WRITE, {Reason.NO_WRITE: 4}),
-    ],
-)
-def test_each_statement_is_counted_once(blocks, lines, reason, expected):
-    assert +count_statements(blocks, [Row("sync.go", "Controller.sync", lines, reason)]) == expected
+def write_program(path, version):
+    path.write_text(f"#!/bin/sh\necho Kubernetes v{version}\n")
+    path.chmod(0o755)
 
 
-def test_a_table_loses_what_has_run_and_gains_what_has_not(blocks):
-    table = format_table(blocks, [Row("sync.go", "Controller.sync", "6", Reason.GATE)])
-    assert table.splitlines()[1:] == ["sync.go\tController.sync\t3\tnot reached"]
+def invoke(*arguments):
+    return CliRunner().invoke(command.main, [*map(str, arguments)], catch_exceptions=False)
 
 
-def test_a_case_with_a_difference_does_not_count(tmp_path, results):
-    assert results.measure(CASE._replace(run=lambda: ["a write differs"]), tmp_path) == ["a write differs"]
+def test_a_function_counts_only_in_a_case_that_compares_it(tmp_path, results):
+    def list_lines(*patterns):
+        blocks = list_compared_blocks("k8s.io/widgets", dict.fromkeys(patterns, results.read_blocks([CASE])), tmp_path)
+        return [block.line for block in blocks if block.has_run]
+
+    (tmp_path / "sync.go").write_text(SOURCE)
+    assert list_lines("Controller.sync") == []
+    assert list_lines("Controller.sync", "Controller.score") == [1, 6]
+
+
+def test_a_case_with_a_difference_does_not_count(results):
+    assert results.measure(CASE._replace(run=lambda _: ["a write differs"]), Release.V1_36) == ["a write differs"]
     assert not any(results.read_blocks([CASE]).values())
 
 
@@ -86,31 +109,52 @@ def test_a_changed_case_does_not_count(results):
         ("generated/job/1", "a write differs", "failed"),
     ],
 )
-def test_a_run_fails_only_for_what_is_modelled(monkeypatch, tmp_path, name, difference, outcome):
-    monkeypatch.setattr(command, "list_cases", lambda: [Case(name, lambda: [difference])])
-    result = CliRunner().invoke(command.main, ["run", str(tmp_path), str(tmp_path)])
-    assert (result.output.splitlines()[0], result.exit_code) == (f"{name}: {outcome}", int(outcome == "failed"))
+def test_a_run_fails_only_for_what_is_modelled(monkeypatch, tmp_path, programs, name, difference, outcome):
+    monkeypatch.setattr(command, "list_cases", lambda: [Case(name, lambda _: [difference])])
+    result = invoke("run", programs, tmp_path / "results")
+    assert (result.output.splitlines()[1], result.exit_code) == (f"{name}: {outcome}", int(outcome == "failed"))
 
 
-def test_one_command_runs_the_cases_and_prints_the_share(monkeypatch, tmp_path, blocks):
-    def measure(results, case, _programs):
-        results.add(case, PROFILE)
-        return []
-
-    table = tmp_path / "widgets.tsv"
-    table.write_text(format_table(blocks, []))
-    monkeypatch.setattr(command, "list_cases", lambda: [CASE])
-    monkeypatch.setattr(command, "find_tables", lambda: {"widgets": table})
-    monkeypatch.setattr(Results, "measure", measure)
-    lines = CliRunner().invoke(command.main, ["measure", str(tmp_path), str(tmp_path)]).output.splitlines()
-    assert lines[0].endswith("on Kubernetes 1.34.3")
-    assert lines[-1].startswith("| all | 4 | 75.0 % |")
+def test_one_command_runs_the_cases_and_prints_the_share(programs, sources):
+    lines = invoke("measure", programs, sources).output.splitlines()
+    assert lines[0].endswith("on Kubernetes 1.35.2")
+    assert lines[-1] == "all\t4\t3\t75.0 %"
 
 
-def test_whatever_leaves_the_denominator_has_a_note():
-    rows = [row for table in find_tables().values() for row in read_table(table)]
-    assert rows
-    assert [row for row in rows if row.reason in (Reason.NO_WRITE, Reason.GATE) and not row.note] == []
+def test_two_commands_print_the_same_as_one(tmp_path, programs, sources):
+    parts = invoke("run", programs, tmp_path / "results").output + invoke("report", sources, tmp_path / "results").output
+    assert parts.splitlines()[1:] == invoke("measure", programs, sources).output.splitlines()[1:]
+
+
+def test_a_report_shows_the_source_that_has_not_run(tmp_path, programs, sources):
+    invoke("run", programs, tmp_path / "results")
+    output = invoke("report", "--source", sources, tmp_path / "results").output
+    assert "sync.go Controller.sync\n 3 if err := c.list(); err != nil { return err }\nall" in output
+
+
+def test_a_package_without_counters_prevents_the_sum(programs, sources):
+    (sources / "k8s.io/gadgets@v0.35.2").mkdir()
+    command.PACKAGES.write_text("k8s.io/gadgets\nk8s.io/widgets\n")
+    result = invoke("measure", programs, sources)
+    assert result.exit_code == 1
+    assert result.output.endswith("There is no sum, because no case that counts has counters for k8s.io/gadgets\n")
+
+
+def test_missing_sources_are_rejected(programs, sources):
+    with pytest.raises(InvalidInput, match=r"contains k8s\.io/widgets@v0\.35\.2"):
+        invoke("measure", programs, sources / "k8s.io")
+
+
+def test_an_api_server_of_another_version_is_rejected(programs):
+    write_program(programs / "kube-apiserver", "1.34.3")
+    with pytest.raises(InvalidInput, match=r"one version, got .* kube-apiserver 1\.34\.3"), use_programs(programs):
+        pass
+
+
+def test_a_folder_takes_the_counters_of_only_one_version(results):
+    results.keep_version("1.36.3")
+    with pytest.raises(InvalidInput, match=r"results of 1\.36\.4, got results of 1\.36\.3"):
+        results.keep_version("1.36.4")
 
 
 def test_all_probes_are_plans():
@@ -140,9 +184,9 @@ def test_all_probes_are_plans():
 def test_no_rule_accuses_the_release(name):
     if not shutil.which("kube-controller-manager") or read_minor(("kube-controller-manager",)) != 34:
         pytest.skip("needs kube-controller-manager 1.34")
-    record = run_probe(parse_probe(name, load_probes()[name]))
+    record = run_probe(parse_probe(name, load_probes()[name]), Release.V1_34)
     assert [finding.message for finding in record.rule_findings] == []
-    assert list_differences(record) == []
+    assert list_differences(record, Release.V1_34) == []
 
 
 @pytest.mark.long
@@ -153,5 +197,5 @@ def test_two_pods_of_one_ordinal_leave_the_rules_unchecked():
     document = load_probes()["statefulset/twin-ordinals"]
     creation, _, twin = document["steps"]
     twin["create"]["metadata"] |= {"name": "web-01", "finalizers": ["example.com/hold"]}  # Otherwise it would go at once.
-    record = run_probe(parse_probe("twins", document | {"steps": [creation, twin]}))
+    record = run_probe(parse_probe("twins", document | {"steps": [creation, twin]}), Release.V1_34)
     assert "same ordinal" in record.unchecked_rules["ordinals_are_complete"]

@@ -22,6 +22,7 @@ from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import e
 from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Names
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.cloud import nodes
+from kubeproof.impl.release import Release
 
 SCRIPTS = Path(__file__).with_name("scripts.yaml")
 HEADER = {"format": "kubernetes-answers", "version": 1, "of": "controllers", "controller": "cloud", "cloud": True}
@@ -33,7 +34,7 @@ def generate_cases() -> Iterator[Case]:
         yield Case(f"cloud/{name}", partial(_compare, name, script), repr(script))
 
 
-def _compare(name: str, script: Object) -> list[str]:
+def _compare(name: str, script: Object, release: Release) -> list[str]:
     """A trace that does not hold is kept."""
     with ExitStack() as stack:
         cluster = CloudCluster(stack, script.get("flags", {}))
@@ -41,7 +42,7 @@ def _compare(name: str, script: Object) -> list[str]:
         cluster.save_counters()
     with NamedTemporaryFile("w", prefix=f"cloud-{name}-", suffix=".jsonl", delete=False) as trace:
         trace.writelines(f"{json.dumps(line)}\n" for line in lines)
-    outcome = kubeproof.check(trace.name)
+    outcome = kubeproof.check(trace.name, release=release)
     if outcome.verdict != "holds":
         return [str(outcome)]
     Path(trace.name).unlink()

@@ -14,8 +14,10 @@ from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.journal import list_calls
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.controllers.legacy_tokens import TRACKING
+from kubeproof.impl.release import Release
 
 FOLDER = Path(__file__).with_name("probed")
+RELEASE = Release.V1_34
 
 
 def locate(name: str) -> Path:
@@ -39,8 +41,8 @@ def write_calls(name: str, calls: list[Call]) -> None:
 
 
 if __name__ == "__main__":
-    from benchmarks.upstream_coverage.plans import RELEASE, run_probe
+    from benchmarks.upstream_coverage.plans import run_probe
     from benchmarks.upstream_coverage.probe import load_probes, parse_probe
 
     for probe in sys.argv[1:]:
-        write_calls(probe, list_calls(run_probe(parse_probe(probe, load_probes()[probe])).journal, RELEASE))
+        write_calls(probe, list_calls(run_probe(parse_probe(probe, load_probes()[probe]), RELEASE).journal, RELEASE))
