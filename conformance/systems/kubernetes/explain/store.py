@@ -16,6 +16,7 @@ from math import inf
 from operator import attrgetter
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.explain.addresses import Listings, index_addresses
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings, read_revision
 from kubeproof.conformance.systems.kubernetes.explain.knowledge import SELF_WRITTEN, is_creation, prepend_origin, spread_knowledge
 from kubeproof.conformance.systems.kubernetes.explain.versions import (
@@ -338,6 +339,11 @@ class Store:
             if call.method == "DELETE" and not call.key.name:
                 found[call.key.namespace].append(call)
         return found
+
+    @cached_property
+    def listed_addresses(self) -> Listings:
+        """The addresses that Endpoints and EndpointSlices have listed for each pod."""
+        return index_addresses(self.calls, self.settings.custom)
 
     def has_start(self, scope: Hashable) -> bool:
         """Whether the recording has the creation of a namespace, of the owner with a uid, or of the whole cluster."""

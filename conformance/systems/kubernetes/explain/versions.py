@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.explain.effects import (
     mark_evicted,
 )
 from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect, is_final
-from kubeproof.conformance.systems.kubernetes.objects.fields import labels
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, labels, uid
 from kubeproof.conformance.systems.kubernetes.objects.partial import ANYTHING, EVERYTHING, OWNERS, Field, Knowledge
 from kubeproof.impl.client.requests import CONFIG_MAPS, PODS, SECRETS, Object, Resource
 from kubeproof.impl.client.times import timestamp
@@ -125,10 +125,24 @@ def derive_versions(calls: Sequence[Call], timeline: Timeline, first: Version | 
             if before and len(versions) > 1 and _are_concurrent(before, version):
                 # A watch may have delivered the effect of either write without that of the other.
                 versions += map(clean, _evaluate(replace(version), versions[-2]))
+            if before and _misjudges_deletion(before, version.call, calls):
+                raise UnknownEffect("the object has outlived its deletion, so it was not as guessed")
             versions += map(clean, _evaluate(version, before))
         except UnknownEffect:
             versions.append(replace(version, value=before.value if before else None, lack=NO_BODY))
     return versions
+
+
+def _misjudges_deletion(before: Version, call: Call, calls: Iterable[Call]) -> bool:
+    """Whether a deletion would remove a partly guessed state, although a later response still has that object.
+
+    The guess for an unknown field is its later value. But a pod that has ended, for example, is removed without a grace period.
+    """
+    old = before.value
+    if not old or before.lack != NO_START or not (is_deletion(call) and call.is_accepted) or find_revision(call):
+        return False
+    later = (other.response for other in calls if other.began > call.ended and other.is_accepted)
+    return any(at(response, "metadata", "uid") == uid(old) for response in later) and is_final(apply_call(old, call))
 
 
 def _are_concurrent(first: Version, second: Version) -> bool:

@@ -362,7 +362,7 @@ def _bound_unseen(evidence: Evidence, witnesses: Iterable[Evidence]) -> float:
 
 
 def _bound_unrecorded(evidence: Evidence, key: Key) -> float:
-    """Return how many pods a ReplicaSet has presumably reported before its first logged status: these, and all known ones."""
+    """Return how many pods a ReplicaSet has presumably reported before its first logged status: these, and all written ones."""
     store = evidence.store
     if not evidence.is_presumed or store.is_disturbed(evidence.call.began):
         return inf
@@ -373,5 +373,7 @@ def _bound_unrecorded(evidence: Evidence, key: Key) -> float:
     if not evidence.has_all_removals(until):
         return inf
     pods = store.select_keys(PODS, by_controller, at(known[0].value, "metadata", "uid"), store.start, until)
+    # A pod that only a snapshot or a read shows has not changed, so it is in both statuses or in neither.
+    written = [pod for pod in pods if any(version.call.method != "GET" for version in store.list_versions(PODS, pod))]
     reported: int = at(known[0].value, "status", "replicas") or 0
-    return reported + len(pods)
+    return reported + len(written)

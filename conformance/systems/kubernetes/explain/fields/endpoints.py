@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from itertools import product
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Bound, Difference
+from kubeproof.conformance.systems.kubernetes.explain.addresses import is_ipv6, read_address
 from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_write, name_items
 from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import Evidence, Undetermined, index_by_uid
 from kubeproof.conformance.systems.kubernetes.explain.fields.isolation import choose_nearest, create_alone
@@ -83,22 +85,47 @@ def check_omitted(evidence: Evidence) -> Iterator[Difference]:
                 yield Difference((field, f"[{key.name}]"), None, Bound("an address of this pod"))
 
 
-def list_uncaused(evidence: Evidence) -> Iterator[Difference]:
-    """Yield the ports and addresses that differ from those in the last write, although their Service or pod was not written."""
+def list_uncaused_ports(evidence: Evidence) -> Iterator[Difference]:
+    """Yield the ports that differ from those in the last write, although their Service was not written."""
     call = evidence.call
     if earlier := next(evidence.iter_earlier_witnesses(), None):
         old = _index_ports(earlier)
-        for (name, uid), (endpoint, ports) in _index_ports(evidence).items():
-            if (name, uid) not in old:
+        for pod, (endpoint, ports) in _index_ports(evidence).items():
+            if pod not in old:
                 continue
-            former, former_ports = old[name, uid]
+            _, former_ports = old[pod]
             if not earlier.seems_steady(SERVICES, _find_service(evidence), call.began):
                 return
             if ports != former_ports:
                 yield Difference((*endpoint.path[:-2], "ports"), sorted(ports), sorted(former_ports))
-            if evidence.store.has_kubelets and earlier.seems_steady(PODS, Key(call.key.namespace, name), call.began):
-                for field in ("ip", "addresses"):
-                    yield from endpoint.expect((field,), [former.value.get(field)])
+
+
+def list_disputed_addresses(evidence: Evidence) -> Iterator[Difference]:
+    """Yield the addresses for whose pods other writes list another one, although no logged write has changed it.
+
+    These may be of any Service, and of either controller. The rarer address is the suspect, and in a tie both are.
+    """
+    if evidence.store.has_kubelets:
+        for endpoint in _list_endpoints(evidence):
+            with suppress(Undetermined):
+                yield from _compare_listings(endpoint)
+
+
+def _compare_listings(endpoint: _Endpoint) -> Iterator[Difference]:
+    evidence = endpoint.evidence
+    target = endpoint.value["targetRef"]
+    address = read_address(endpoint.value)
+    listings = evidence.store.listed_addresses.get((target.get("uid"), is_ipv6(address)), {})
+    if len(listings) < 2:
+        return
+    since, until = evidence.find_steady_period(PODS, Key(evidence.call.key.namespace, target["name"]), *ADDRESSES)
+    counts = Counter(listed for listed, times in listings.items() for time in times if since < time < until)
+    own = counts.pop(address, 0)
+    for other, count in counts.most_common(1):
+        if count >= own:
+            field = "ip" if "ip" in endpoint.value else "addresses"
+            wanted = Bound(f"{other}, which another write lists for this pod")
+            yield Difference((*endpoint.path, field), endpoint.value.get(field), wanted)
 
 
 def _index_ports(evidence: Evidence) -> dict[tuple[str, str], tuple[_Endpoint, set[int]]]:

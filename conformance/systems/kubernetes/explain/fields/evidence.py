@@ -14,9 +14,10 @@ from operator import attrgetter
 
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.changes import list_changed
 from kubeproof.conformance.systems.kubernetes.explain.dependence import NEIGHBOURS, may_share_sync
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
-from kubeproof.conformance.systems.kubernetes.explain.versions import Version
+from kubeproof.conformance.systems.kubernetes.explain.versions import NO_START, Version
 from kubeproof.conformance.systems.kubernetes.explain.worlds import START_S
 from kubeproof.conformance.systems.kubernetes.objects.edges import UNLOGGED_S
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
@@ -164,7 +165,19 @@ class Evidence:
     def seems_steady(self, resource: Resource, key: Key, until: float) -> bool:
         """Whether the logs have no write of an object from the oldest cache up to a time."""
         recent = self.store.list_recent(resource, key, self.since, until)
-        return not (self._has_holes or self._predates_logs) and all(version.ended < self.since for version in recent)
+        # A later call may name a version from before the logs, whose time is known only vaguely.
+        written = [version for version in recent if version.lack != NO_START or version.call.began < until]
+        return not (self._has_holes or self._predates_logs) and all(version.ended < self.since for version in written)
+
+    def find_steady_period(self, resource: Resource, key: Key, *fields: Field) -> tuple[float, float]:
+        """Return the times between which writes have read the same values of some fields as this one, for all the logs show."""
+        calls = [version.call for version in self.store.list_versions(resource, key)]
+        changes = [call for call in calls if overlap(fields, list_changed(call))]
+        last = max((call.ended for call in changes if call.began < self._until), default=-inf)
+        if self._has_holes or last >= self.since:
+            raise Undetermined
+        following = min((call.began for call in changes if call.began >= self._until), default=inf)
+        return last + self.call.began - self.since, following - self.store.settings.skew_s
 
     def iter_earlier_witnesses(self) -> Iterator[Evidence]:
         """Yield the evidence for the last accepted writes to the same path, the nearest first."""

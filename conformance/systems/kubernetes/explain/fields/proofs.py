@@ -22,6 +22,7 @@ Check = Callable[[Evidence], Iterable[Difference]]
 
 _STATUS = (counts.check_subsets, counts.check_generation, counts.check_dependents)
 _ENDPOINTS = (endpoints.check_endpoints, endpoints.check_omitted, endpoints.check_labels)
+_UNCAUSED = (endpoints.list_uncaused_ports, endpoints.list_disputed_addresses)
 Table = dict[str, dict[str, Sequence[Check]]]
 CHECKS: Table = {
     "replicaset-controller": {
@@ -81,8 +82,8 @@ CHECKS: Table = {
 }
 """By controller and request. A method alone stands for all resources."""
 SUSPICIONS: Table = {
-    "endpoint-controller": {"PUT endpoints": (endpoints.list_uncaused,)},
-    "endpointslice-controller": {"PUT endpointslices": (endpoints.list_uncaused,)},
+    "endpoint-controller": {"POST endpoints": _UNCAUSED, "PUT endpoints": _UNCAUSED},
+    "endpointslice-controller": {"POST endpointslices": _UNCAUSED, "PUT endpointslices": _UNCAUSED},
     "replicaset-controller": {"PUT replicasets/status": (counts.list_vanished,)},
     "statefulset-controller": {"PUT statefulsets/status": (counts.list_vanished,)},
     "deployment-controller": {

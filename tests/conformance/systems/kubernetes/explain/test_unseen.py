@@ -1,17 +1,33 @@
 """Writes whose objects are older than the log. The oracles are planted values, and the same writes without them."""
 
+import json
 from copy import deepcopy
+from math import inf
 from pathlib import Path
 
 import pytest
 
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster
-from benchmarks.mutated_writes import list_outcomes
+from benchmarks.mutated_writes import check_log, list_outcomes
+from benchmarks.snapshot_speed import list_objects
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Status
-from kubeproof.conformance.systems.kubernetes.explain.calls import Settings
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
+from kubeproof.conformance.systems.kubernetes.explain.store import Store, Summary
+from kubeproof.conformance.systems.kubernetes.explain.versions import NO_START, Version
 from kubeproof.conformance.systems.kubernetes.objects.edges import Edges
-from kubeproof.impl.client.requests import CONFIG_MAPS, DEPLOYMENTS, LEASES, PODS, create
+from kubeproof.conformance.systems.kubernetes.objects.partial import DELETION, PHASE
+from kubeproof.impl.client.requests import (
+    CONFIG_MAPS,
+    DEPLOYMENTS,
+    ENDPOINT_SLICES,
+    ENDPOINTS,
+    LEASES,
+    PODS,
+    SERVICES,
+    create,
+    patch_by_name,
+)
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key
 from tests.conformance.systems.kubernetes.explain.test_dependence import check, record_running
@@ -126,9 +142,122 @@ def test_unseen_pods_do_not_excuse_any_count_near_a_cut(before_s, after_s, resou
     assert list_outcomes(check(events))[events.index(event) + 1] in ("unexplained", "violated")
 
 
+def test_the_pods_that_only_a_snapshot_has_do_not_excuse_a_count(tmp_path):
+    cluster = AuditedCluster()
+    cluster.roll_out("web")
+    cluster.run_for(20)
+    pod = select(cluster.events, "patch", "pods", "status")[-1]["requestURI"]
+    cluster.events.clear()
+    cluster.audit(create(LEASES.path(NAMESPACE), {"metadata": {"name": "first"}}))
+    cluster.run_for(20)
+    cluster.audit(patch_by_name(pod, {"status": {"conditions": [{"type": "Ready", "status": "False"}]}}))
+    cluster.run_for(20)
+    cluster.audit(create(LEASES.path(NAMESPACE), {"metadata": {"name": "last"}}))
+    events = deepcopy(cluster.events)
+    cluster.run_for(60)
+    cluster.audit(create(CONFIG_MAPS.path(NAMESPACE), {"metadata": {"name": "later"}}))
+    snapshot = tmp_path / "snapshot.json"
+    snapshot.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": [*list_objects(cluster)]}))
+    assert check_log(events, is_eks=False, snapshot=snapshot).verdict == "holds"
+    [event] = select(events, "update", "deployments", "status")
+    for body in "requestObject", "responseObject":
+        event[body]["status"] |= {"replicas": 4, "updatedReplicas": 4}
+    for given in None, snapshot:
+        outcomes = list_outcomes(check_log(events, is_eks=False, snapshot=given))
+        assert outcomes[events.index(event) + 1] == "unexplained"
+
+
 def test_no_unseen_replica_set_has_updated_pods():
     events = [event for event in record_running() if event["responseStatus"]["code"] < 300]
     event = select(events, "update", "deployments", "status")[-1]
     event["requestObject"]["status"] |= {"replicas": 3, "updatedReplicas": 3}
     [write] = [write for write in check(events).details.unexplained_writes if not write.doubt]
     assert [(each.field, each.reference) for each in write.differences] == [("status.updatedReplicas", "at most 2")]
+
+
+def publish(log, resource, name, address, port=80):
+    """Add an update of Endpoints or of a slice that lists the old pod, and return its place."""
+    endpoint = {"targetRef": {"kind": "Pod", "namespace": "n", "name": "old", "uid": "old"}}
+    ports = [{"port": port, "protocol": "TCP"}]
+    if resource == ENDPOINTS:
+        sender, kind = "endpoint-controller", "Endpoints"
+        content = {"subsets": [{"addresses": [endpoint | {"ip": address}], "ports": ports}]}
+    else:
+        sender, kind = "endpointslice-controller", "EndpointSlice"
+        endpoint |= {"addresses": [address], "conditions": {"ready": True, "serving": True}}
+        content = {"addressType": "IPv6" if ":" in address else "IPv4", "endpoints": [endpoint], "ports": ports}
+    key = Key("n", name)
+    stored = [call.response for call in log.calls if (call.resource, call.key) == (resource, key)]
+    base = stored[-1]["metadata"]["resourceVersion"] if stored else "1"
+    labels = {"kubernetes.io/service-name": name}
+    body, response = (make_old(kind, name, revision, labels=labels) | content for revision in (base, str(10 + len(log.calls))))
+    log.add(sender, "PUT", resource, key, "", body, response)
+    return log.calls[-1].place
+
+
+def list_suspects(log):
+    deviations = explain_writes(log.calls, Settings(edges=Edges(1000))).deviations
+    suspects = [deviation for deviation in deviations if deviation.status is Status.UNEXPLAINED]
+    assert all(deviation.gap for deviation in suspects)
+    return [deviation.place for deviation in suspects]
+
+
+@pytest.mark.parametrize("after_s", [0, 20])
+@pytest.mark.parametrize("wrong", range(3))
+def test_other_writes_tell_the_address_of_a_pod_that_the_logs_lack(after_s, wrong):
+    log = start_log()
+    log.now += after_s
+    objects = [(ENDPOINTS, "web"), (ENDPOINT_SLICES, "web"), (ENDPOINT_SLICES, "peers")]
+    places = [publish(log, *each, "10.9.9.9" if index == wrong else "10.0.0.1") for index, each in enumerate(objects)]
+    assert list_suspects(log) == [places[wrong]]
+
+
+def test_a_pod_may_have_an_address_of_each_family():
+    log = start_log()
+    publish(log, ENDPOINTS, "web", "10.0.0.1")
+    publish(log, ENDPOINT_SLICES, "web", "fd00::1")
+    assert list_suspects(log) == []
+
+
+@pytest.mark.parametrize(("field", "is_excused"), [("podIP", True), ("message", False)])
+@pytest.mark.parametrize("after_s", [1, 20])
+def test_only_a_write_of_its_address_lets_a_pod_have_two(field, is_excused, after_s):
+    log = start_log()
+    log.now += 20
+    first = publish(log, ENDPOINTS, "web", "10.0.0.1")
+    log.add("", "PATCH", PODS, POD, "status", {"status": {field: "10.0.0.2"}})
+    log.now += after_s
+    second = publish(log, ENDPOINT_SLICES, "web", "10.0.0.2")
+    assert list_suspects(log) == ([] if is_excused else [first, second])
+
+
+def test_a_later_update_of_a_service_does_not_excuse_a_port():
+    log = start_log()
+    log.now += 3
+    publish(log, ENDPOINTS, "web", "10.0.0.1")
+    log.now += 1
+    changed = publish(log, ENDPOINTS, "web", "10.0.0.1", port=81)
+    log.now += 20
+    service = {"spec": {"selector": {"app": "web"}, "ports": [{"port": 82, "targetPort": 82, "protocol": "TCP"}]}}
+    versions = [make_old("Service", "web", revision) | service for revision in ("2", "99")]
+    log.add("", "PUT", SERVICES, Key("n", "web"), "", *versions)
+    assert changed in list_suspects(log)
+
+
+def test_an_eviction_does_not_remove_a_pod_whose_phase_is_only_guessed():
+    """A snapshot adds the state of each written pod at the start of the logs, with the later values for its unknown fields."""
+    log = start_log()
+    ended = {"status": {"phase": "Succeeded"}}
+    log.add("", "POST", PODS, POD, "eviction", {"metadata": {"name": "old"}})
+    deletion = {"deletionTimestamp": timestamp(log.now + 30), "deletionGracePeriodSeconds": 30}
+    log.add("", "PATCH", PODS, POD, "status", ended, make_pod("old", "90", **deletion) | ended)
+    guess = make_pod("old", "0") | ended
+    read = Call(~0, "", "GET", PODS, POD, "", None, 200, guess, 1000, 1000)
+    origin = Version(read, -inf, -inf, 0, 4.5, guess, NO_START, frozenset([PHASE]))
+    for start in None, Summary({(PODS, POD): origin}, set(), []):
+        store = Store(log.calls, Settings(edges=Edges(1000)), start)
+        evicted = store.list_versions(PODS, POD)[-2].knowledge
+        assert evicted.has(DELETION)
+        assert evicted.value["metadata"]["deletionTimestamp"] == deletion["deletionTimestamp"]
+        assert not evicted.has(PHASE)
+        assert not store.has_unknown_change("n", 1000, inf)
