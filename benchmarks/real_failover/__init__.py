@@ -16,4 +16,5 @@ They shared two cores with other programs: `load` is the load average at the end
 processes. `first-ready` and `last-ready` say when restarted API servers were ready. Some runs lack `api-writes`, and four
 restarts ended before a takeover was due. `tainted` has the workers from which pods were evicted. `overloaded` was added by hand:
 it names the times that a write has prolonged which failed after a new leader had already written.
+times-1.36.ndjson has one run of each story without HAProxy, on Kubernetes 1.36.3 (built without optimization) and etcd 3.4.23.
 """

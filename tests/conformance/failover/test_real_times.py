@@ -21,6 +21,7 @@ from kubeproof.conformance.failover.simulation.simulation import compute_read_ch
 from tests.sampling import sample
 
 RUNS = read_runs(TIMES)
+RUNS_OF_1_36 = read_runs(TIMES.with_name("times-1.36.ndjson"))
 RESOLUTION_S = 2
 """Times of a few seconds depend on the phase of one retry."""
 
@@ -33,7 +34,7 @@ def list_real(runs, measure, times):
 
 @pytest.mark.parametrize("name", STORIES)
 def test_each_real_time_is_within_the_bound(name):
-    for run in [run for run in RUNS if run["story"] == name]:
+    for run in [run for run in (*RUNS, *RUNS_OF_1_36) if run["story"] == name]:
         assert [*find_excesses(run)] == run.get("overloaded", [])
         for measure, times in predict(name, run["release"], run.get("last-ready", UNTIMED_START_S)).items():
             if times.worst is not None or measure not in run["times"]:
