@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import insort
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator
 
@@ -12,7 +13,7 @@ PUBLISHERS = ("endpoint-controller", "endpointslice-controller")
 """These derive each address from its pod anew, in every write."""
 
 Listings = dict[tuple[str, bool], dict[str, list[float]]]
-"""By the uid of a pod and whether the family is IPv6, each address with the starts of the writes that list it."""
+"""By the uid of a pod and whether the family is IPv6, each address with the sorted starts of the writes that list it."""
 
 
 def index_addresses(calls: Iterable[Call], custom: Container[str]) -> Listings:
@@ -21,7 +22,7 @@ def index_addresses(calls: Iterable[Call], custom: Container[str]) -> Listings:
     for call in calls:
         if call.sender in PUBLISHERS and call.sender not in custom and call.is_accepted:
             for pod, address in {*_list_published(call.body)}:
-                listings[pod, is_ipv6(address)][address].append(call.began)
+                insort(listings[pod, is_ipv6(address)][address], call.began)
     return dict(listings)
 
 

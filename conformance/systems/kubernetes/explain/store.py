@@ -342,8 +342,9 @@ class Store:
 
     @cached_property
     def listed_addresses(self) -> Listings:
-        """The addresses that Endpoints and EndpointSlices have listed for each pod."""
-        return index_addresses(self.calls, self.settings.custom)
+        """The addresses that Endpoints and EndpointSlices have listed for each pod, at times for which no log is missing."""
+        covered = [call for call in self.calls if not self.find_lack(call.began, call.key.namespace)]
+        return index_addresses(covered, self.settings.custom)
 
     def has_start(self, scope: Hashable) -> bool:
         """Whether the recording has the creation of a namespace, of the owner with a uid, or of the whole cluster."""

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from bisect import bisect_left
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import product
 from typing import NamedTuple
@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.explain.addresses import is_ipv6, 
 from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_write, name_items
 from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import Evidence, Undetermined, index_by_uid
 from kubeproof.conformance.systems.kubernetes.explain.fields.isolation import choose_nearest, create_alone
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import has_named_ports
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.conformance.systems.kubernetes.objects.partial import CONDITIONS, DELETION, LABELS, NODE_NAME, PHASE, SPEC, Field
@@ -94,7 +95,7 @@ def list_uncaused_ports(evidence: Evidence) -> Iterator[Difference]:
             if pod not in old:
                 continue
             _, former_ports = old[pod]
-            if not earlier.seems_steady(SERVICES, _find_service(evidence), call.began):
+            if not all(each.seems_steady(SERVICES, _find_service(evidence), call.began) for each in (earlier, evidence)):
                 return
             if ports != former_ports:
                 yield Difference((*endpoint.path[:-2], "ports"), sorted(ports), sorted(former_ports))
@@ -113,19 +114,24 @@ def list_disputed_addresses(evidence: Evidence) -> Iterator[Difference]:
 
 def _compare_listings(endpoint: _Endpoint) -> Iterator[Difference]:
     evidence = endpoint.evidence
+    store = evidence.store
     target = endpoint.value["targetRef"]
     address = read_address(endpoint.value)
-    listings = evidence.store.listed_addresses.get((target.get("uid"), is_ipv6(address)), {})
+    listings = store.listed_addresses.get((target.get("uid"), is_ipv6(address)), {})
     if len(listings) < 2:
         return
-    since, until = evidence.find_steady_period(PODS, Key(evidence.call.key.namespace, target["name"]), *ADDRESSES)
-    counts = Counter(listed for listed, times in listings.items() for time in times if since < time < until)
-    own = counts.pop(address, 0)
-    for other, count in counts.most_common(1):
-        if count >= own:
-            field = "ip" if "ip" in endpoint.value else "addresses"
-            wanted = Bound(f"{other}, which another write lists for this pod")
-            yield Difference((*endpoint.path, field), endpoint.value.get(field), wanted)
+    period = evidence.find_steady_period(PODS, Key(evidence.call.key.namespace, target["name"]), *ADDRESSES)
+    count, other = max((_count_witnesses(store, times, *period), other) for other, times in listings.items() if other != address)
+    if count and count >= _count_witnesses(store, listings.get(address, ()), *period):
+        field = "ip" if "ip" in endpoint.value else "addresses"
+        wanted = Bound(f"{other}, which another write lists for this pod")
+        yield Difference((*endpoint.path, field), endpoint.value.get(field), wanted)
+
+
+def _count_witnesses(store: Store, times: Sequence[float], since: float, until: float) -> int:
+    """Count the writes that have read their caches within a period. After a disturbance, a cache may be older than usual."""
+    within = times[bisect_left(times, since) : bisect_left(times, until)]
+    return sum(time - store.find_longest_lag(time) > since for time in within)
 
 
 def _index_ports(evidence: Evidence) -> dict[tuple[str, str], tuple[_Endpoint, set[int]]]:

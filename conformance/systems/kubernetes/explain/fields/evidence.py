@@ -170,14 +170,14 @@ class Evidence:
         return not (self._has_holes or self._predates_logs) and all(version.ended < self.since for version in written)
 
     def find_steady_period(self, resource: Resource, key: Key, *fields: Field) -> tuple[float, float]:
-        """Return the times between which writes have read the same values of some fields as this one, for all the logs show."""
+        """Return the times between which no logged write has changed some fields that the sync has read."""
         calls = [version.call for version in self.store.list_versions(resource, key)]
         changes = [call for call in calls if overlap(fields, list_changed(call))]
         last = max((call.ended for call in changes if call.began < self._until), default=-inf)
         if self._has_holes or last >= self.since:
             raise Undetermined
         following = min((call.began for call in changes if call.began >= self._until), default=inf)
-        return last + self.call.began - self.since, following - self.store.settings.skew_s
+        return last, following - self.store.settings.skew_s
 
     def iter_earlier_witnesses(self) -> Iterator[Evidence]:
         """Yield the evidence for the last accepted writes to the same path, the nearest first."""

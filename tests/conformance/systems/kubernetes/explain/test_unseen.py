@@ -195,8 +195,8 @@ def publish(log, resource, name, address, port=80):
     return log.calls[-1].place
 
 
-def list_suspects(log):
-    deviations = explain_writes(log.calls, Settings(edges=Edges(1000))).deviations
+def list_suspects(log, **settings):
+    deviations = explain_writes(log.calls, Settings(edges=Edges(1000), **settings)).deviations
     suspects = [deviation for deviation in deviations if deviation.status is Status.UNEXPLAINED]
     assert all(deviation.gap for deviation in suspects)
     return [deviation.place for deviation in suspects]
@@ -229,6 +229,41 @@ def test_only_a_write_of_its_address_lets_a_pod_have_two(field, is_excused, afte
     log.now += after_s
     second = publish(log, ENDPOINT_SLICES, "web", "10.0.0.2")
     assert list_suspects(log) == ([] if is_excused else [first, second])
+
+
+@pytest.mark.parametrize(("disturbances", "is_excused"), [([1020], True), ([], False)])
+def test_a_cache_that_a_disturbance_has_held_back_does_not_dispute_the_new_address(disturbances, is_excused):
+    log = start_log()
+    log.now += 20
+    log.add("", "PATCH", PODS, POD, "status", {"status": {"podIP": "10.0.0.2"}})
+    log.now += 30
+    publish(log, ENDPOINTS, "web", "10.0.0.1")
+    log.now += 60
+    current = publish(log, ENDPOINTS, "web", "10.0.0.2")
+    assert (current not in list_suspects(log, disturbances=disturbances)) == is_excused
+
+
+@pytest.mark.parametrize(("address", "port"), [("10.0.0.2", 80), ("10.0.0.1", 81)])
+@pytest.mark.parametrize(("common_time", "is_excused"), [((1100, inf), True), ((1000, 1100), True), ((1000, inf), False)])
+def test_a_pod_or_a_service_may_change_while_the_log_of_one_api_server_is_missing(address, port, common_time, is_excused):
+    log = start_log()
+    log.now += 20
+    publish(log, ENDPOINTS, "web", "10.0.0.1")
+    log.now += 200
+    publish(log, ENDPOINTS, "web", address, port)
+    assert (list_suspects(log, common_time=common_time) == []) == is_excused
+
+
+@pytest.mark.parametrize(
+    ("sender", "custom"), [("", []), ("endpointslicemirroring-controller", []), ("endpoint-controller", ["endpoint-controller"])]
+)
+def test_endpoints_that_no_built_in_controller_has_derived_from_a_pod_dispute_no_address(sender, custom):
+    log = start_log()
+    log.now += 20
+    derived = publish(log, ENDPOINT_SLICES, "web", "10.0.0.1")
+    publish(log, ENDPOINTS if custom else ENDPOINT_SLICES, "own", "10.0.0.2")
+    log.calls[-1].sender = sender
+    assert derived not in list_suspects(log, custom=custom)
 
 
 def test_a_later_update_of_a_service_does_not_excuse_a_port():
