@@ -27,8 +27,7 @@ def list_features(
     unknown = {**unfinished}
     for run in played:
         if run.account.gaps or not run.is_complete:
-            outcome = "is not settled" if run.is_complete else "has ended early"
-            unknown |= dict.fromkeys(run.case.features, f"the plan {run.case.name} {outcome}")
+            unknown |= dict.fromkeys(run.case.features, f"the plan {run.case.name} {_describe_outcome(run)}")
     unknown |= {_find_component(doubt.finding, doubt.played.case, absent): doubt.finding.property for doubt in doubts}
     rows = [Feature(name, Support.ABSENT, reason) for name, reason in absent.items()]
     rows += [Feature(name, Support.UNKNOWN, reason) for name, reason in unknown.items()]
@@ -42,6 +41,12 @@ def list_features(
     for case in (*cases, *(run.case for run in played)):
         rows += [Feature(name, Support.UNKNOWN, "none of its plans has run to its end") for name in case.features]
     return merge_features(sorted(rows, key=lambda row: row.name))
+
+
+def _describe_outcome(run: Played) -> str:
+    if run.has_lost_unready_node:
+        return "has ended early, since its unready node was deleted"
+    return "is not settled" if run.is_complete else "has ended early"
 
 
 def _find_component(finding: AnyFinding, case: Case, absent: Mapping[str, str]) -> str:

@@ -48,7 +48,8 @@ def test_only_the_deletion_of_a_node_that_the_plan_has_made_unready_is_no_gap(st
 @pytest.mark.parametrize(
     ("others", "found", "support", "verdict"),
     [
-        pytest.param(["node-pressure"], [], "unknown", "holds", id="with a complete plan"),
+        pytest.param(["replicaset"], [], "unknown", "holds", id="with another feature"),
+        pytest.param(["node-pressure"], [], "unknown", "unknown", id="with a complete plan for the same feature"),
         pytest.param([], [], "unknown", "unknown", id="alone"),
         pytest.param(["node-pressure"], [Finding(STEPS_ACCEPTED, "it differs")], "differs", "violated", id="after a difference"),
     ],
@@ -62,4 +63,5 @@ def test_the_feature_of_a_plan_that_a_cloud_has_cut_short_does_not_conform(other
     with serving(), patch.object(campaign, "survey_cluster", return_value=WHOLE), patch.object(campaign, "play", lose_the_node):
         tested = conform("node-conditions-1", *others, no_shrink=True)
     assert (list_features(tested)["node-lifecycle-controller"], tested.verdict) == (support, verdict)
+    assert found or "has ended early, since its unready node was deleted" in tested.text
     assert tested.skipped_plans == {"node-conditions-1": "a cloud that keeps an unready node"}
