@@ -15,11 +15,13 @@ from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.client.requests import DAEMON_SETS, DEPLOYMENTS, JOBS, REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS
 from kubeproof.impl.controllers import volume_protection
+from kubeproof.impl.controllers.kinds import STORED
 from kubeproof.impl.controllers.stateful_set import is_member
 
 Check = Callable[[Evidence], Iterable[Difference]]
 """Yields the fields that are wrong by some evidence. It raises Undetermined when it cannot go on."""
 
+_BUILT_IN = frozenset(kind.resource for kind in STORED)
 _STATUS = (counts.check_subsets, counts.check_generation, counts.check_dependents)
 _ENDPOINTS = (endpoints.check_endpoints, endpoints.check_omitted, endpoints.check_labels)
 _UNCAUSED = (endpoints.list_uncaused_ports, endpoints.list_disputed_addresses)
@@ -118,7 +120,11 @@ def find_suspect_fields(evidence: Evidence) -> tuple[Difference, ...]:
 
 def _get_checks(table: Table, call: Call) -> Sequence[Check]:
     own = table.get(call.sender, {})
-    return own.get(f"{call.method} {call.resource.plural}/{call.subresource}".removesuffix("/")) or own.get(call.method, ())
+    request = f"{call.method} {call.resource.plural}/{call.subresource}".removesuffix("/")
+    # Another API group may have a resource of the same name, with other fields.
+    if request in own and call.resource in _BUILT_IN:
+        return own[request]
+    return own.get(call.method, ())
 
 
 def _run_checks(checks: Iterable[Check], evidence: Evidence) -> tuple[Difference, ...]:

@@ -118,6 +118,16 @@ def test_a_wrong_field_is_proven_and_no_other(prove, write, field, value):
     assert prove(events) == [events.index(event) + 1]
 
 
+def test_a_resource_of_the_same_name_in_another_group_has_no_checks(prove):
+    events = json.loads(record_text())
+    event = select(events, "update", "replicasets", "status")[-1]
+    event["requestObject"]["status"]["fullyLabeledReplicas"] = 9
+    assert prove(events) == [events.index(event) + 1]
+    event["requestURI"] = event["requestURI"].replace("/apis/apps/", "/apis/example.com/")
+    event["objectRef"]["apiGroup"] = "example.com"
+    assert events.index(event) + 1 not in prove(events)
+
+
 @pytest.mark.parametrize("sender", ["generic-garbage-collector", "job-controller"])
 def test_the_pod_of_a_replica_set_is_not_for_others_to_delete(prove, sender):
     events = json.loads(record_text())
