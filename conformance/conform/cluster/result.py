@@ -184,12 +184,11 @@ def _list_unplayed(agenda: Agenda, campaign: Campaign) -> dict[str, str]:
 
 def _list_gaps(agenda: Agenda, played: Sequence[Played]) -> Iterator[Gap]:
     """Yield the work that was asked for, and that something absent has prevented."""
-    cut_short = {feature for run in played if run.has_lost_unready_node for feature in run.case.features}
+    cut_short = {feature for run in played if run.lack or run.has_lost_unready_node for feature in run.case.features}
     if all(run.lack for run in played):
         yield Gap(GapKind.UNCHECKED, "no plan has run, since each needs something that is absent")
-    elif cut_short and all(run.lack or cut_short.issuperset(run.case.features) for run in played):
-        reason = "no feature was tested completely, since another client has deleted a node that a plan had made unready"
-        yield Gap(GapKind.FAILED_WORK, reason)
+    elif cut_short and all(cut_short.issuperset(run.case.features) for run in played):
+        yield Gap(GapKind.FAILED_WORK, "no feature was tested completely, since a plan of each one has ended early")
     elif untried := sorted(agenda.failovers.keys() - {run.outage.name for run in played if run.outage}):
         yield Gap(GapKind.FAILED_WORK, f"no plan has come to the failover {join_names(untried)}", (RECOVERS,))
 

@@ -65,3 +65,15 @@ def test_the_feature_of_a_plan_that_a_cloud_has_cut_short_does_not_conform(other
     assert (list_features(tested)["node-lifecycle-controller"], tested.verdict) == (support, verdict)
     assert found or "has ended early, since its unready node was deleted" in tested.text
     assert tested.skipped_plans == {"node-conditions-1": "a cloud that keeps an unready node"}
+
+
+def test_a_missing_verb_that_cuts_the_only_feature_short_leaves_the_verdict_unknown():
+    def miss_a_verb(_bed, _survey, case, _pace, _failover):
+        if case.name == "node-pressure":
+            return make_played(case)._replace(account=Account([STEPS_ACCEPTED]))
+        return make_played(case)._replace(account=Account(), lack="patch Node")
+
+    with serving(), patch.object(campaign, "survey_cluster", return_value=WHOLE), patch.object(campaign, "play", miss_a_verb):
+        tested = conform("node-conditions-1", "node-pressure", no_shrink=True)
+    assert tested.verdict == "unknown"
+    assert "no feature was tested completely" in tested.text
