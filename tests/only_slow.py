@@ -25,7 +25,7 @@ class Row(NamedTuple):
 
     function: str
     seconds: str
-    """The time of its cheapest case on an idle machine. That is `>N` if the case was stopped, and empty if it has not run."""
+    """The time of its cheapest case on an idle machine. That is `>N` for a lower bound, and empty if it was not timed."""
     remark: str = ""
 
 
