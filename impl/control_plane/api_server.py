@@ -20,6 +20,7 @@ from kubeproof.impl.apiserver.server import ApiServer
 from kubeproof.impl.apiserver.server_endpoints import register
 from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.storage import Operation, StorageError, WatchCaches, compact
+from kubeproof.impl.apiserver.storage.changes import changes
 from kubeproof.impl.apiserver.storage.watch_cache import HISTORY_LIMIT
 from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.client.times import timestamp
@@ -37,7 +38,7 @@ from kubeproof.impl.control_plane.messages import (
 from kubeproof.impl.etcd.errors import ErrTimeout
 from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 from kubeproof.impl.store import StoreError
-from kubeproof.impl.store.requests import RangeRequest, TxnRequest, WatchCreateRequest
+from kubeproof.impl.store.requests import RangeRequest, TxnRequest, WatchCreateRequest, WatchResponse
 
 ALL = b"\0"
 """The first key, and as the end of a range: the end of all keys."""
@@ -255,7 +256,7 @@ class ApiServerProcess(Process):
         if self.api is None or message.sender != self.store:
             return
         for response in message.responses:
-            if response.canceled:
+            if response.canceled or self._lacks_previous_value(response):
                 self._load()
                 return
             if response.events:
@@ -268,6 +269,14 @@ class ApiServerProcess(Process):
                 again()
             else:
                 self._late.append((version, again))
+
+    def _lacks_previous_value(self, response: WatchResponse) -> bool:
+        """Whether a new change has no previous value, without which an update looks like a creation, and a deletion is lost.
+
+        The real server then ends the watches of that kind and lists it again (apiserver, pkg/storage/etcd3/event.go, parseEvent).
+        This one has a single watch for all kinds.
+        """
+        return any(change.version > self._version and change.lacks_previous for change in changes(response.events))
 
     # ---- requests
 

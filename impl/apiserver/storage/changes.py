@@ -30,6 +30,12 @@ class Change:
         """The key and its value after the write, as etcd has them."""
         return self._event.kv
 
+    @property
+    def lacks_previous(self) -> bool:
+        """Whether the object existed, but etcd has compacted its previous value before it has sent the event."""
+        is_creation = not self.is_deletion and self._event.kv.create_revision == self.version
+        return not is_creation and self._event.prev_kv is None
+
     @cached_property
     def value(self) -> Object | None:
         """The object after the write; None if it was deleted."""

@@ -10,6 +10,7 @@ from kubeproof.impl.control_plane.endpoint import has_etcd
 from kubeproof.impl.control_plane.messages import Call, Close, StoreCall
 from kubeproof.impl.control_plane.operations import BUMP, restore_etcd
 from kubeproof.impl.release import DEFAULT_RELEASE, MIXED
+from kubeproof.impl.store.requests import CompactionRequest
 from tests.impl.control_plane.clusters import Peer, build, call, read, run, start, wait
 
 MAPS = CONFIG_MAPS.path("default")
@@ -162,6 +163,57 @@ def test_a_compaction_removes_what_was_old_at_the_one_before():
     store = cluster.etcd[0].member.server.kv.store
     wait(cluster, lambda: store.compact_revision > old)
     assert cluster.world.now_ms == 10_100
+
+
+def find_master(cluster, *, is_leader):
+    return next(number for number, member in enumerate(cluster.etcd) if member.is_leader == is_leader)
+
+
+def compact_while_paused(cluster, follower, write):
+    """Let a member of etcd apply a write and its compaction together, so that the event has no previous value."""
+    leader = find_master(cluster, is_leader=True)
+    cluster.etcd[follower].pause()
+    assert send(cluster, write, leader).code < 300
+    revision = cluster.etcd[leader].member.server.kv.store.revision
+    call(cluster, cluster.store_ports[leader], CompactionRequest(revision))
+    cluster.etcd[follower].resume()
+
+
+@pytest.mark.parametrize("release", [DEFAULT_RELEASE, MIXED], ids=["default", "mixed"])
+@pytest.mark.parametrize(
+    ("write", "events", "names"),
+    [
+        pytest.param(merge(f"{MAPS}/a", {"data": {"x": "1"}}), [], ["a"], id="an update is not ADDED"),
+        pytest.param(Request.to("DELETE", f"{MAPS}/a"), [], [], id="a deletion is not lost"),
+        pytest.param(make_creation("b"), ["b"], ["a", "b"], id="a creation has no previous value"),
+    ],
+)
+def test_watches_end_if_the_previous_value_of_a_change_is_compacted(release, write, events, names):
+    cluster = start(masters=3, release=release)
+    follower = find_master(cluster, is_leader=False)
+    send(cluster, make_creation("a"), follower)
+    watch = send(cluster, WATCH, follower).body
+    assert take_names(watch) == ["a"]
+    compact_while_paused(cluster, follower, write)
+    run(cluster, 1)
+    assert (take_names(watch), watch.has_ended) == (events, not events)
+    assert take_names(send(cluster, WATCH, follower).body) == names
+
+
+def test_a_server_that_lags_does_not_read_the_store_again_for_a_change_that_it_has_read():
+    cluster = start(masters=3)
+    follower = find_master(cluster, is_leader=False)
+    server = cluster.servers[follower]
+    send(cluster, make_creation("a"), follower)
+    first = server.api
+    server.behind_s = 3
+    for value in "12":
+        compact_while_paused(cluster, follower, merge(f"{MAPS}/a", {"data": {"x": value}}))
+        run(cluster, 1)
+    assert wait(cluster, lambda: server.api not in (first, None), 3) < 3
+    second = server.api
+    run(cluster, 3)
+    assert server.api is second
 
 
 def test_a_server_registers_its_address_every_ten_seconds():
