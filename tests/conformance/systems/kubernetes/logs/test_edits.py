@@ -58,6 +58,11 @@ LEGAL = {
 """Why a recording is still legal, and patterns of the names of the edits of which that is true."""
 LEGAL_IF_REAL = {
     "The watch ends with this event.": [r"watch (ADDED|MODIFIED): (drop line|alter kind)"],
+    "The line omits a parameter of its list, or an empty field of a bookmark.": [
+        r"watch LIST\S*: remove param_resourceVersion",
+        r"watch BOOKMARK: remove object.endpoints",
+    ],
+    "The kind of an object repeats the resource of its watch.": [r"watch (ADDED|MODIFIED|DELETED): \S+ object.kind"],
     "Without its response, nothing tells the generated name.": [r"audit create 403: to-201 responseStatus.code"],
 }
 
