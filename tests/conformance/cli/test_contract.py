@@ -177,6 +177,7 @@ def test_replay_result() -> None:
     assert (good["kind"], good["verdict"], absent["verdict"], done.returncode) == ("replay", "holds", "invalid", 3)
 
 
+@pytest.mark.essential
 def test_bugs_result() -> None:
     done = run("bugs", "raft-vote-granted-twice", "nonsense", "--json")
     found, unknown = (json.loads(line) for line in done.stdout.splitlines())

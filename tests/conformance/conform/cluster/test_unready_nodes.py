@@ -67,6 +67,7 @@ def test_the_feature_of_a_plan_that_a_cloud_has_cut_short_does_not_conform(other
     assert tested.skipped_plans == {"node-conditions-1": "a cloud that keeps an unready node"}
 
 
+@pytest.mark.long
 def test_a_missing_verb_that_cuts_the_only_feature_short_leaves_the_verdict_unknown():
     def miss_a_verb(_bed, _survey, case, _pace, _failover):
         if case.name == "node-pressure":
