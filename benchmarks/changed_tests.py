@@ -13,13 +13,14 @@ from __future__ import annotations
 import argparse
 import subprocess
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from random import Random
 from statistics import median
 
 from msgspec.structs import replace
 
+from benchmarks.command_time import measure
 from benchmarks.provenance import print_provenance
 from tools.selection.processor_time import read_processor_seconds
 from tools.selection.reach import CannotJudge, apply_changes
@@ -32,11 +33,11 @@ SMALL_SHARE = 0.1
 QUIET = ("--no-header", "--no-summary", "-qq")
 
 
-def measure(work: Callable[[], object]) -> float:
-    """Return the processor time of some work, with that of its programs."""
-    before = read_processor_seconds()
-    work()
-    return read_processor_seconds() - before
+def run_selected(record: Record, *options: str) -> None:
+    """Run the tests that are due. A failure may have ended them early, so it ends the measurement."""
+    code, _ = run_due_tests(ROOT, record, [*QUIET, *options])
+    if code != 0:
+        sys.exit(f"pytest has exited with {code}, so its time is not comparable. Repair the tests first.")
 
 
 def measure_recording(record: Record, count: int) -> float:
@@ -48,7 +49,7 @@ def measure_recording(record: Record, count: int) -> float:
         subprocess.run([sys.executable, "-m", "pytest", "-m", "not slow", *QUIET, *options, *paths], cwd=ROOT, check=True)
 
     def run_recorded(*options: str) -> None:
-        run_due_tests(ROOT, sample, ["-n0", *QUIET, *options])
+        run_selected(sample, "-n0", *options)
 
     run_plainly("--collect-only", "-qq")
     run_recorded("--collect-only", "-qq")
@@ -90,7 +91,7 @@ def replay_commit(record: Record, commit: str, all_s: float, *, is_estimate: boo
         seconds += recorded_s
         how = "by the record"
     else:
-        seconds += measure(lambda: run_due_tests(ROOT, selected, QUIET))
+        seconds += measure(lambda: run_selected(selected))
         how = f"measured, of which {recorded_s:.0f} s are in the record"
     print(f"{commit}  {seconds / all_s:6.1%}  {seconds:5.0f} s {how}", flush=True)
     return seconds / all_s

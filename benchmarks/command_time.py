@@ -1,0 +1,39 @@
+"""Prints the processor time of a command and of all processes that it starts. The default command is `make test`.
+
+The shell's `time` omits a process that outlives its parent. The tests' fork server is one, and it runs most of their commands.
+This needs Linux.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import subprocess
+import sys
+from collections.abc import Callable
+
+from benchmarks.provenance import print_provenance
+from tools.selection.processor_time import read_processor_seconds
+
+PR_SET_CHILD_SUBREAPER = 36
+"""With this option of prctl(2), orphans among the descendants of a process become its children."""
+
+
+def measure(work: Callable[[], object]) -> float:
+    """Return the processor time of some work, with that of its programs."""
+    if ctypes.CDLL(None, use_errno=True).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0:
+        raise OSError(ctypes.get_errno(), "cannot adopt orphaned processes")
+    before = read_processor_seconds()
+    work()
+    return read_processor_seconds() - before
+
+
+def main() -> None:
+    """Run the command that the arguments give. It must succeed."""
+    command = sys.argv[1:] or ["make", "test"]
+    print_provenance(None)
+    seconds = measure(lambda: subprocess.run(command, check=True))
+    print(f"Processor time: {seconds:.1f} s")
+
+
+if __name__ == "__main__":
+    main()
