@@ -42,8 +42,18 @@ class _Heartbeat(IntEnum):
     SILENT = auto()
 
 
+class _Absence(Struct, gc=False):
+    """A time in which a node's state is unknown."""
+
+    heartbeat: _Heartbeat
+    """How the node renewed its Lease when that time started."""
+    ended_at: int | None = None
+    """The revision at which the node reported its state again."""
+
+
 class _Renewal(Struct, gc=False):
     place: int
+    revision: int
     lease: LeaseSpec
     at: Moment
 
@@ -59,7 +69,9 @@ class _Renewal(Struct, gc=False):
 class Evictions(Rule):
     """A node is alive if it has renewed its Lease twice within the Lease's duration: one renewal may not have been observed yet.
 
-    One that was marked as unknown while it was unreachable may still get the taint when it is back, until it reports its state.
+    One that was marked as unknown while it was unreachable may still get the taint when it is back, until it has reported its
+    state and then renewed its Lease twice. The controller reads that state from its cache, and does not check it again when it
+    writes the taint (node_lifecycle_controller.go, doNoExecuteTaintingPass).
     """
 
     resources = ("leases", "nodes")
@@ -69,8 +81,8 @@ class Evictions(Rule):
         self._renewals: dict[str, deque[_Renewal]] = defaultdict(partial(deque, maxlen=2))
         """The last two of each node, by the name of its Lease."""
         self._tainted: set[str] = set()
-        self._unknown: dict[str, _Heartbeat] = {}
-        """The nodes whose state is unknown, and how they renewed their Leases when that was noted."""
+        self._absences: dict[str, _Absence] = {}
+        """The last one of each node."""
         self._of_manager: _Renewal | None = None
         """The last renewal by a controller manager."""
         self._after_pause: _Renewal | None = None
@@ -80,10 +92,10 @@ class Evictions(Rule):
         new = version.object
         if type(new) is Lease:
             if version.life.name.startswith(IN_NODE_LEASES):
-                renewal = _Renewal(version.fullest.place, new.spec, self.clocks.bound_change_time(version.write))
+                renewal = _Renewal(version.fullest.place, version.at, new.spec, self.clocks.bound_change_time(version.write))
                 self._renewals[version.life.name].append(renewal)
             elif version.life.name == MANAGERS_LEASE:
-                renewal = _Renewal(version.fullest.place, new.spec, self.clocks.bound_change_time(version.write))
+                renewal = _Renewal(version.fullest.place, version.at, new.spec, self.clocks.bound_change_time(version.write))
                 if self._of_manager and self._of_manager.is_followed_by_pause(new.spec.renew_time):
                     self._after_pause = renewal
                 self._of_manager = renewal
@@ -96,10 +108,11 @@ class Evictions(Rule):
             condition for condition in new.status.conditions or () if (condition.type, condition.status) == ("Ready", "Unknown")
         ]
         taints = [taint for taint in new.spec.taints or () if (taint.key, taint.effect) == (UNREACHABLE, "NoExecute")]
-        if not unknown:
-            self._unknown.pop(name, None)
-        elif name not in self._unknown:
-            self._unknown[name] = self._classify_heartbeat(name, unknown[0].last_transition_time)
+        absence = self._absences.get(name)
+        if absence and absence.ended_at is None:
+            absence.ended_at = None if unknown else version.at
+        elif unknown:
+            self._absences[name] = _Absence(self._classify_heartbeat(name, unknown[0].last_transition_time))
         if not taints:
             self._tainted.discard(name)
         elif name not in self._tainted:
@@ -109,7 +122,7 @@ class Evictions(Rule):
     def retired(self, life: Life) -> None:
         if life.resource == "nodes":
             self._tainted.discard(life.name[1:])
-            self._unknown.pop(life.name[1:], None)
+            self._absences.pop(life.name[1:], None)
         elif life.resource == "leases":
             self._renewals.pop(life.name, None)
 
@@ -137,7 +150,10 @@ class Evictions(Rule):
             return
         renewal, latest = renewals
         seconds = renewal.lease.lease_duration_seconds or 0
-        heartbeat = max(self._classify_heartbeat(name, time), self._unknown.get(name, _Heartbeat.PUNCTUAL))
+        heartbeat = self._classify_heartbeat(name, time)
+        absence = self._absences.get(name)
+        if absence and (absence.ended_at is None or renewal.revision < absence.ended_at):
+            heartbeat = max(heartbeat, absence.heartbeat)
         if heartbeat is _Heartbeat.OVERDUE:
             reason = f"{name} gets the taint unreachable:NoExecute soon after it has missed a renewal of its Lease of {seconds} s"
             self.findings.obstacles.setdefault(ID, f"{reason}, which is right only with a short --node-monitor-grace-period")

@@ -397,6 +397,32 @@ def test_a_node_is_back_before_it_gets_the_taint(tmp_path: Path, silent_s: int, 
     assert judged(tmp_path, logs).verdict is verdict
 
 
+@pytest.mark.parametrize(
+    ("silent_s", "renewals", "violated"),
+    [(100, 0, None), (100, 1, None), (100, 2, "no_evict_healthy"), (0, 0, "no_evict_healthy")],
+)
+def test_a_node_reports_that_it_is_ready_before_it_gets_the_taint(
+    tmp_path: Path, silent_s: int, renewals: int, violated: str | None
+) -> None:
+    """The controller's cache may lack the report until two renewals have followed. That excuses only a node that was silent."""
+    logs = story()
+    for _ in range(2):
+        logs.lease("kubelet", "kube-node-lease/node-2", "node-2", 40)
+    logs.now += silent_s
+    unknown = {"type": "Ready", "status": "Unknown", "lastTransitionTime": time(logs.now + 10)}
+    logs.write("controllers", "nodes", "/node-2", spec={}, status={"conditions": [unknown]})
+    for _ in range(2):
+        logs.lease("kubelet", "kube-node-lease/node-2", "node-2", 40)
+    ready = {"conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": time(logs.now)}]}
+    logs.write("kubelet", "nodes", "/node-2", spec={}, status=ready)
+    for _ in range(renewals):
+        logs.lease("kubelet", "kube-node-lease/node-2", "node-2", 40)
+    taint = {"key": "node.kubernetes.io/unreachable", "effect": "NoExecute", "timeAdded": time(logs.now)}
+    logs.write("controllers", "nodes", "/node-2", spec={"taints": [taint]}, status=ready)
+    result = judged(tmp_path, logs)
+    assert (result.verdict, result.property) == (Verdict.VIOLATED if violated else Verdict.HOLDS, violated)
+
+
 @pytest.mark.parametrize(("drops_finalizer", "violated"), [(True, None), (False, "rejection_is_justified")])
 def test_a_deletion_that_drops_the_last_finalizer_conflicts_with_the_latest_version(
     tmp_path: Path, drops_finalizer: bool, violated: str | None
