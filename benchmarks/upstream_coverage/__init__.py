@@ -29,6 +29,7 @@ k8s.io/client-go/pkg/version.
 
 A write may be explained by a cache as old as its case. Omitted writes and the findings of rules do not disqualify a case. Some
 cases cannot count, since they differ in what is not modelled or have no write. `run` exits with 1 if any further case does not.
+benchmarks/README.md names those that did not in the last measurement.
 
 `run` prints what rules find, with the id of a known bug. Other findings are states that no controller repairs
 (docs/findings/generated-plans.md), or come from a probe that turns a controller off or writes in place of a CSI driver.

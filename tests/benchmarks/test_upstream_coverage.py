@@ -10,7 +10,7 @@ from benchmarks.upstream_coverage.counters import Case, Results
 from benchmarks.upstream_coverage.plans import NO_WRITE, list_differences, run_probe
 from benchmarks.upstream_coverage.probe import load_probes, parse_probe
 from benchmarks.upstream_coverage.programs import INSTRUMENTED, VERSIONED, use_programs
-from benchmarks.upstream_coverage.statements import list_compared_blocks
+from benchmarks.upstream_coverage.statements import PACKAGES, list_compared_blocks
 from kubeproof.conformance.conform.versions import read_minor
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.release import Release
@@ -155,6 +155,13 @@ def test_a_folder_takes_the_counters_of_only_one_version(results):
     results.keep_version("1.36.3")
     with pytest.raises(InvalidInput, match=r"results of 1\.36\.4, got results of 1\.36\.3"):
         results.keep_version("1.36.4")
+
+
+def test_the_published_figure_is_the_sum_of_the_measured_packages():
+    _, *rows, (_, whole, _, share) = (line.split("\t") for line in PACKAGES.with_suffix(".tsv").read_text().splitlines())
+    assert [row[0] for row in rows] == PACKAGES.read_text().split()
+    assert f"{sum(int(row[1].replace(',', '')) for row in rows):,}" == whole
+    assert f"| {share} of {whole}, not blind |" in (PACKAGES.parents[1] / "README.md").read_text("utf-8")
 
 
 def test_all_probes_are_plans():
