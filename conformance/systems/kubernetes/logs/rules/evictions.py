@@ -14,8 +14,9 @@ from functools import partial
 from msgspec import Struct
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Moment, measure_seconds_between
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import ADDED
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, Lease, LeaseSpec, Node
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, Condition, Lease, LeaseSpec, Node
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
@@ -34,10 +35,17 @@ def is_overdue(age_s: float, duration_s: int) -> bool:
     return age_s > duration_s / RENEWALS_PER_DURATION + JITTER_S
 
 
+def _get_readiness(version: Version | None) -> Condition | None:
+    node = version.object if version else None
+    conditions = node.status.conditions if type(node) is Node else None
+    return next((condition for condition in conditions or () if condition.type == "Ready"), None)
+
+
 class _Heartbeat(IntEnum):
     """How a node renews its Lease. Whether an overdue one may be given up depends on the grace period."""
 
     PUNCTUAL = auto()
+    UNLOGGED = auto()
     OVERDUE = auto()
     SILENT = auto()
 
@@ -88,7 +96,7 @@ class Evictions(Rule):
         self._after_pause: _Renewal | None = None
         """The last of these that was overdue."""
 
-    def changed(self, version: Version, _known: Version | None) -> None:
+    def changed(self, version: Version, known: Version | None) -> None:
         new = version.object
         if type(new) is Lease:
             if version.life.name.startswith(IN_NODE_LEASES):
@@ -100,19 +108,36 @@ class Evictions(Rule):
                     self._after_pause = renewal
                 self._of_manager = renewal
         elif type(new) is Node:
-            self._take_node(version, new)
+            name = version.life.name.partition("/")[2]
+            self._take_readiness(name, version, known)
+            self._take_taints(name, version, new)
 
-    def _take_node(self, version: Version, new: Node) -> None:
-        name = version.life.name.partition("/")[2]
-        unknown = [
-            condition for condition in new.status.conditions or () if (condition.type, condition.status) == ("Ready", "Unknown")
-        ]
-        taints = [taint for taint in new.spec.taints or () if (taint.key, taint.effect) == (UNREACHABLE, "NoExecute")]
+    def _take_readiness(self, name: str, version: Version, known: Version | None) -> None:
+        ready = _get_readiness(version)
+        is_unknown = ready is not None and ready.status == "Unknown"
+        ended_at = None if is_unknown else version.at
         absence = self._absences.get(name)
         if absence and absence.ended_at is None:
-            absence.ended_at = None if unknown else version.at
-        elif unknown:
-            self._absences[name] = _Absence(self._classify_heartbeat(name, unknown[0].last_transition_time))
+            absence.ended_at = ended_at
+        elif ready and ready != _get_readiness(known) and self._may_follow_unlogged_absence(name, version, ready):
+            self._absences[name] = _Absence(_Heartbeat.UNLOGGED, ended_at)
+        elif ready and is_unknown:
+            self._absences[name] = _Absence(self._classify_heartbeat(name, ready.last_transition_time))
+
+    def _may_follow_unlogged_absence(self, name: str, version: Version, ready: Condition) -> bool:
+        """Whether the logs may lack the write that has marked a node as unknown, as a rotated one does.
+
+        That mark is then older than the last renewals, or the report that has ended it is not.
+        """
+        renewals = self._renewals.get(IN_NODE_LEASES + name)
+        if not renewals or not ready.last_transition_time or version.is_direct or version.change == ADDED:
+            return False
+        # The time of a condition is rounded down to a second.
+        is_older = renewals[0].measure_age_s(ready.last_transition_time) <= -1
+        return is_older if ready.status == "Unknown" else not is_older
+
+    def _take_taints(self, name: str, version: Version, new: Node) -> None:
+        taints = [taint for taint in new.spec.taints or () if (taint.key, taint.effect) == (UNREACHABLE, "NoExecute")]
         if not taints:
             self._tainted.discard(name)
         elif name not in self._tainted:
@@ -154,6 +179,10 @@ class Evictions(Rule):
         absence = self._absences.get(name)
         if absence and (absence.ended_at is None or renewal.revision < absence.ended_at):
             heartbeat = max(heartbeat, absence.heartbeat)
+        if heartbeat is _Heartbeat.UNLOGGED:
+            reason = f"{name} gets the taint unreachable:NoExecute while it renews its Lease"
+            self.findings.obstacles.setdefault(ID, f"{reason}, but the logs do not show whether it was unreachable just before")
+            return
         if heartbeat is _Heartbeat.OVERDUE:
             reason = f"{name} gets the taint unreachable:NoExecute soon after it has missed a renewal of its Lease of {seconds} s"
             self.findings.obstacles.setdefault(ID, f"{reason}, which is right only with a short --node-monitor-grace-period")

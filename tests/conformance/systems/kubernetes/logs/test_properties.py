@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPE
 from kubeproof.models import catalogue
 from tests.conformance.check.screens import format_result
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, pod_spec, story, time
+from tests.conformance.systems.kubernetes.logs.edits import checked, encoded
 
 
 def judged(folder: Path, logs: Logs) -> Result:
@@ -421,6 +422,35 @@ def test_a_node_reports_that_it_is_ready_before_it_gets_the_taint(
     logs.write("controllers", "nodes", "/node-2", spec={"taints": [taint]}, status=ready)
     result = judged(tmp_path, logs)
     assert (result.verdict, result.property) == (Verdict.VIOLATED if violated else Verdict.HOLDS, violated)
+
+
+@pytest.mark.parametrize(
+    ("status", "age_s", "is_new", "is_violated"),
+    [
+        pytest.param("Unknown", 30, False, False, id="marked before the log starts"),
+        pytest.param("True", 0, False, False, id="has just come back"),
+        pytest.param("Unknown", 0, False, True, id="marked while it renews"),
+        pytest.param("True", 30, False, True, id="ready since before the renewals"),
+        pytest.param("True", 0, True, True, id="has just been created"),
+    ],
+)
+def test_a_rotated_log_may_lack_the_time_in_which_a_node_was_unreachable(
+    status: str, age_s: int, is_new: bool, is_violated: bool
+) -> None:
+    logs = Logs()
+    if not is_new:
+        logs.write("kubelet", "nodes", "/node-2", spec={}, status={})
+    logs.audit.clear()
+    for _ in range(2):
+        logs.lease("kubelet", "kube-node-lease/node-2", "node-2", 40)
+    state = {"conditions": [{"type": "Ready", "status": status, "lastTransitionTime": time(logs.now - age_s)}]}
+    logs.write("kubelet", "nodes", "/node-2", spec={}, status=state)
+    taint = {"key": "node.kubernetes.io/unreachable", "effect": "NoExecute", "timeAdded": time(logs.now)}
+    logs.write("controllers", "nodes", "/node-2", spec={"taints": [taint]}, status=state)
+    result = checked({"audit.log": encoded(logs.audit)})
+    assert result.verdict is (Verdict.VIOLATED if is_violated else Verdict.HOLDS)
+    assert result.properties.get("no_evict_healthy") is (Verdict.VIOLATED if is_violated else None)
+    assert is_violated or "do not show whether it was unreachable" in result.not_judged["no_evict_healthy"]
 
 
 @pytest.mark.parametrize(("drops_finalizer", "violated"), [(True, None), (False, "rejection_is_justified")])
