@@ -7,6 +7,7 @@ is checked after each call that changes the cloud (see rule.py).
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from ipaddress import ip_network
 from typing import Any
@@ -49,6 +50,14 @@ SHUTDOWN = "node.cloudprovider.kubernetes.io/shutdown"
 EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
 CLOUD_NODES = NODE_CONTROLLER, "cloud-node-controller"
 UNMOUNT_TIMEOUT_S = 360
+DISK_IDS = {
+    "csi": "volumeHandle",
+    "awsElasticBlockStore": "volumeID",
+    "azureDisk": "diskURI",
+    "cinder": "volumeID",
+    "portworxVolume": "volumeID",
+}
+"""The sources of volumes that the simulated cloud attaches, each with the field that names the disk."""
 FOREIGN_DISK = "taken", "outside"
 """Scripts attach this volume to an instance that is no node."""
 INSTANCES = "concepts/architecture/cloud-controller/#node-controller"
@@ -69,6 +78,14 @@ def _is_for_pods(cidr: str, history: History) -> bool:
 
 def _get_volume_and_node(attachment: Object) -> tuple[str, str]:
     return at(attachment, "spec", "source", "persistentVolumeName"), node_of(attachment)
+
+
+def _find_disk_id(volume: Object | None) -> str:
+    """Return the cloud's name for the disk of a volume, or "". An in-tree volume of EBS may have it as aws://ZONE/ID."""
+    for source, field in DISK_IDS.items():
+        if id_ := at(volume, "spec", source, field):
+            return str(id_ if source == "csi" else re.sub("^aws://.*/", "", id_))
+    return ""
 
 
 @on(CLOUD, "services", needs=CLOUD, source=f"{BALANCERS}#garbage-collecting-load-balancers")
@@ -194,7 +211,7 @@ def disks_have_one_node(write: Write, history: History) -> Check:
     if is_deleted(write.new):
         return None
     volume, node = _get_volume_and_node(write.value)
-    disk = at(history.objects.get("persistentvolumes", volume), "spec", "csi", "volumeHandle") or volume
+    disk = _find_disk_id(history.objects.get("persistentvolumes", volume)) or volume
     if at(write.new, "status", "attached") and (disk, node) not in history.cloud.state.resources.disks:
         return Mismatch(f"that the cloud has attached {volume} to node {node}", "no such disk")
     modes = items(history.objects.get("persistentvolumes", volume), "spec", "accessModes")

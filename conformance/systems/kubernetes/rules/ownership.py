@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     condition,
     controller,
     finalizers,
+    has,
     is_deleted,
     items,
     labels,
@@ -297,20 +298,34 @@ def tokens_stay(write: Write, history: History) -> Check:
     return mismatch
 
 
+def _is_deletion_waiting(namespace_object: Object, objects: Objects) -> bool:
+    """Whether a finalizer holds a namespace or an object in it, or an aggregated API is down, which may have such objects."""
+    if finalizers(namespace_object) or {*items(namespace_object, "spec", "finalizers")} - {"kubernetes"}:
+        return True
+    if any(map(is_deleted, objects.list_in_namespace(name(namespace_object)))):
+        return True
+    # deleteAllContent reports that. Without its report no APIServices are read, since a trace may lack them.
+    return has(namespace_object, "NamespaceDeletionDiscoveryFailure") and any(
+        at(api, "spec", "service") and not has(api, "Available") for api in objects.all("apiservices")
+    )
+
+
 @converged("namespaces", "serviceaccounts", "configmaps", source=ACCOUNTS + "#serviceaccount-controller")
 def namespaces_are_furnished(history: History) -> Iterator[Check]:
     """Each namespace has a default service account and the root certificates. A deleted one remains only while it waits for
     others. Otherwise pods cannot start in it, or its name cannot be used again."""
     objects = history.objects
-    for namespace_object in objects.all("namespaces"):
+
+    def check(namespace_object: Object) -> Iterator[Check]:
         if is_deleted(namespace_object):
-            is_held = finalizers(namespace_object) or {*items(namespace_object, "spec", "finalizers")} - {"kubernetes"}
-            if not is_held and not any(map(is_deleted, objects.list_in_namespace(name(namespace_object)))):
+            if not _is_deletion_waiting(namespace_object, objects):
                 yield Mismatch("its removal", "a deletion that waits for nothing", namespace_object, code="removal")
-            continue
+            return
         for kind, object_name in ("serviceaccounts", "default"), ("configmaps", "kube-root-ca.crt"):
             if not objects.get(kind, object_name, name(namespace_object)):
                 yield Mismatch(f"{kind}/{object_name} in it", "none", namespace_object, code=kind)
+
+    yield for_each(objects.all("namespaces"), lambda namespace_object: each_of(check(namespace_object)))
     yield True
 
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+from kubeproof.conformance.systems.kubernetes.objects.states import Store, Unrecorded
 from kubeproof.conformance.systems.kubernetes.rules import ownership
 from kubeproof.conformance.systems.kubernetes.rules.ownership import COLLECTOR, FOREGROUND, NAMESPACES
 from tests.conformance.systems.kubernetes.rules.clusters import Cluster, changed, make, owned_by, timestamp
@@ -10,6 +11,7 @@ PROXY = make("Proxy", "edge")
 POD = make("Pod", "p", owned_by(PROXY, "example.com/v1"))
 SHOP = make("Namespace", "shop", {"namespace": ""})
 DELETED = {"deletionTimestamp": timestamp()}
+UNDISCOVERED = {"conditions": [{"type": "NamespaceDeletionDiscoveryFailure", "status": "True"}]}
 
 
 @pytest.fixture
@@ -81,6 +83,35 @@ def test_a_deleted_namespace_remains_only_for_a_finalizer(cluster):
     assert [*cluster.converge()] == ["namespaces_are_furnished"]
     cluster.put(changed(PROXY, metadata=DELETED | {"finalizers": ["a.io/b"]}))
     assert cluster.converge() == {}
+
+
+@pytest.mark.parametrize(
+    ("is_reported", "spec", "available", "waits"),
+    [
+        (True, {"service": {"name": "metrics"}}, "False", True),
+        (True, {"service": {"name": "metrics"}}, "True", False),
+        (True, {}, "Unknown", False),
+        (False, {"service": {"name": "metrics"}}, "False", False),
+    ],
+)
+def test_a_deleted_namespace_waits_for_an_aggregated_api_that_is_down(cluster, is_reported, spec, available, waits):
+    status = {"conditions": [{"type": "Available", "status": available}]}
+    cluster.put(make("APIService", "v1.example.com", {"namespace": ""}, spec=spec, status=status))
+    cluster.put(changed(SHOP, metadata=DELETED, status=UNDISCOVERED if is_reported else {}))
+    assert [*cluster.converge()] == ([] if waits else ["namespaces_are_furnished"])
+
+
+def test_unwatched_aggregated_apis_leave_only_the_namespace_open_that_reports_one(cluster, monkeypatch):
+    def require(_store, kind, *_):
+        if kind == "apiservices":
+            raise Unrecorded(kind)
+
+    monkeypatch.setattr(Store, "require", require)
+    cluster.put(changed(SHOP, metadata=DELETED, status=UNDISCOVERED))
+    with pytest.raises(Unrecorded):
+        ownership.namespaces_are_furnished.holds(None, cluster.history)
+    cluster.put(make("Namespace", "blog", {"namespace": ""} | DELETED))
+    assert cluster.converge()["namespaces_are_furnished"].startswith("Namespace blog: expected its removal")
 
 
 def test_nothing_is_in_a_removed_namespace(cluster):

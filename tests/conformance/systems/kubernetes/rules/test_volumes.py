@@ -4,8 +4,10 @@ import pytest
 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules import volumes
+from kubeproof.conformance.systems.kubernetes.rules import cloud, volumes
 from kubeproof.conformance.systems.kubernetes.rules.volumes import BINDER, CLAIMS, VOLUMES
+from kubeproof.impl.cloud import Cloud
+from kubeproof.impl.cloud.resources import Disk, Resources
 
 CLAIM = {
     "metadata": {"name": "db-data", "namespace": "shop", "uid": "claim", "finalizers": ["kubernetes.io/pvc-protection"]},
@@ -62,3 +64,24 @@ def test_a_claim_is_protected_by_its_own_pods(namespace, source, is_used):
         "spec": {"nodeName": "a", "volumes": [{"name": "data"} | source]},
     }
     assert bool(check(volumes.claims_in_use_stay, CLAIMS, CLAIM, None, pods=pod)) != is_used
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        {"csi": {"volumeHandle": "vol-1"}},
+        {"awsElasticBlockStore": {"volumeID": "vol-1"}},
+        {"awsElasticBlockStore": {"volumeID": "aws://us-east-1a/vol-1"}},
+        {"azureDisk": {"diskURI": "vol-1"}},
+        {"cinder": {"volumeID": "vol-1"}},
+        {"portworxVolume": {"volumeID": "vol-1"}},
+    ],
+)
+@pytest.mark.parametrize(("attached", "holds"), [("vol-1", True), ("disk", False)])
+def test_the_cloud_knows_a_disk_by_the_id_in_its_volume(source, attached, holds):
+    spec = {"nodeName": "a", "source": {"persistentVolumeName": "disk"}}
+    attachment = {"metadata": {"name": "csi-1", "uid": "csi-1"}, "spec": spec, "status": {"attached": True}}
+    history = History(cloud=Cloud(Resources(disks=(Disk(attached, "a"),))))
+    history.add(Write("admin", VOLUMES, None, volume(**source)))
+    history.add(write := Write("external-attacher", "volumeattachments", None, attachment))
+    assert bool(cloud.disks_have_one_node.holds(write, history)) == holds
