@@ -1,7 +1,7 @@
 """Measures which statements of Kubernetes' controllers and scheduler have run while the reference explained their writes.
 
-    python -m benchmarks.upstream_coverage measure PROGRAMS SOURCES
-    python -m benchmarks.upstream_coverage run PROGRAMS RESULTS [CASE...]
+    python -m benchmarks.upstream_coverage measure [--jobs N] PROGRAMS SOURCES
+    python -m benchmarks.upstream_coverage run [--jobs N] PROGRAMS RESULTS [CASE...]
     python -m benchmarks.upstream_coverage report SOURCES RESULTS [PACKAGE...]
 
 PROGRAMS has the instrumented programs, and SOURCES is Go's module cache. `measure` runs all cases and prints the figures. The
@@ -32,10 +32,11 @@ cases cannot count, since they differ in what is not modelled or have no write. 
 benchmarks/README.md names those that did not in the last measurement.
 
 `run` prints what rules find, with the id of a known bug. Other findings are states that no controller repairs
-(docs/findings/generated-plans.md), or come from a probe that turns a controller off or writes in place of a CSI driver.
+(docs/findings/generated-plans.md), or come from a probe that turns a controller off or writes in place of a CSI driver. In
+`attachments/moving`, Kubernetes attaches a disk to a second node after a failed detachment (docs/differences.md).
 
 The autoscaler's resource metrics, the timers and ranges of nodes, the period of the tokens' cleaner, ties between hints, the
 moment at which a node's list of volumes changes, and the scheduler's sample of nodes are read from the write. Custom and
-external metrics are compared. The cloud manager is compared by its converged objects and its calls to the provider. Scores and
-queueing hints are compared in `scheduler-decisions`, without an API server.
+external metrics are compared in probes, but not in scripts. The cloud manager is compared by its converged objects and its calls
+to the provider. Scores and queueing hints are compared in `scheduler-decisions`, without an API server.
 """

@@ -6,7 +6,7 @@ import re
 import sys
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
-from itertools import groupby
+from itertools import chain, groupby
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -19,10 +19,16 @@ from benchmarks.upstream_coverage.cloud import recording
 from benchmarks.upstream_coverage.counters import Case, Results
 from benchmarks.upstream_coverage.programs import use_programs
 from benchmarks.upstream_coverage.statements import PACKAGES, Block, list_compared_blocks, locate_package
+from kubeproof.conformance.conform.real.waiting import Inconclusive
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.impl.release import Release
 
 FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
+JOBS = click.option(
+    "--jobs", type=click.IntRange(1), default=4, show_default=True, help="Run this many cases at a time. They mostly wait."
+)
+FAILED = "failed"
 NOT_MODELLED = (
     "plan/autoscaler+errors",
     "plan/device*",
@@ -46,12 +52,13 @@ def main() -> None:
 @main.command()
 @click.argument("programs", type=FOLDER)
 @click.argument("sources", type=FOLDER)
-def measure(programs: Path, sources: Path) -> None:
+@JOBS
+def measure(programs: Path, sources: Path, jobs: int) -> None:
     """Run all cases anew, and print the coverage. A case that fails adds nothing to it."""
     with use_programs(programs) as version, TemporaryDirectory() as folder:
         packages = _locate_packages(version, sources, ())
         results = Results(Path(folder))
-        _run_cases(list_cases(), version, results)
+        _run_cases(list_cases(), version, results, jobs)
         _print_coverage(packages, results, has_source=False)
 
 
@@ -59,13 +66,14 @@ def measure(programs: Path, sources: Path) -> None:
 @click.argument("programs", type=FOLDER)
 @click.argument("folder", type=Path)
 @click.argument("patterns", nargs=-1)
-def run(programs: Path, folder: Path, patterns: Sequence[str]) -> None:
+@JOBS
+def run(programs: Path, folder: Path, patterns: Sequence[str], jobs: int) -> None:
     """Run the cases that have not been explained yet. Exit with 1 if one differs in what is modelled."""
     cases = [case for case in list_cases() if _is_selected(case.name, patterns)]
     if not cases:
         raise click.UsageError("no case matches")
     with use_programs(programs) as version:
-        if failed := _run_cases(cases, version, Results(folder)):
+        if failed := _run_cases(cases, version, Results(folder), jobs):
             sys.exit(f"failed: {', '.join(failed)}")
 
 
@@ -80,7 +88,7 @@ def report(sources: Path, folder: Path, patterns: Sequence[str], *, source: bool
     _print_coverage(_locate_packages(results.read_version(), sources, patterns), results, has_source=source)
 
 
-def _run_cases(cases: Sequence[Case], version: str, results: Results) -> list[str]:
+def _run_cases(cases: Sequence[Case], version: str, results: Results, jobs: int) -> list[str]:
     """Print the outcome of each case that has not been explained yet, and return the names of those that fail."""
     try:
         release = Release.parse(version)
@@ -88,24 +96,39 @@ def _run_cases(cases: Sequence[Case], version: str, results: Results) -> list[st
         raise InvalidInput("the version of the programs", None, str(problem)) from None
     results.keep_version(version)
     print_provenance(version)
+    # A case with errors takes them from the run without, so one process runs both.
+    pending = (case for case in cases if not results.has(case))
+    groups = [[*group] for _, group in groupby(pending, lambda case: case.name.removesuffix(plans.WITH_ERRORS))]
+
+    def run_group(index: int) -> list[tuple[str, Sequence[str]]]:
+        return [(case.name, _measure_case(case, release, results)) for case in groups[index]]
+
+    finished = make_local_executor(jobs).map_unordered(run_group, range(len(groups)), lambda: None)
     failed = []
-    for case in cases:
-        if not results.has(case):
-            try:
-                differences = results.measure(case, release)
-            except InvalidInput as problem:
-                differences = [str(problem)]
-            if not differences:
-                outcome = "explained"
-            elif _is_selected(case.name, NOT_MODELLED):
-                outcome = "not modelled"
-            elif case.name.startswith("generated/") and differences == [plans.NO_WRITE]:
-                outcome = "idle"  # Random steps may give a controller nothing to do.
-            else:
-                outcome = "failed"
-                failed.append(case.name)
-            print(f"{case.name}: {outcome}", *differences, sep="\n    ", flush=True)
+    for name, differences in chain.from_iterable(finished):
+        outcome = _name_outcome(name, differences)
+        print(f"{name}: {outcome}", *differences, sep="\n    ", flush=True)
+        if outcome == FAILED:
+            failed.append(name)
     return failed
+
+
+def _measure_case(case: Case, release: Release, results: Results) -> Sequence[str]:
+    """A case that cannot be completed fails, so that it does not end the hours of the others."""
+    try:
+        return results.measure(case, release)
+    except (InvalidInput, Inconclusive) as problem:
+        return [str(problem)]
+
+
+def _name_outcome(name: str, differences: Sequence[str]) -> str:
+    if not differences:
+        return "explained"
+    if _is_selected(name, NOT_MODELLED):
+        return "not modelled"
+    if name.startswith("generated/") and differences == [plans.NO_WRITE]:
+        return "idle"  # Random steps may give a controller nothing to do.
+    return FAILED
 
 
 def _locate_packages(version: str, sources: Path, patterns: Sequence[str]) -> dict[str, Path]:

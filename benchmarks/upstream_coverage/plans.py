@@ -37,6 +37,7 @@ from kubeproof.impl.release import Release
 PLANS_PER_FAMILY = 5
 UNSERVED = frozenset({NODE_RANGES, "legacy-serviceaccount-token-cleaner-controller"})
 """The reference explains the writes of these controllers, although no served cluster runs them."""
+WITH_ERRORS = "+errors"
 NO_WRITE = "no write was compared"
 
 
@@ -73,7 +74,11 @@ def run_probe(probe: Probe, release: Release) -> Record:
 
 def list_differences(record: Record, release: Release) -> list[str]:
     """Return why a run does not count. A write that the reference cannot decide is not explained."""
-    return [*_add_failures(*explain_record(record, release, (), is_modelled=True)), *compare_metrics(record)]
+    return [*_list_unexplained(record, release), *compare_metrics(record)]
+
+
+def _list_unexplained(record: Record, release: Release) -> list[str]:
+    return _add_failures(*explain_record(record, release, (), is_modelled=True))
 
 
 def _generate_pair(name: str, make_probe: Callable[[], Probe], content: str) -> Iterator[Case]:
@@ -86,10 +91,10 @@ def _generate_pair(name: str, make_probe: Callable[[], Probe], content: str) -> 
         record = run_probe(probe, release)
         for fault, position in zip(probe.faults, record.reached, strict=True):
             if position is None:
-                print(f"{name}: the fault `{fault}` did not happen")
+                print(f"{name}: the fault `{fault}` did not happen", flush=True)
         for finding in record.rule_findings:
             known = f" ({finding.excuse.id})" if finding.excuse else ""
-            print(f"{name}: step {finding.step}: a rule finds{known}: {finding.message}")
+            print(f"{name}: step {finding.step}: a rule finds{known}: {finding.message}", flush=True)
         errors[:] = _generate_errors(record)
         return list_differences(record, release)
 
@@ -100,7 +105,7 @@ def _generate_pair(name: str, make_probe: Callable[[], Probe], content: str) -> 
         return list_differences(run_probe(probe._replace(faults=(*probe.faults, *errors)), release), release)
 
     yield Case(name, compare, content)
-    yield Case(f"{name}+errors", compare_with_errors, content)
+    yield Case(name + WITH_ERRORS, compare_with_errors, content)
 
 
 def _generate_errors(record: Record) -> Iterator[Fault]:
@@ -119,9 +124,10 @@ def _read_shipped(path: Path) -> Probe:
 
 
 def _compare_script(name: str, component: Component, release: Release) -> list[str]:
+    """Metrics are not compared, since a script registers no adapter and its autoscalers have limits of rate."""
     plan = make_script_plan(name, component)
     assert plan
-    return list_differences(run_probe(Probe(plan), release), release)
+    return _list_unexplained(run_probe(Probe(plan), release), release)
 
 
 def _compare_generated(family: Family, seed: int, release: Release) -> list[str]:

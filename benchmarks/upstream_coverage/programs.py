@@ -11,6 +11,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 from kubeproof.conformance.conform.real.client import API_SERVER
+from kubeproof.conformance.conform.real.control_plane import ETCD
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.cloud import USER_AGENT
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
@@ -18,6 +19,7 @@ from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 DECISIONS = "scheduler-decisions"
 INSTRUMENTED = (CONTROLLER_MANAGER, SCHEDULER, USER_AGENT, DECISIONS)
 VERSIONED = (CONTROLLER_MANAGER, SCHEDULER, USER_AGENT, API_SERVER)
+REQUIRED = (*VERSIONED, ETCD, "go")
 
 
 @contextmanager
@@ -27,6 +29,9 @@ def use_programs(folder: Path) -> Iterator[str]:
         if not (folder / name).is_file():
             raise InvalidInput(str(folder), None, f"expected a folder that contains {name}")
     with patch.dict(os.environ, {"PATH": f"{folder.resolve()}{os.pathsep}{os.environ['PATH']}"}):
+        for name in REQUIRED:
+            if not shutil.which(name):
+                raise InvalidInput(name, None, "not on the PATH")
         versions = {name: _read_version(name) for name in VERSIONED}
         if len(set(versions.values())) > 1:
             got = ", ".join(f"{name} {version}" for name, version in versions.items())
@@ -35,8 +40,6 @@ def use_programs(folder: Path) -> Iterator[str]:
 
 
 def _read_version(name: str) -> str:
-    if not shutil.which(name):
-        raise InvalidInput(name, None, "not on the PATH")
     # An instrumented program warns on its standard error that it has no folder for counters.
     done = subprocess.run([name, "--version"], capture_output=True, text=True, check=True)
     return done.stdout.strip().removeprefix("Kubernetes v")

@@ -1,5 +1,6 @@
 """The accounting of benchmarks/upstream_coverage. Nothing here needs an instrumented program."""
 
+import os
 import shutil
 
 import pytest
@@ -9,8 +10,9 @@ from benchmarks.upstream_coverage import __main__ as command
 from benchmarks.upstream_coverage.counters import Case, Results
 from benchmarks.upstream_coverage.plans import NO_WRITE, list_differences, run_probe
 from benchmarks.upstream_coverage.probe import load_probes, parse_probe
-from benchmarks.upstream_coverage.programs import INSTRUMENTED, VERSIONED, use_programs
+from benchmarks.upstream_coverage.programs import INSTRUMENTED, REQUIRED, use_programs
 from benchmarks.upstream_coverage.statements import PACKAGES, list_compared_blocks
+from kubeproof.conformance.conform.real.waiting import Inconclusive
 from kubeproof.conformance.conform.versions import read_minor
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.release import Release
@@ -46,7 +48,7 @@ def results(tmp_path):
 def programs(tmp_path):
     folder = tmp_path / "programs"
     folder.mkdir()
-    for name in {*INSTRUMENTED, *VERSIONED}:
+    for name in {*INSTRUMENTED, *REQUIRED}:
         write_program(folder / name, "1.35.2")
     return folder
 
@@ -115,6 +117,23 @@ def test_a_run_fails_only_for_what_is_modelled(monkeypatch, tmp_path, programs, 
     assert (result.output.splitlines()[1], result.exit_code) == (f"{name}: {outcome}", int(outcome == "failed"))
 
 
+def test_a_case_that_cannot_be_completed_does_not_end_the_run(monkeypatch, tmp_path, programs):
+    def time_out(_):
+        raise Inconclusive("no routes")
+
+    monkeypatch.setattr(command, "list_cases", lambda: [Case("cloud/a", time_out), Case("cloud/b", time_out)])
+    lines = invoke("run", "--jobs", 1, programs, tmp_path / "results").output.splitlines()
+    assert lines[1:5] == ["cloud/a: failed", "    no routes", "cloud/b: failed", "    no routes"]
+
+
+def test_jobs_share_the_cases_but_keep_a_pair_together(monkeypatch, tmp_path, programs):
+    cases = [Case(name, lambda _: [str(os.getpid())]) for name in ("plan/a", "plan/a+errors", "plan/b")]
+    monkeypatch.setattr(command, "list_cases", lambda: cases)
+    lines = invoke("run", "--jobs", 3, programs, tmp_path / "results").output.splitlines()[1:7]
+    processes = dict(zip(lines[::2], lines[1::2], strict=True))
+    assert processes["plan/a: failed"] == processes["plan/a+errors: failed"] != processes["plan/b: failed"]
+
+
 def test_one_command_runs_the_cases_and_prints_the_share(programs, sources):
     lines = invoke("measure", programs, sources).output.splitlines()
     assert lines[0].endswith("on Kubernetes 1.35.2")
@@ -143,6 +162,14 @@ def test_a_package_without_counters_prevents_the_sum(programs, sources):
 def test_missing_sources_are_rejected(programs, sources):
     with pytest.raises(InvalidInput, match=r"contains k8s\.io/widgets@v0\.35\.2"):
         invoke("measure", programs, sources / "k8s.io")
+
+
+@pytest.mark.parametrize("name", ["go", "etcd", "kube-apiserver"])
+def test_a_missing_program_is_named_before_any_case_runs(monkeypatch, programs, name):
+    (programs / name).unlink()
+    monkeypatch.setenv("PATH", str(programs))
+    with pytest.raises(InvalidInput, match=f"{name}: not on the PATH"), use_programs(programs):
+        pass
 
 
 def test_an_api_server_of_another_version_is_rejected(programs):

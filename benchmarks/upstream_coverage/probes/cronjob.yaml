@@ -29,11 +29,12 @@ probes:
     - *due
     - {patch: Pod 0, status: {phase: Succeeded}}
     - {patch: CronJob web, spec: {schedule: "0 0 2 * *"}}
-    - *due
+    # After a failed write of the status, the first date stays (kubernetes#136918). Only another one ends the backoff with a sync.
+    - {<<: *due, status: {lastScheduleTime: "2020-02-01T00:00:00Z"}}
     - {wait: 1}
     - {patch: Pod 1, status: {phase: Succeeded}}
     - {patch: CronJob web, spec: {schedule: "0 0 3 * *"}}
-    - *due
+    - {<<: *due, status: {lastScheduleTime: "2020-03-01T00:00:00Z"}}
     - {patch: Pod 2, status: {phase: Failed}}
     - {patch: CronJob web, spec: {successfulJobsHistoryLimit: 1, failedJobsHistoryLimit: 0}}
   other-jobs:
