@@ -38,6 +38,7 @@ def test_without_names_the_others_are_not_held_up(tmp_path: Path) -> None:
     assert lines["pysyncobj-0.3.17"].startswith("skipped: No matching distribution")
 
 
+@pytest.mark.essential
 def test_a_folder_that_cannot_be_written(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     done = adapters("pysyncobj-0.3.17", XDG_CACHE_HOME=str(tmp_path / "file"))

@@ -28,6 +28,7 @@ def test_a_file_of_the_user_is_kept_and_nothing_is_written(tmp_path: Path) -> No
     assert {path.name: path.read_text() for path in tmp_path.iterdir()} == {"fsm.go": "package main"}
 
 
+@pytest.mark.essential
 def test_it_can_be_repeated(tmp_path: Path) -> None:
     assert [commands.run(["recorder", "python", "."], tmp_path).returncode for _ in range(2)] == [0, 0]
 

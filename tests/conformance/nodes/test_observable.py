@@ -76,6 +76,7 @@ def test_a_planted_difference_is_found(tmp_path: Path, text: str, instead: str, 
     assert (result.verdict, result.property, fields_of(result)) == (Verdict.VIOLATED, "agreement", [fields])
 
 
+@pytest.mark.essential
 def test_a_difference_in_the_first_state_is_shown(tmp_path: Path) -> None:
     node = written(tmp_path, DISGUISED.replace('"role":', '"term": 7, "role":'))
     result = compare_observable("raft-elections", SMALL, node, Limits())

@@ -61,6 +61,7 @@ def test_components_that_are_described_in_words(tmp_path: Path) -> None:
     assert [*format_trace(history)][2].endswith("a: -> waits  -> waits")
 
 
+@pytest.mark.essential
 def test_a_long_run_is_shown_around_the_violation(tmp_path: Path) -> None:
     events = [Event(action="apply", actor="1", args={"index": index}) for index in range(EVENTS_MAX + 500)]
     path = tmp_path / "run"

@@ -15,6 +15,7 @@ from kubeproof.conformance.workers.processes import BACKLOG_PER_PROCESS, Process
 from tests import commands
 
 
+@pytest.mark.essential
 def test_every_task_has_a_result() -> None:
     calls = []
     found = [*make_local_executor(2).map_unordered(lambda task: (task, os.getpid()), range(10), lambda: calls.append(1))]
