@@ -62,7 +62,8 @@ LEGAL_IF_REAL = {
         r"watch LIST\S*: remove param_resourceVersion",
         r"watch BOOKMARK: remove object.endpoints",
     ],
-    "The kind of an object repeats the resource of its watch.": [r"watch (ADDED|MODIFIED|DELETED): \S+ object.kind"],
+    # No server sends a wrong kind, and client-go would reject the event. So this is a limit of the checker.
+    "The resource is that of the watch, so the kind is not compared.": [r"watch (ADDED|MODIFIED|DELETED): \S+ object.kind"],
     "Without its response, nothing tells the generated name.": [r"audit create 403: to-201 responseStatus.code"],
 }
 
