@@ -91,6 +91,16 @@ def test_exported_names_are_those_of_their_modules(name):
     assert value is getattr(import_module(value.__module__), name)
 
 
+def test_each_name_that_a_package_exports_exists():
+    """Ruff checks `__all__` in other modules, but in a package it takes any name for a submodule."""
+    root = Path(kubeproof.__file__).parent
+    files = [file for folder in ("models", "impl", "conformance") for file in (root / folder).rglob("__init__.py")]
+    folders = [file.parent.relative_to(root) for file in files if "__all__" in file.read_text()]
+    packages = [import_module(".".join(["kubeproof", *folder.parts])) for folder in folders]
+    assert packages
+    assert [(package.__name__, name) for package in packages for name in package.__all__ if not hasattr(package, name)] == []
+
+
 def test_nothing_is_hidden() -> None:
     """A module that is there under an old name could not be imported."""
     root = Path(kubeproof.__file__).parent

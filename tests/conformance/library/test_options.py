@@ -6,6 +6,7 @@ import re
 import shlex
 import shutil
 from pathlib import Path
+from pkgutil import resolve_name
 from xml.etree import ElementTree
 
 import click
@@ -113,6 +114,12 @@ def test_each_exception_is_an_option():
 
 def test_each_type_of_details_has_a_presenter():
     assert {*BY_DETAILS} == {type_.__name__ for kind, types in KINDS.items() if kind not in BY_KIND for type_ in types}
+
+
+@pytest.mark.parametrize(("details", "row"), BY_DETAILS.items())
+def test_a_presenter_hides_only_figures_that_its_details_have(details, row):
+    [fields] = [type_.__struct_fields__ for types in KINDS.values() for type_ in types if type_.__name__ == details]
+    assert {*resolve_name(f"kubeproof.conformance.commands.{row}").hidden_figures} <= {*fields}
 
 
 NONE = 'objects("pods").size() == 0'

@@ -299,3 +299,67 @@ def test_the_theorem_of_a_user_binds_the_model(tmp_path):
     kubeproof.explore(path, refines=[path]).require("jobs.all_done")
     result = kubeproof.explore(path, refines=[path], wakes=False)
     assert (result.verdict, result.property) == ("violated", "jobs.all_done")
+
+
+QUEUE = '''
+from kubeproof import Event, Model, Property, Step
+from kubeproof.models.logic import Action, Element, Liveness, Specification, forall
+
+class Job(Element):
+    """A piece of work."""
+
+jobs = Specification("jobs", "Each job gets done.", (Job,), ({"job": 2},))
+waits = jobs.relation("waits", Job)
+jobs.init("idle", forall(Job, lambda job: ~waits(job)))
+
+@jobs.action
+def submit(do: Action, job: Job):
+    """A user submits a job."""
+    do.add(waits, job)
+
+@jobs.action
+def work(do: Action, job: Job):
+    """The worker does it."""
+    do.require(waits(job), "waits")
+    do.remove(waits, job)
+
+live = Liveness(jobs)
+it = live.every("it", Job)
+live.fair("work", each="job")
+live.leads_to("done", "A job that waits gets done.", waits(it), ~waits(it), rank=[], helpful={"work": lambda job: job == it})
+
+class Queue:
+    """The worker waits until both jobs are submitted, so the queue never becomes empty again."""
+
+    def __init__(self, is_stack):
+        self.is_stack = is_stack
+
+    def initial(self):
+        return [()]
+
+    def events(self, component, queue):
+        return [Event("submit", job) for job in (0, 1) if job not in queue] or [Event("work")]
+
+    def step(self, component, queue, event):
+        if event.name == "submit":
+            return Step((*queue, event.argument))
+        return Step(queue[:-1] if self.is_stack else queue[1:])
+
+    def receive(self, component, queue, message):
+        return None
+
+def model(is_stack: bool = False):
+    short = Property("short", "At most two jobs wait.", lambda queue: len(queue) <= 2)
+    return Model(Queue(is_stack), ("worker",), always=(short,))
+
+def mapping(components, messages):
+    return {Job: [0, 1], waits: set(components[0])}
+'''
+
+
+def test_each_element_may_reach_its_goal_at_another_time(tmp_path):
+    path = tmp_path / "two_jobs.py"
+    path.write_text(QUEUE)
+    kubeproof.explore(path, refines=[path]).require("jobs.done")
+    starved = kubeproof.explore(path, refines=[path], is_stack=True)
+    assert (starved.verdict, starved.property) == ("violated", "jobs.done")

@@ -13,7 +13,7 @@ from benchmarks.mutants.mutations import Mutation, apply, listed
 from benchmarks.mutants.selection import MISSED
 from kubeproof.conformance.catalogue import load_simulation
 from kubeproof.conformance.cli.output import INTERNAL_ERROR, Report
-from kubeproof.conformance.commands.verify import checks, guards
+from kubeproof.conformance.commands.verify import checks, guards, proofs
 from kubeproof.conformance.commands.verify.advice import FIND_MISTAKE, format_explore_command, present_shipped
 from kubeproof.conformance.commands.verify.cli import print_groups
 from kubeproof.conformance.commands.verify.parts import PARTS, find_part_of_recording, tabulate_parts
@@ -23,6 +23,7 @@ from kubeproof.conformance.commands.verify.shipped import (
     read_selection,
     read_sought_guards,
     recall_or_run,
+    run_groups,
 )
 from kubeproof.conformance.commands.verify.simulations import FAILOVERS, SIMULATED, check_pinned, list_pinned_seeds
 from kubeproof.conformance.report.together import format_plain_text
@@ -36,6 +37,7 @@ from kubeproof.conformance.scenarios.scenario import list_shipped, load, load_in
 from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.impl.store import transactions
 from kubeproof.models.catalogue import NAMES
+from kubeproof.models.catalogue import load as load_specification
 from tests.internal_errors import PLANTED
 from tests.sampling import sample
 
@@ -71,6 +73,19 @@ def test_a_script_without_its_faults_is_not_counted_as_a_whole_check_or_as_anoth
 def test_no_group_is_empty():
     for group in checks.list_interactions(), checks.list_replays(), checks.list_raft_simulations():
         assert read_selection() & group.keys()
+
+
+@pytest.mark.parametrize("is_quick", [True, False])
+def test_the_job_proves_each_promise_of_the_catalogue(monkeypatch, is_quick):
+    assert proofs.NAMES == NAMES
+    monkeypatch.setattr(proofs, "NAMES", ["backup"])  # The others take minutes, and `make verify-full` proves them in CI.
+    results = [*dict(run_groups(Limits, jobs=1, is_quick=is_quick))["proofs"]]
+    spec = load_specification("backup")
+    promised = {f"backup {name}" for name, claim in (spec.properties | spec.theorems).items() if claim.source}
+    proven = {result.subject for result in results if result.verdict is Verdict.HOLDS}
+    assert promised
+    assert promised <= proven
+    assert bool(proven - promised) is not is_quick  # Only the full job has the controls.
 
 
 def test_each_elected_component_fails_over(tmp_path):

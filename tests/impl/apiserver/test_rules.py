@@ -226,6 +226,13 @@ def test_values_that_break_a_new_rule_may_stay_while_they_are_unchanged() -> Non
     assert sorted(widgets.blamed({"a": 4, "all": [5, 1]})) == ["spec.a", "spec.all[0]"]
 
 
+def test_a_transition_rule_also_binds_a_value_that_is_unchanged() -> None:
+    widgets = Widgets(fields(revision=ruled(NUMBER, "self > oldSelf"), size=NUMBER))
+    assert widgets.blamed({"revision": 1, "size": 1}) == []
+    assert widgets.blamed({"revision": 1, "size": 2}) == ["spec.revision"]
+    assert widgets.blamed({"revision": 2, "size": 2}) == []
+
+
 def test_a_rule_stops_at_the_cost_at_which_kubernetes_stops_it() -> None:
     widgets = Widgets(ruled(ruled(listed(NUMBER, 3000), "self.all(x, x in self)"), "size(self) < 998"))
     [cause] = widgets.written([*range(998)])

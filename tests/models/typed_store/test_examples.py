@@ -51,7 +51,7 @@ REMEDIES = {
 }
 
 
-@pytest.mark.parametrize("name", sample(REMEDIES, ["generated name"]))
+@pytest.mark.parametrize("name", REMEDIES)
 def test_a_known_remedy_is_proven(name):
     remedy = find_remedy(*refute(name))
     assert (remedy.advice, remedy.searched) == (REMEDIES[name], None)
