@@ -16,6 +16,7 @@ from tests.blocks import ROOT
 from tests.packaging.dependencies import link_dependencies
 from tests.packaging.release import run_step
 from tests.packaging.repositories import commit, git
+from tools.selection.copies import copy_into_package
 
 
 @pytest.fixture(scope="session")
@@ -25,8 +26,8 @@ def published(tmp_path_factory):
     for path in ROOT.iterdir():
         if path.is_file() and path.name != ".git":
             shutil.copy(path, folder)
-    for name in (".ci", "conformance", "docs", "impl", "models", "traces"):
-        shutil.copytree(ROOT / name, folder / name, ignore=shutil.ignore_patterns("__pycache__"))
+    shutil.copytree(ROOT / ".ci", folder / ".ci")
+    copy_into_package([ROOT / name for name in ("conformance", "docs", "impl", "models", "traces")], folder)
     git(folder, "init", "--initial-branch=main")
     git(folder, "config", "core.compression", "0")  # It would take longer than the rest of this fixture.
     commit(folder, {})

@@ -101,13 +101,18 @@ def _add_news(record: Record, all_news: Iterable[Collected | Finished], imports:
     return msgspec.structs.replace(record, cases=cases, imports=record.imports | imports, due=due)
 
 
-def _prepare_environment() -> None:
-    """Let each Python of this virtual environment start to record if it inherits a table, as coverage.py does it."""
-    if sys.prefix == sys.base_prefix:
-        sys.exit("expected the Python of a virtual environment: run `make test-changed`")
+def format_start_line() -> str:
+    """Return a line of Python that starts to record if its process inherits a table."""
     checkout = ascii(str(Path(__file__).parents[2]))
     start = f"sys.path.insert(0, {checkout}), __import__('tools.selection.recording.start'), sys.path.remove({checkout})"
-    line = f"import os, sys; os.path.exists(os.environ.get({TABLE_VARIABLE!r}, '')) and ({start})\n"
+    return f"import os, sys; os.path.exists(os.environ.get({TABLE_VARIABLE!r}, '')) and ({start})\n"
+
+
+def _prepare_environment() -> None:
+    """Let each Python of this virtual environment start to record, as coverage.py does it."""
+    if sys.prefix == sys.base_prefix:
+        sys.exit("expected the Python of a virtual environment: run `make test-changed`")
+    line = format_start_line()
     file = Path(sysconfig.get_path("purelib"), "_kubeproof_recording.pth")
     if not file.exists() or file.read_text() != line:  # Other processes may be reading it.
         file.write_text(line)

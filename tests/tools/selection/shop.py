@@ -171,6 +171,19 @@ added = link.names.append("member")
 add("keyword", to=by_keyword)
 indirect.add("helper", by_helper)
 left, right = add("pair", by_pair)
+--- impl/shipped/installed.py
+from pathlib import Path
+
+def in_copy():
+    return 11
+
+def read_label():
+    return Path(__file__).parents[1].joinpath("labels/label.txt").read_text()
+
+def never_called():
+    return 13
+--- impl/labels/label.txt
+fresh
 --- impl/plugin.py
 NAME = "plugin"
 --- conformance/explore/compiled/kernel.py
@@ -297,6 +310,27 @@ def test_server_2(): assert fork("forkserver", in_server) == 77
 def test_killed(): assert int(run_python("import os; print(before_kill(), flush=True); os.kill(os.getpid(), 9)")) == 88
 def test_shared_child_1(): assert ask_child() == 99
 def test_shared_child_2(): assert ask_child() == 99
+--- tests/test_installation.py
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tools.selection.copies import FIRST_STATEMENT, copy_into_package
+
+@pytest.fixture(scope="module")
+def ask_copy(tmp_path_factory):
+    packages = tmp_path_factory.mktemp("packages")
+    (packages / "kubeproof").mkdir()
+    (packages / "kubeproof/__init__.py").write_text(FIRST_STATEMENT)
+    copy_into_package([Path("impl")], packages / "kubeproof")
+    # Without `site`, Python is like that of another environment.
+    command = [sys.executable, "-S", "-c", "from kubeproof.impl.shipped.installed import *; print(eval(input()))"]
+    return lambda call: subprocess.check_output(command, input=call, cwd=packages, text=True).strip()
+
+def test_copied_function(ask_copy): assert ask_copy("in_copy()") == "11"
+def test_copied_file(ask_copy): assert ask_copy("read_label()") == "fresh"
 --- tests/test_files.py
 import os
 import subprocess

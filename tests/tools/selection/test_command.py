@@ -18,12 +18,12 @@ def list_results(done):
 def test_without_a_record_all_tests_outside_slow_run(recorded_shop):
     folder, output = recorded_shop
     assert f"There is no record in {folder.with_name('record')}, so all tests outside `slow` run" in output
-    assert "43 passed, 1 deselected" in output
+    assert "45 passed, 1 deselected" in output
 
 
 def test_without_a_change_nothing_runs(shop):
     done = run_selection(shop)
-    assert (done.returncode, done.stdout) == (0, "Changed files: 0. They reach 0 of the 43 cases that had passed.\n")
+    assert (done.returncode, done.stdout) == (0, "Changed files: 0. They reach 0 of the 45 cases that had passed.\n")
 
 
 def test_a_failed_case_runs_until_it_passes(shop):

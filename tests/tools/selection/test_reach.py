@@ -1,5 +1,6 @@
 """Each kind of change selects the tests that it breaks, and few others."""
 
+import os
 import re
 import subprocess
 import sys
@@ -7,7 +8,7 @@ import sys
 import msgspec
 import pytest
 
-from tests.tools.selection.shop import edit
+from tests.tools.selection.shop import ROOT, edit
 from tools.selection.reach import CannotJudge, apply_changes
 from tools.selection.record import read_files, read_record
 
@@ -17,6 +18,7 @@ PRICES = "impl/prices.py"
 LIMITS = "impl/limits.py"
 RULES = "impl/rules.py"
 INDIRECT = "impl/indirect_changes.py"
+INSTALLED = "impl/shipped/installed.py"
 FIRST = "@rules.add\ndef first():\n    pass\n\n"
 SECOND = "@rules.add\ndef second():\n    pass\n"
 
@@ -52,6 +54,10 @@ EDITS = {
     "fork server": (PRICES, "return 77", "return 78", "server_1 server_2", ""),
     "killed child": (PRICES, "return 88", "return 89", "killed", ""),
     "child in a memo": (PRICES, "return 99", "return 98", "shared_child_1 shared_child_2", ""),
+    "function of an installed copy": (INSTALLED, "return 11", "return 12", "copied_function", ""),
+    "file of an installed copy": ("impl/labels/label.txt", "fresh", "stale", "copied_file", ""),
+    "function that is only copied": (INSTALLED, "return 13", "return 14", "", ""),
+    "new file of an installed copy": ("impl/labels/other.txt", "", "new", "", "copied_function copied_file"),
     "opened file": ("traces/a.txt", "alpha", "gamma", "opened", ""),
     "file of another program": ("traces/b.txt", "beta", "gamma", "handed_over", ""),
     "new file": ("traces/c.txt", "", "gamma", "listed", ""),
@@ -83,7 +89,8 @@ def test_a_plain_pytest_agrees_which_tests_the_edits_break(shop):
             edit(shop, path, old, new)
             broken.update(names.split())
     command = [sys.executable, "-m", "pytest", "-q", "--tb=no", "-m", "not slow"]
-    output = subprocess.run(command, cwd=shop, capture_output=True, text=True, check=False).stdout
+    variables = os.environ | {"PYTHONPATH": str(ROOT)}
+    output = subprocess.run(command, cwd=shop, env=variables, capture_output=True, text=True, check=False).stdout
     assert set(re.findall(r"^FAILED \S+::test_(\w+)", output, re.MULTILINE)) == broken
 
 
