@@ -9,6 +9,7 @@ import pytest
 
 from tests.blocks import ROOT
 from tests.packaging.dependencies import PROJECT, list_applicable, list_needed
+from tools.selection.running import format_start_line
 
 
 def read_pins(file):
@@ -29,6 +30,6 @@ def test_a_linked_checkout_has_its_command_and_its_version(tmp_path):
     for _ in range(2):
         subprocess.run([folder / "bin/python", "-P", ROOT / "tools/link_checkout.py"], check=True)
     [packages] = folder.glob("lib/*/site-packages")
-    (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
+    (packages / "dependencies.pth").write_text(f"{sysconfig.get_path('purelib')}\n{format_start_line()}")
     printed = subprocess.check_output([folder / "bin/kubeproof", "--version"], text=True)
     assert printed == f"kubeproof, version {PROJECT['version']}\n"

@@ -15,6 +15,7 @@ from tests.blocks import ROOT, read_block
 from tests.packaging.dependencies import PROJECT
 from tests.sampling import sample
 from tests.test_documentation import Example, check_output, commands_in, read_sessions
+from tools.selection.recording.recorder import MARKS, TABLE_VARIABLE
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("installations")]
 
@@ -75,6 +76,12 @@ def test_it_runs_as_a_module(installed, tmp_path):
     assert installed.run(f"{python} -m kubeproof --version", tmp_path).endswith(f"version {PROJECT['version']}\n")
     assert installed.run(f"{python} -m kubeproof help durable_state", tmp_path).startswith("durable_state: property")
     assert installed.run(f"{python} -m kubeproof check {package}/traces/good-plain.ndjson", tmp_path).startswith("HOLDS")
+
+
+def test_the_copy_records_only_in_a_recorded_run(installed, tmp_path):
+    """Otherwise `make test-changed` would miss these tests, or CI would not install what users get."""
+    program = f'import builtins, kubeproof; print(hasattr(builtins, "{MARKS}"))'
+    assert installed.run(f"{installed.environment}/bin/python -c '{program}'", tmp_path) == f"{TABLE_VARIABLE in os.environ}\n"
 
 
 def test_the_examples_of_the_readme_work_in_an_empty_folder(installed, tmp_path):

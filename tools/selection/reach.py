@@ -39,7 +39,8 @@ def apply_changes(record: Record, files: Files) -> Record:
     reached = find_dependent_cases(record.cases, reach.slots)
     for importer, imported in reach.new_imports:
         # Some tests check what a command imports. Nothing changes for those that had imported the module anyway.
-        reached |= _find_importing_cases(record, importer) - _find_importing_cases(record, imported)
+        for use in (Use.IMPORTS, Use.IMPORTS_IN_COPY):
+            reached |= _find_cases(record, use, importer) - _find_cases(record, use, imported)
     due = defaultdict(float, dict.fromkeys(reach.test_modules, 0.0) | record.due)
     cases = {}
     for case_id, case in record.cases.items():
@@ -51,8 +52,8 @@ def apply_changes(record: Record, files: Files) -> Record:
     return Record(PYTHON, dict(files), cases, record.imports, {path: due[path] for path in due if path in files})
 
 
-def _find_importing_cases(record: Record, module: str) -> set[str]:
-    return find_dependent_cases(record.cases, [find_slot(Use.IMPORTS, module)])
+def _find_cases(record: Record, use: Use, name: str) -> set[str]:
+    return find_dependent_cases(record.cases, [find_slot(use, name)])
 
 
 def list_changes(before: Files, after: Files) -> list[str]:
@@ -120,6 +121,8 @@ class _Reach:
         after = self._get_parts(path)
         for part in {*before} ^ {*after}:
             self._add_part(path, part)
+        if any(part.kind not in (Kind.BODY, Kind.IMPORT) for part in {*after} - {*before}):
+            self._add_slots(Use.IMPORTS_IN_COPY, [path])  # The import now runs other code, which may read what the copy lacks.
         # The order of a specification's actions, for example, is that of their definitions.
         if _list_computations(before, after) != _list_computations(after, before):
             for part in _list_computations(after, before):
@@ -138,6 +141,7 @@ class _Reach:
     def _add_import(self, path: str) -> None:
         """Add a module whose import has executed or opened something that is affected."""
         del self._unaffected_imports[path]
+        self._add_slots(Use.IMPORTS_IN_COPY, [path])
         if is_test_module(path):
             self.test_modules.add(path)
         for part in self._get_parts(path):

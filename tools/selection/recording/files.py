@@ -35,7 +35,7 @@ def watch_files(recorder: Recorder) -> None:
         "os.link": watcher.note_link,
         "subprocess.Popen": watcher.note_program,
         "os.exec": lambda program, arguments, variables: watcher.note_program(program, arguments, None, variables),
-        "import": lambda module, *_: recorder.mark_for_test(Use.IMPORTS, module.partition(".")[0]),
+        "import": lambda module, *_: recorder.mark_import(module.partition(".")[0]),
         "os.fork": recorder.involve_other_processes,
         # The fork server and the servers of fixtures are asked through sockets.
         "socket.connect": lambda *_: recorder.involve_other_processes(),

@@ -82,7 +82,7 @@ def watch_imports(recorder: Recorder) -> None:
 @contextmanager
 def note_import(recorder: Recorder, path: str) -> Iterator[None]:
     """Write what the import of a module depends on to the folder of the run, unless another process has written the same."""
-    recorder.mark_for_test(Use.IMPORTS, path)
+    recorder.mark_import(path)
     notes = recorder.begin_work()
     try:
         yield

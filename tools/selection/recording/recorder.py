@@ -63,10 +63,11 @@ def create_table(path: Path) -> Path:
 
 
 class Recorder:
-    """Marks the dependencies of this process on the checkout at `root`."""
+    """Marks the dependencies of this process on the checkout at `root`, or on an installed copy of it there."""
 
-    def __init__(self, root: str, table: Path) -> None:
+    def __init__(self, root: str, table: Path, *, is_copy: bool) -> None:
         self.root = root
+        self._importing = Use.IMPORTS_IN_COPY if is_copy else Use.IMPORTS
         self.use_table(table)
         # A fork never returns from the work that its parent was doing, so its notes would be lost.
         os.register_at_fork(after_in_child=lambda: self._push(self._shared))
@@ -92,9 +93,9 @@ class Recorder:
         """Note a dependency of the shared work that is being done, or else of the test."""
         self._tables[-1][find_slot(use, name)] = 1
 
-    def mark_for_test(self, use: Use, name: str) -> None:
-        """Note a dependency that later users of the shared work do not have."""
-        self._shared[find_slot(use, name)] = 1
+    def mark_import(self, name: str) -> None:
+        """Note an import of the test. Later users of the shared work that is being done do not repeat it."""
+        self._shared[find_slot(self._importing, name)] = 1
 
     def involve_other_processes(self) -> None:
         """Note that another process may take part in the shared work that is being done."""

@@ -18,6 +18,8 @@ class Use(StrEnum):
     """A fixture, by its name."""
     IMPORTS = auto()
     """A module's file, or the name of another project's package, for the first time in one of the test's processes."""
+    IMPORTS_IN_COPY = auto()
+    """The same in an installed copy. It lacks most packages and some files of the checkout, so an import may fail only there."""
     LOADS = auto()
     """A module's file, by a computed name. The test may then use anything in it."""
     OPENS = auto()

@@ -17,7 +17,7 @@ from tools.selection.recording.recorder import ROOT_VARIABLE, TABLE_VARIABLE, Re
 
 _copy = sys.modules.get("kubeproof")
 _root = os.environ[ROOT_VARIABLE] if _copy is None else os.path.abspath(_copy.__path__[0])
-recorder = Recorder(_root, Path(os.environ[TABLE_VARIABLE]))
+recorder = Recorder(_root, Path(os.environ[TABLE_VARIABLE]), is_copy=_copy is not None)
 watch_imports(recorder)
 watch_memos(recorder)
 watch_files(recorder)
