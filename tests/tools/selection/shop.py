@@ -325,7 +325,7 @@ def ask_copy(tmp_path_factory):
     (packages / "kubeproof").mkdir()
     (packages / "kubeproof/__init__.py").write_text(FIRST_STATEMENT)
     copy_into_package([Path("impl")], packages / "kubeproof")
-    subprocess.run([sys.executable, "-c", "import jinja2"], check=True)
+    subprocess.run([sys.executable, "-c", "import jinja2"], check=True)  # Only the tests' own Python has this package.
     # Without `site`, Python is like that of another environment.
     command = [sys.executable, "-S", "-c", "from kubeproof.impl.shipped.installed import *; print(eval(input()))"]
     return lambda call: subprocess.check_output(command, input=call, cwd=packages, text=True).strip()
