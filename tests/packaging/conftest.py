@@ -23,11 +23,12 @@ from tools.selection.copies import copy_into_package
 def published(tmp_path_factory):
     """A repository whose branch `main` has the working tree of kubeproof."""
     folder = tmp_path_factory.mktemp("published")
+    pages = [path for path in ROOT.glob("*.md") if path.name != "README.md"]  # The build reads only that one.
     for path in ROOT.iterdir():
-        if path.is_file() and path.name != ".git":
+        if path.is_file() and path.name != ".git" and path not in pages:
             shutil.copy(path, folder)
     shutil.copytree(ROOT / ".ci", folder / ".ci")
-    copy_into_package([ROOT / name for name in ("conformance", "docs", "impl", "models", "traces")], folder)
+    copy_into_package([*pages, *(ROOT / name for name in ("conformance", "docs", "impl", "models", "traces"))], folder)
     git(folder, "init", "--initial-branch=main")
     git(folder, "config", "core.compression", "0")  # It would take longer than the rest of this fixture.
     commit(folder, {})

@@ -7,6 +7,7 @@ from zipfile import ZipFile
 
 import pytest
 
+from tests.blocks import ROOT
 from tests.packaging.dependencies import PROJECT
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("installations")]
@@ -22,9 +23,11 @@ def test_a_release_has_two_files_that_are_named_after_the_version(dist):
 
 
 def test_nothing_is_missing(published, dist):
-    files = [path for name in PACKAGES for path in (published / name).rglob("*.*") if path.is_file()]
-    files += (published / "docs").rglob("*.md")
-    wanted = {str(path.relative_to(published)) for path in files} | {"__init__.py", "__main__.py", "py.typed", "spec.py"}
+    # The checkout is listed, so that a new file selects this test. Its bytecode is not published.
+    files = [path for name in PACKAGES for path in (ROOT / name).rglob("*.*")]
+    files += (ROOT / "docs").rglob("*.md")
+    names = [str(path.relative_to(ROOT)) for path in files]
+    wanted = {name for name in names if (published / name).is_file()} | {"__init__.py", "__main__.py", "py.typed", "spec.py"}
     with ZipFile(dist / WHEEL) as wheel:
         packed = {name.removeprefix("kubeproof/") for name in wheel.namelist() if not name.startswith(f"{NAME}.dist-info/")}
     assert packed == wanted

@@ -17,20 +17,19 @@ from tools.selection.running import format_start_line
 FIRST_STATEMENT = "from __future__ import annotations\n"
 
 
-def copy_into_package(folders: Iterable[Path], package: Path) -> None:
-    """Copy folders of the checkout into a package that already has its `__init__.py`.
+def copy_into_package(paths: Iterable[Path], package: Path) -> None:
+    """Copy files and folders of the checkout into a package that already has its `__init__.py`.
 
-    The test depends on the names of their files, and on the contents that a program uses after it has imported this package.
-    Only a recorded run changes `__init__.py`, so CI installs what users get.
+    The test depends only on what a program executes, opens and lists of them after it has imported this package. That is because
+    recording/files.py exempts this function by its name. Only a recorded run changes `__init__.py`, so CI installs what users
+    get.
     """
-    for folder in folders:
-        shutil.copytree(folder, package / folder.name, ignore=shutil.ignore_patterns("__pycache__"), copy_function=copy_followed)
+    for path in paths:
+        if path.is_dir():
+            shutil.copytree(path, package / path.name, ignore=shutil.ignore_patterns("__pycache__"))
+        else:
+            shutil.copy(path, package)
     if TABLE_VARIABLE in os.environ:
         start = package / "__init__.py"
         docstring, rest = start.read_text().split(FIRST_STATEMENT)
         start.write_text(docstring + FIRST_STATEMENT + format_start_line() + rest)
-
-
-def copy_followed(source: str, target: str) -> None:
-    """recording/files.py exempts this function by its name."""
-    shutil.copy(source, target)

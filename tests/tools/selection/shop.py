@@ -178,7 +178,7 @@ def in_copy():
     return 11
 
 def read_label():
-    return Path(__file__).parents[1].joinpath("labels/label.txt").read_text()
+    return "".join(path.read_text() for path in Path(__file__).parents[1].joinpath("labels").iterdir())
 
 def never_called():
     return 13

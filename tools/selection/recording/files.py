@@ -17,7 +17,7 @@ IMPORTING = frozenset({"read_code", "_fill_cache"})
 """Reading a module to import it, or listing its folder to find it, is no dependency on the whole of either."""
 NAMING_CACHES = frozenset({"hash_program", "has_program_changed", "find_dependencies", "compute_cache_key"})
 """These read most of kubeproof only to name its caches, so each search would seem to depend on every file."""
-COPYING = frozenset({"copy_followed"})
+COPYING = frozenset({"copy_into_package"})
 """The copy records for itself what it uses (../copies.py)."""
 EXEMPT = IMPORTING | NAMING_CACHES | COPYING
 BYTECODE = re.compile(r"__pycache__/([^./]+)\.[^/]*\.pyc$")
