@@ -5,7 +5,7 @@ It needs the complete record of `make test-record`, and leaves it as it is. All 
 Recording: some random files of tests run plainly and then recorded, after an unmeasured collection of each kind.
 Commits: the files that a commit changed are put into today's tree as they were before and after it, and the tests that this
 change reaches run on today's code. The time includes the selection, the collection and the recording. It is compared with that
-of all recorded cases, less the share of the recording.
+of all recorded cases, less the share of the recording. These are CI's tests and the checks of `make verify-full`.
 """
 
 from __future__ import annotations

@@ -26,8 +26,8 @@ LONG_SECONDS = read_table()
 USUAL_CASE_S = 0.03
 USUAL_LONG_CASE_S = 1.0
 
-# `make verify-full` runs the same checks. `make test-changed` names its files, so it does collect this one.
-collect_ignore = ["test_shipped_checks.py"]
+# `make verify-full` runs the same checks. `make test-changed` names its files, so it does collect these.
+collect_ignore = ["shipped"]
 
 # The machine may be busy, so the time of an example says nothing about it.
 settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])

@@ -23,7 +23,8 @@ from tools.selection.copies import copy_into_package
 def published(tmp_path_factory):
     """A repository whose branch `main` has the working tree of kubeproof."""
     folder = tmp_path_factory.mktemp("published")
-    pages = [path for path in ROOT.glob("*.md") if path.name != "README.md"]  # The build reads only that one.
+    # Of the pages, only the README has a text that affects the build.
+    pages = [path for path in ROOT.glob("*.md") if path.name != "README.md"]
     for path in ROOT.iterdir():
         if path.is_file() and path.name != ".git" and path not in pages:
             shutil.copy(path, folder)

@@ -46,6 +46,8 @@ class Part:
     uses: frozenset[str] = field(compare=False)
     function: str = field(default="", compare=False)
     """The qualified name of the function, for a body."""
+    is_eager: bool = False
+    """Whether an import runs with its module, and not only in a function or for a type checker."""
 
 
 def join(*names: str) -> str:
@@ -64,8 +66,10 @@ class _Module:
     tree: ast.Module
 
     def list_parts(self) -> Iterator[Part]:
+        eager = _list_imports(self.tree.body)
         for alias, targets in self._imports.items():
-            yield Part(Kind.IMPORT, self._qualify(alias), " ".join(sorted(targets)), frozenset(targets))
+            code = " ".join(sorted(targets))
+            yield Part(Kind.IMPORT, self._qualify(alias), code, frozenset(targets), is_eager=alias in eager)
         for statement in self.tree.body:
             if isinstance(statement, Function):
                 yield from self._divide_function(statement, statement.name)
@@ -162,21 +166,25 @@ class _Module:
 
     @cached_property
     def _imports(self) -> dict[str, set[str]]:
-        """What each imported name stands for. The project has no relative imports."""
-        imports: dict[str, set[str]] = {}
-        for node in ast.walk(self.tree):
-            if isinstance(node, ast.ImportFrom):
-                for alias in node.names:
-                    imports.setdefault(alias.asname or alias.name, set()).add(shorten_name(f"{node.module}.{alias.name}"))
-            elif isinstance(node, ast.Import):
-                for alias in node.names:
-                    target = alias.name if alias.asname else alias.name.partition(".")[0]
-                    imports.setdefault(alias.asname or target, set()).add(shorten_name(target))
-        return imports
+        return _list_imports(ast.walk(self.tree))
 
     @cached_property
     def _own_names(self) -> set[str]:
         return {"__file__"}.union(*map(_list_bound_names, self.tree.body))
+
+
+def _list_imports(nodes: Iterable[ast.AST]) -> dict[str, set[str]]:
+    """Return what each imported name stands for. The project has no relative imports."""
+    imports: dict[str, set[str]] = {}
+    for node in nodes:
+        if isinstance(node, ast.ImportFrom):
+            for alias in node.names:
+                imports.setdefault(alias.asname or alias.name, set()).add(shorten_name(f"{node.module}.{alias.name}"))
+        elif isinstance(node, ast.Import):
+            for alias in node.names:
+                target = alias.name if alias.asname else alias.name.partition(".")[0]
+                imports.setdefault(alias.asname or target, set()).add(shorten_name(target))
+    return imports
 
 
 def _list_bound_names(statement: ast.stmt) -> set[str]:

@@ -129,7 +129,7 @@ class _Reach:
                 self._add_part(path, part)
         if not path.startswith("tests/"):
             added = self._list_imported_modules(after) - self._list_imported_modules(before)
-            self.new_imports.update((path, module) for module in added)
+            self.new_imports.update((path, module) for module, _ in added)
 
     def _add_tables(self, paths: Iterable[str]) -> None:
         """A memo that is written by hand hides what filled it. That is taken to be its module, and the data next to that."""
@@ -213,9 +213,9 @@ class _Reach:
                     self._users[name].append((path, part))
         return self._parts[path]
 
-    def _list_imported_modules(self, parts: list[Part]) -> set[str]:
-        names = {name for part in parts if part.kind is Kind.IMPORT for name in part.uses}
-        return {self._name_import(name) for name in names}
+    def _list_imported_modules(self, parts: list[Part]) -> set[tuple[str, bool]]:
+        """Return each module with whether its import is eager, so that one which moves to the top counts as new."""
+        return {(self._name_import(name), part.is_eager) for part in parts if part.kind is Kind.IMPORT for name in part.uses}
 
     def _name_import(self, name: str) -> str:
         """Return the file of the checkout that an imported name is or is in, or else the name of its package."""

@@ -181,6 +181,7 @@ def read_label():
     return "".join(path.read_text() for path in Path(__file__).parents[1].joinpath("labels").iterdir())
 
 def never_called():
+    import yaml
     return 13
 --- impl/labels/label.txt
 fresh

@@ -101,8 +101,9 @@ def test_a_new_import_selects_the_processes_that_did_not_have_it(shop, module):
     assert select(shop) & {"light", "heavy", "plain"} == {"light"}
 
 
-@pytest.mark.parametrize("statement", ["import jinja2", "PROJECT = Path('pyproject.toml').read_text()"])
+@pytest.mark.parametrize("statement", ["import jinja2", "import yaml", "PROJECT = Path('pyproject.toml').read_text()"])
 def test_an_import_that_fails_only_in_an_installed_copy_selects_its_tests(shop, statement):
+    """The module already imports yaml in a function."""
     edit(shop, INSTALLED, "def in_copy", f"{statement}\n\ndef in_copy")
     assert select(shop) == {"copied_function", "copied_file"}
 
