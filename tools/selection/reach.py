@@ -121,7 +121,7 @@ class _Reach:
         after = self._get_parts(path)
         for part in {*before} ^ {*after}:
             self._add_part(path, part)
-        if any(part.kind not in (Kind.BODY, Kind.IMPORT) for part in {*after} - {*before}):
+        if any(part.kind is Kind.COMPUTATION for part in {*after} - {*before}):
             self._add_slots(Use.IMPORTS_IN_COPY, [path])  # The import now runs other code, which may read what the copy lacks.
         # The order of a specification's actions, for example, is that of their definitions.
         if _list_computations(before, after) != _list_computations(after, before):

@@ -56,6 +56,7 @@ EDITS = {
     "child in a memo": (PRICES, "return 99", "return 98", "shared_child_1 shared_child_2", ""),
     "function of an installed copy": (INSTALLED, "return 11", "return 12", "copied_function", ""),
     "file of an installed copy": ("impl/labels/label.txt", "fresh", "stale", "copied_file", ""),
+    "constant that is only copied": (INSTALLED, "def in_copy", "UNUSED = 1\n\ndef in_copy", "", ""),
     "function that is only copied": (INSTALLED, "return 13", "return 14", "", ""),
     "new file that an installed copy lists": ("impl/labels/other.txt", "", "new", "copied_file", ""),
     "new file that is only copied": ("impl/shipped/other.txt", "", "new", "", ""),
@@ -101,7 +102,9 @@ def test_a_new_import_selects_the_processes_that_did_not_have_it(shop, module):
     assert select(shop) & {"light", "heavy", "plain"} == {"light"}
 
 
-@pytest.mark.parametrize("statement", ["import jinja2", "import yaml", "PROJECT = Path('pyproject.toml').read_text()"])
+@pytest.mark.parametrize(
+    "statement", ["import jinja2", "import yaml", "PROJECT = Path(__file__).parents[2].joinpath('pyproject.toml').read_text()"]
+)
 def test_an_import_that_fails_only_in_an_installed_copy_selects_its_tests(shop, statement):
     """The module already imports yaml in a function."""
     edit(shop, INSTALLED, "def in_copy", f"{statement}\n\ndef in_copy")
