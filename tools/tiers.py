@@ -16,8 +16,8 @@ from tools.selection.record import Case, Record, locate_record, name_function, r
 
 TABLE = Path(__file__).parents[1] / "tests/long.tsv"
 HEADER = "function\tseconds\n"
-CASE_S = 0.08
-FUNCTION_S = 2.0
+CASE_S = 0.04
+FUNCTION_S = 1.0
 """A function is costly if it takes more than `CASE_S` for an average case, or more than this for all."""
 
 

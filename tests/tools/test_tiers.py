@@ -15,7 +15,7 @@ def make_record(*seconds, markers=(), due=()):
 
 @pytest.mark.parametrize(
     ("seconds", "expected"),
-    [([0.0625], {}), ([0.5], {FUNCTION: 0.5}), ([0.0625] * 8, {}), ([0.0625] * 64, {FUNCTION: 4.0})],
+    [([0.03125], {}), ([0.5], {FUNCTION: 0.5}), ([0.03125] * 8, {}), ([0.03125] * 64, {FUNCTION: 2.0})],
 )
 def test_a_function_is_long_if_its_average_case_or_its_sum_is_costly(seconds, expected):
     assert update_table({}, make_record(*seconds)) == expected
