@@ -220,6 +220,7 @@ def test_a_misspelt_command_has_a_suggestion() -> None:
     assert "Did you mean check?" in run("chek").stderr
 
 
+@pytest.mark.essential
 def test_answers_are_filled_in(tmp_path: Path) -> None:
     """The output of etcd-io/raft for this file, as its own harness writes it."""
     file = tmp_path / "what-if.txt"

@@ -242,6 +242,7 @@ def test_explained() -> None:
     assert "all its assumptions: durable_log, fixed_membership" in done.stdout
 
 
+@pytest.mark.essential
 def test_wrong_calls() -> None:
     assert run("prove", "--mutants", "--property", "x").returncode == 3
     assert "no such specification" in run("spec", "nothing").stderr

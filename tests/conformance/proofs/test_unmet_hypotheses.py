@@ -102,6 +102,7 @@ def test_a_specification_opens_with_its_claims_and_their_warnings() -> None:
     assert lines[4:9] == ["What it claims", claim, f"    {PROPOSAL}", "", "How the model compares with the real Kubernetes"]
 
 
+@pytest.mark.essential
 def test_the_outline_names_the_unmet_hypotheses() -> None:
     outline = json.loads(run(["spec", "conditional_binding", "--json"]).stdout)
     assert outline["properties"]["capacity_is_kept"]["unmet"] == ["versioned_bindings"]

@@ -128,6 +128,7 @@ def test_the_result_of_an_operator_obeys_the_schema():
     assert validate(check_operator(f"{folder}/plan.yaml", command, options, Limits()).as_json()).violations
 
 
+@pytest.mark.essential
 def test_the_result_of_a_store_obeys_the_schema():
     from kubeproof.conformance.commands.conform.store.cli import store
     from tests.conformance.conform.test_store import serving

@@ -77,6 +77,7 @@ def test_a_planted_elector_of_the_trials(results, bug):
         (("--forbid", "paused", "--", "true"), "paused_leader"),
     ],
 )
+@pytest.mark.essential
 def test_wrong_options_are_rejected(arguments, message):
     done = run(["conform", "elector", *arguments])
     assert done.returncode == 3

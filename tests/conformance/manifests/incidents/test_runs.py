@@ -47,6 +47,7 @@ def test_it_replays_whatever_its_wording(recorded: str, tmp_path: Path) -> None:
     assert "other words" not in json.dumps([replayed, checked])
 
 
+@pytest.mark.essential
 def test_a_replay_tells_the_start_apart_from_the_steps(recorded: str, tmp_path: Path) -> None:
     [replayed] = results("replay", edited(recorded, tmp_path, lambda _: None))
     [violation] = replayed["violations"]
