@@ -47,7 +47,7 @@ class Part:
     function: str = field(default="", compare=False)
     """The qualified name of the function, for a body."""
     is_eager: bool = False
-    """Whether an import runs with its module, and not only in a function or for a type checker."""
+    """Whether an import stands directly at the top of its module, and not in a function or under a condition."""
 
 
 def join(*names: str) -> str:
