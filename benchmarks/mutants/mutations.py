@@ -5,18 +5,17 @@ from __future__ import annotations
 import ast
 import csv
 import gc
-import sys
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from importlib import import_module
-from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from operator import attrgetter
 from pathlib import Path
 from random import Random
 from types import CodeType, FunctionType, ModuleType
 from typing import NamedTuple
 
+from benchmarks.edited_imports import replace_sources
 from benchmarks.mutants.statements import ROOT, statements
 
 COMPARISONS: dict[type[ast.cmpop], tuple[type[ast.cmpop], ...]] = {
@@ -146,30 +145,8 @@ def _text(node: ast.expr) -> str:
 
 def import_mutated(mutation: Mutation) -> None:
     """Import a module as if its file were edited. Unlike `apply`, this also changes the values that imports compute."""
-    if mutation.module in sys.modules:
-        raise ValueError(f"{mutation.path} is imported already")
-    sys.meta_path.insert(0, _Finder(mutation))
+    replace_sources({mutation.module: mutation.source})
     import_module(mutation.module)
-
-
-class _Finder:
-    def __init__(self, mutation: Mutation) -> None:
-        self._mutation = mutation
-
-    def find_spec(self, name: str, path: Sequence[str] | None, _target: ModuleType | None = None) -> ModuleSpec | None:
-        spec = PathFinder.find_spec(name, path) if name == self._mutation.module else None
-        if spec is not None and spec.origin is not None:
-            spec.loader = _Loader(name, spec.origin, self._mutation.source)
-        return spec
-
-
-class _Loader(SourceFileLoader):
-    def __init__(self, name: str, path: str, source: str) -> None:
-        super().__init__(name, path)
-        self._source = source
-
-    def get_code(self, _name: str | None) -> CodeType:
-        return compile(self._source, self.path, "exec", dont_inherit=True)
 
 
 def apply(mutation: Mutation) -> list[tuple[FunctionType, CodeType]]:
