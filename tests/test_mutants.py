@@ -56,7 +56,7 @@ def test_a_mutant_that_was_not_applied_has_not_survived() -> None:
     import_module(MUTATION.module)
     covered = {"finds": Covered(1, EXECUTED), IMPORTS: Covered(0, EXECUTED)}
     outcome = trial(MUTATION, lambda: {"finds": outage}, covered, Effort(10))
-    assert outcome == Outcome(Fate.UNDECIDED, f"{PATH} is imported already")
+    assert outcome == Outcome(Fate.UNDECIDED, f"{MUTATION.module} is imported already")
 
 
 @pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")

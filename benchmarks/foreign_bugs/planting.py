@@ -17,7 +17,7 @@ import msgspec
 from benchmarks.edited_imports import replace_sources
 
 FOLDER = Path(__file__).parent
-IMPL = FOLDER.parents[1] / "impl"
+ROOT = FOLDER.parents[1]
 NO_BUG = "none"
 
 
@@ -54,7 +54,7 @@ def edit_sources(bugs: Iterable[Bug]) -> dict[str, str]:
     for bug in bugs:
         for edit in bug.edits:
             module = "kubeproof.impl." + edit.file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
-            source = sources.get(module) or (IMPL / edit.file).read_text("utf-8")
+            source = sources.get(module) or (ROOT / "impl" / edit.file).read_text("utf-8")
             if (count := source.count(edit.old)) != 1:
                 raise ValueError(f"{bug.name}: expected {edit.old!r} once in impl/{edit.file}, found it {count} times")
             sources[module] = source.replace(edit.old, edit.new.replace("planted(", f"planted({bug.name!r}, "))
