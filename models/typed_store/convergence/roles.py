@@ -89,6 +89,12 @@ def list_writes(operations: Sequence[Operation]) -> list[Write]:
     return [each for each in operations if isinstance(each, Write)]
 
 
+def list_stored_kinds(operations: Sequence[Operation]) -> list[Kind]:
+    """Return the kinds of the objects that must be stored for some operations to succeed."""
+    read = [each.version.kind for each in operations if isinstance(each, Read) and not each.is_removed]
+    return [*read, *(each.kind for each in list_writes(operations) if each.verb is not Verb.CREATE)]
+
+
 def list_conditions(operations: Sequence[Operation]) -> list[Formula]:
     """Return the conditions of the reads and guards among some operations."""
     return [each.condition for each in operations if isinstance(each, Read | Miss | Guard)]

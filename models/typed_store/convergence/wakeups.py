@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any
 
 from kubeproof.models.logic.z3_terms import Made, equality, negation
-from kubeproof.models.typed_store.convergence.formulas import Match, Test, Written, accept, can_take
+from kubeproof.models.typed_store.convergence.formulas import Match, Test, Written, accept, can_take, list_paths
 from kubeproof.models.typed_store.convergence.measures import Measure, list_work
 from kubeproof.models.typed_store.convergence.prover import WITHOUT_LEMMAS, AnyStore, LaterStore, StoreProver
 from kubeproof.models.typed_store.convergence.ranking import WITH_LEMMAS
@@ -22,11 +22,12 @@ from kubeproof.models.typed_store.convergence.roles import (
     find_enqueued,
     find_subject,
     is_watched_by_default,
+    list_stored_kinds,
     list_writes,
     needs_event,
     requeues,
 )
-from kubeproof.models.typed_store.decisions import Decision, Ending, Precondition, Read, Step, Verb, Watch
+from kubeproof.models.typed_store.decisions import Decision, Ending, Precondition, Step, Verb, Watch
 from kubeproof.models.typed_store.outline import Outline
 from kubeproof.models.typed_store.terms import Variable, Version, find_variables
 from kubeproof.models.typed_store.translation import NO, YES, Values, all_of, any_of
@@ -133,11 +134,11 @@ class QueuedWakeups(Wakeups):
 
     def may_be_forgotten(self, decision: Decision) -> bool:
         """Whether a decision may have work that a restart loses. The new process gets a creation for each stored object."""
-        subject = find_subject(decision)
         if not self._watches:
-            # Nothing in the cluster prompts a sweep of external resources, such as those that a late request has created.
-            reads = [each for each in decision.operations if isinstance(each, Read)]
-            return bool(reads) and all(each.version.kind.is_external for each in reads)
+            # It gets no event for an absent object, nor for an external one, such as one that a late request has created.
+            is_watched = partial(is_watched_by_default, self._outline)
+            return not all(any(map(is_watched, list_stored_kinds(path))) for path in list_paths(decision))
+        subject = find_subject(decision)
         watches = [each for each in self._list_watches(decision) if Verb.CREATE in each.events]
         own = [each for each in watches if subject and each.kind is subject.kind and each.handler is None]
         if any(not find_variables(each.condition) for each in own):

@@ -108,6 +108,33 @@ def ensure(do): do.create(Config, name="default")
 @design.goal
 def claim(app: App): return Config.exists(name="default")
 """
+ABSENT = """from kubeproof.spec import Design
+design = Design("singleton")
+Config = design.kind("Config", users=["delete"])
+@design.controller
+def ensure(do):
+    do.missing(Config, name="default")
+    do.create(Config, name="default")
+@design.goal
+def claim(): return Config.exists(name="default")
+"""
+WITHOUT_OBJECT = {
+    "an absent object": ABSENT,
+    "an absent external resource": ABSENT.replace('kind("Config", users=["delete"])', 'external("Config", users=[])'),
+    "a creation alone": ABSENT.replace('    do.missing(Config, name="default")\n', ""),
+    "a read after the creation": ABSENT.replace(
+        "@design.goal", "    do.get(Config)\n    do.create(Mark, name='x')\n@design.goal"
+    ).replace("@design.controller", "Mark = design.kind('Mark', users=[])\n@design.controller"),
+}
+WITH_OBJECT = {
+    "a read object": SINGLETON.replace("design.watch(Config)\n", "").replace(
+        'def ensure(do): do.create(Config, name="default")',
+        'def ensure(do):\n    do.get(App)\n    do.missing(Config, name="default")\n    do.create(Config, name="default")',
+    ),
+    "a deleted object": ABSENT.replace('"delete"', '"create"')
+    .replace('do.missing(Config, name="default")\n    do.create(Config, name="default")', 'do.delete(Config.named("default"))')
+    .replace("return Config", "return ~Config"),
+}
 SWEEP = f"""{HEAD}Bucket = design.external("Bucket", name=App)
 @design.controller
 def create(do): do.create(Bucket, name=do.get(App))
@@ -176,6 +203,17 @@ def test_a_needed_default_is_named_until_the_design_settles_it(prove, case):
 )
 def test_a_handler_that_enqueues_something_else_settles_nothing(prove, watch):
     assert [*get_unmet(prove(REFERENCE.replace("design.watch(Secret)", watch)))] == ["mapped_events"]
+
+
+@pytest.mark.parametrize("source", WITHOUT_OBJECT.values(), ids=WITHOUT_OBJECT)
+def test_without_watches_a_restart_forgets_work_that_has_no_object(prove, source):
+    assert [*get_unmet(prove(source))] == ["reconciled_at_start"]
+    assert get_unmet(prove(source.replace("\ndef ensure", "(polls=True)\ndef ensure"))) == {}
+
+
+@pytest.mark.parametrize("source", WITH_OBJECT.values(), ids=WITH_OBJECT)
+def test_without_watches_a_restart_finds_the_work_of_a_stored_object(prove, source):
+    assert get_unmet(prove(source)) == {}
 
 
 def test_a_cluster_scoped_dependent_of_a_namespaced_owner_leaks(prove):
