@@ -104,6 +104,13 @@ def test_a_renamed_property_is_noticed():
         derive("", Declared("A pod is bound once.", "", ["bound_twice"]))
 
 
+def test_a_belief_has_no_properties():
+    belief = Declared("A pod is bound twice.", "", instead="It is bound once.")
+    assert derive("", belief).sections["instead"] == belief.instead
+    with pytest.raises(ValueError, match="Remove `instead` or `properties`"):
+        derive("", structs.replace(PROVEN_ONCE, instead=belief.instead))
+
+
 def test_the_assumptions_of_a_failover_exist():
     assert {*grounds.OF_FAILOVER} <= {name for each in grounds._index_proofs().values() for proof in each for name in proof.unmet}
 

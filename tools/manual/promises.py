@@ -76,6 +76,8 @@ def list_promises() -> list[Promise]:
 
 def derive(part: str, declared: Declared) -> Promise:
     """Return a promise with its answer. Raises ValueError if its declaration no longer fits what is known."""
+    if declared.instead and declared.properties:
+        raise ValueError(f"{declared.says} Remove `instead` or `properties`. A belief has no properties.")
     names = [*dict.fromkeys(name for own in declared.properties for name in (own, *find_ids(own)))]
     proofs, found = find_proofs(names), find_counterexamples(names)
     against = [each for each in found if each.id not in declared.exceptions]
