@@ -10,10 +10,11 @@ have observed all writes up to it.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.model.api import Got, Opened, Sent
+from kubeproof.conformance.systems.kubernetes.model.api import Got, Opened, Seen, Sent
 from kubeproof.conformance.systems.kubernetes.model.programs import Answered
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
@@ -125,7 +126,7 @@ class ApiServers(StoreAbstraction):
         if isinstance(response, Got):
             yield from self._explain_list(sent, requested_version, response)
         elif isinstance(response, Opened) and "sendInitialEvents=true" in sent.url:
-            yield from self._explain_initial_events(sent, response)
+            yield from self._explain_initial_events(step, sent, response)
         elif isinstance(response, Opened) and requested_version not in (None, "0"):
             yield from self._explain_watch(sent, int(requested_version or 0), response)
 
@@ -175,19 +176,25 @@ class ApiServers(StoreAbstraction):
         yield "list_request", {"c": CLIENT}
         yield action, {"c": CLIENT, "s": 0 if is_latest else sent.server}
 
-    def _explain_initial_events(self, sent: Sent, opened: Opened) -> Iterator[Proposal]:
-        """Map the objects with which a watch starts. The cache of its server must have received each.
-
-        An object whose version is none of the mapped writes, such as one of the setup, is not checked.
-        """
-        written = {version.revision: version for version in self._written}
-        versions = [written[event.version] for event in opened.first if event.type == "ADDED" and event.version in written]
+    def _explain_initial_events(self, step: ApiServerStep, sent: Sent, opened: Opened) -> Iterator[Proposal]:
+        """Map the objects with which a watch starts. The cache of its server must have received each."""
+        versions = [self._find_version(step, event) for event in opened.first if event.type == "ADDED"]
         if not versions:
             return
         server = 0 if opened.version >= self._written[-1].revision else sent.server
         yield "list_request", {"c": CLIENT}
         for version in versions:
             yield "initial_event", {"c": CLIENT, "s": server, "v": version}
+
+    def _find_version(self, step: ApiServerStep, event: Seen) -> Version:
+        """Return the write that has stored the object of an event, or else a version that no cache has received.
+
+        The resourceVersion alone does not tell, since the objects of the setup share one, as do those of a normalized state.
+        """
+        value = json.loads(event.text)
+        stored = (each for each in reversed(self._written) if each.uid == uid(value) and not each.deletes)
+        unwritten = Version(event.version, name(value), uid(value), deletes=False, has_finalizers=is_kept(value))
+        return next((each for each in stored if step.shows(each.revision) == str(event.version)), unwritten)
 
     def _explain_watch(self, sent: Sent, start_revision: int, opened: Opened) -> Iterator[Proposal]:
         """Map the first events of a watch. It must deliver each change of its collection, and skips those of others."""

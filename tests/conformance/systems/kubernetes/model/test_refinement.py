@@ -11,10 +11,12 @@ from kubeproof.conformance.catalogue import load_first_mapping, load_model_facto
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.refine import refine
+from kubeproof.impl.apiserver import reads
 from kubeproof.impl.cloud import balancers, node_lifecycle
 from kubeproof.impl.cloud.calls import GetLoadBalancer, InstanceExists
 from kubeproof.impl.controllers import deployment
 from tests.conformance.refinement.inductive import hold_in_every_state
+from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
 from tests.sampling import sample_first
 
 FIXES = {"failed-ordinal": "deletes_with_uid"}
@@ -71,6 +73,14 @@ def test_steps_of_bugs_without_a_scenario_are_rejected(specification, cluster, b
         exploration.run()
     found = refine(mapping, model, exploration.taken_steps())
     assert {each.why.reason for each in found.refused} == {guard}
+
+
+@pytest.mark.parametrize(("mistake", "reasons"), [({}, set()), ({"resourceVersion": "99"}, {"initial_event.cached"})])
+def test_an_initial_event_is_rejected_unless_its_version_was_written(monkeypatch, mistake, reasons):
+    event = reads.Event
+    monkeypatch.setattr(reads, "Event", lambda type_, item: event(type_, item | {"metadata": item["metadata"] | mistake}))
+    model = load_model_factory("control-plane")(cluster="unknown-binding")
+    assert find_rejections("api", explore_unchecked(model)) == reasons
 
 
 def find_reasons_of_cloud(cluster):
