@@ -1,10 +1,15 @@
 """Runs the experiments on one cluster, and prints a line for each."""
 
 import argparse
+import signal
 import socket
 import tempfile
-from collections.abc import Callable
+import traceback
+from collections.abc import Callable, Collection
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from http.client import HTTPException
+from itertools import repeat
 from pathlib import Path
 
 from benchmarks import real_guarantees
@@ -43,11 +48,36 @@ PAUSING: tuple[Experiment, ...] = (
 def attempt(experiment: Experiment, cluster: Cluster) -> str:
     try:
         outcome = experiment(cluster)
-        verdict, observed = "BROKEN" if outcome.broken else "survived", outcome.observed
-    except (OSError, RuntimeError, LookupError) as error:
-        verdict, observed = "untried", repr(error)
+        cluster.require_running()
+        verdict = "BROKEN" if outcome.broken else "reworded" if outcome.broken_as_drawn else "survived"
+        observed = outcome.observed
+    except (OSError, HTTPException, RuntimeError, LookupError, ValueError) as error:
+        lines = [each.lineno for each in traceback.extract_tb(error.__traceback__) if each.name == experiment.__name__]
+        verdict, observed = "untried", "".join([repr(error), *(f", in line {line}" for line in lines)])
     print(f"{verdict:9}{experiment.__name__}: {observed}", flush=True)
     return verdict
+
+
+def terminate(number: int, _frame: object) -> None:
+    """Leaves the `with` blocks, which stop the servers. A second signal must not interrupt that."""
+    signal.signal(number, signal.SIG_IGN)
+    raise SystemExit(128 + number)
+
+
+def run(chosen: Collection[str]) -> int:
+    """Runs the experiments with these names, and returns the exit code."""
+    # The cluster is closed first, since the pool waits for its experiments.
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        ThreadPoolExecutor(len(CONCURRENT)) as pool,
+        closing(Cluster(Path(folder))) as cluster,
+    ):
+        cluster.start()
+        verdicts = [*pool.map(attempt, [each for each in CONCURRENT if each.__name__ in chosen], repeat(cluster))]
+        cluster.start_manager("second", "replicaset,job,disruption")
+        verdicts += [attempt(each, cluster) for each in PAUSING if each.__name__ in chosen]
+    print(", ".join(f"{verdicts.count(each)} {each.lower()}" for each in ("survived", "reworded", "BROKEN", "untried")))
+    return int("BROKEN" in verdicts or "untried" in verdicts)
 
 
 def main() -> int:
@@ -57,19 +87,9 @@ def main() -> int:
     chosen = parser.parse_args().only
     if [name for _, name in socket.if_nameindex()] != ["lo"]:
         parser.error("run this in a network namespace that has only loopback; --help shows how")
-    with tempfile.TemporaryDirectory() as folder:
-        cluster = Cluster(Path(folder))
-        try:
-            cluster.start()
-            with ThreadPoolExecutor(len(CONCURRENT)) as pool:
-                futures = [pool.submit(attempt, each, cluster) for each in CONCURRENT if each.__name__ in chosen]
-            verdicts = [future.result() for future in futures]
-            cluster.start_manager("second", "replicaset,job,disruption")
-            verdicts += [attempt(each, cluster) for each in PAUSING if each.__name__ in chosen]
-        finally:
-            cluster.stop(*cluster.processes)
-    print(", ".join(f"{verdicts.count(each)} {each.lower()}" for each in ("survived", "BROKEN", "untried")))
-    return int("untried" in verdicts)
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, terminate)
+    return run(chosen)
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@
 import json
 from concurrent.futures import ThreadPoolExecutor
 
-from benchmarks.real_guarantees.cluster import Cluster, Outcome, eventually, template, wait
+from benchmarks.real_guarantees.cluster import Cluster, Outcome, eventually, is_any_accepted, require, template, wait
 
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 
@@ -29,8 +29,9 @@ def no_lost_update(cluster: Cluster) -> Outcome:
             cluster.patch(path, metadata={"annotations": {"write": str(number)}})
             codes.append(cluster.code("PUT", path + sub, old))
             version = {"resourceVersion": old["metadata"]["resourceVersion"]}
-            codes.append(cluster.code("PATCH", path + sub, {"metadata": version}))
-    return Outcome(min(codes) < 300, f"outdated writes got {codes}")
+            if sub != "/finalize":  # That takes only a PUT.
+                codes.append(cluster.code("PATCH", path + sub, {"metadata": version}))
+    return Outcome(is_any_accepted(codes, 409), f"outdated writes got {codes}")
 
 
 def versioned_types_lose_no_update(cluster: Cluster) -> Outcome:
@@ -38,11 +39,14 @@ def versioned_types_lose_no_update(cluster: Cluster) -> Outcome:
     old = cluster.create(LEASES, "versioned")["metadata"]["resourceVersion"]
     cluster.call("DELETE", f"{LEASES}/versioned")
     cluster.create(LEASES, "versioned", spec={"holderIdentity": "unread"})
-    codes = {
-        version: cluster.code("PUT", f"{LEASES}/versioned", {"metadata": {"name": "versioned", "resourceVersion": version}})
-        for version in ("", "0", "00", old, "999999999")
-    }
-    return Outcome(min(codes.values()) < 300, f"PUTs by version got {codes}")
+
+    def put(version: str) -> int:
+        return cluster.code("PUT", f"{LEASES}/versioned", {"metadata": {"name": "versioned", "resourceVersion": version}})
+
+    codes = {version: put(version) for version in ("", "0", "00", old, "999999999")}
+    current = cluster.get(f"{LEASES}/versioned")["metadata"]["resourceVersion"]
+    require(put(current) == 200, "the same PUT is refused with the current version, too")
+    return Outcome(is_any_accepted(codes.values(), 409, 422), f"PUTs by version got {codes}")
 
 
 def view_has_no_gap(cluster: Cluster) -> Outcome:
@@ -56,12 +60,16 @@ def view_has_no_gap(cluster: Cluster) -> Outcome:
     with cluster.open("GET", f"{maps}?watch=true&timeoutSeconds=10&resourceVersion={start}") as slow:
         with ThreadPoolExecutor(6) as pool:
             writes = pool.map(write, range(150))
+            first = next(writes)
             with cluster.paused("etcd"):
-                cluster.events(maps, start)
-            written = sorted(writes)
-        views = [[json.loads(line) for line in slow], cluster.events(maps, start)]
+                early = cluster.events(maps, start)
+            written = sorted([first, *writes])
+        views = [early, [json.loads(line) for line in slow], cluster.events(maps, start)]
     seen = [[int(event["object"]["metadata"]["resourceVersion"]) for event in view] for view in views]
     gap = any(versions != written[: len(versions)] for versions in seen)
+    # The server may end a slow watch early, so only the last one must be complete.
+    require(gap or (all(seen) and seen[-1] == written), f"the watches got only {[len(each) for each in seen]} events")
+    require(gap or len(early) < len(written), "the writes had ended before etcd was paused")
     return Outcome(gap, f"of {len(written)} writes, the watches got {[len(each) for each in seen]}; gap: {gap}")
 
 
@@ -80,8 +88,11 @@ def a_candidate_leads(cluster: Cluster) -> Outcome:
     wait(lambda: cluster.code("GET", lease) == 200)
     first = holder()
     start("candidate-b", 11)
+    require(first, "the first candidate does not hold the Lease")
+    cluster.require_running()
     cluster.stop("candidate-a")
     taken = eventually(lambda: holder() not in (first, ""), 70)
+    cluster.require_running()
     cluster.stop("candidate-b")
     return Outcome(not taken, f"the standby took over: {taken}")
 
@@ -92,4 +103,4 @@ def who_works_has_not_released(cluster: Cluster) -> Outcome:
     again = {"holderIdentity": "a", "renewTime": "2020-01-01T00:00:00.000001Z"}
     cluster.call("PUT", f"{LEASES}/released", {**held, "spec": again})
     code = cluster.code("PUT", f"{LEASES}/released", {**held, "spec": {"holderIdentity": ""}})
-    return Outcome(code < 300, f"the late release of a stand-in candidate got {code}")
+    return Outcome(is_any_accepted([code], 409), f"the late release of a stand-in candidate got {code}")

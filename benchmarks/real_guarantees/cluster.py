@@ -5,10 +5,11 @@ import secrets
 import signal
 import ssl
 import subprocess
+import threading
 import time
 import urllib.error
 import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -25,10 +26,25 @@ CONTROLLERS = (
 
 @dataclass(frozen=True)
 class Outcome:
-    """Whether an experiment has made its guarantee false, and what it has observed."""
+    """Whether an experiment has made today's guarantee false, and what it has observed."""
 
     broken: bool
     observed: str
+    broken_as_drawn: bool = False
+    """Whether it was false for values that its assumptions have excluded only since the draw."""
+
+
+def require(evidence: object, otherwise: str) -> None:
+    """Ends an experiment without a result, unless there is evidence that it has taken place."""
+    if not evidence:
+        raise RuntimeError(otherwise)
+
+
+def is_any_accepted(codes: Collection[int], *refusals: int) -> bool:
+    """Whether one of some requests has succeeded. Otherwise each must have got a refusal that the guarantee explains."""
+    accepted = min(codes) < 300
+    require(accepted or {*codes} <= {*refusals}, f"expected the statuses {refusals}, got {[*codes]}")
+    return accepted
 
 
 def eventually(condition: Callable[[], object], seconds: float = 40) -> bool:
@@ -43,8 +59,7 @@ def eventually(condition: Callable[[], object], seconds: float = 40) -> bool:
 
 def wait(condition: Callable[[], object], seconds: float = 60) -> None:
     """Waits for a precondition of an experiment, without which that has no result."""
-    if not eventually(condition, seconds):
-        raise TimeoutError("a precondition of the experiment was not reached")
+    require(eventually(condition, seconds), f"a precondition was not reached in {seconds} seconds")
 
 
 class Cluster:
@@ -53,6 +68,8 @@ class Cluster:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
+        self._lock = threading.RLock()
+        self._is_closed = False
         users = ("admin", "manager", "second", "scheduler", "candidate-a", "candidate-b")
         self.tokens = {user: secrets.token_hex(8) for user in users}
         tls = ssl.create_default_context()
@@ -63,7 +80,7 @@ class Cluster:
         folder = self.folder
         subprocess.run(["openssl", "genrsa", "-out", folder / "key"], check=True, capture_output=True)
         (folder / "tokens").write_text("".join(f"{t},{u},{u},system:masters\n" for u, t in self.tokens.items()))
-        rule = {"level": "Metadata", "verbs": ["create", "delete"], "omitStages": ["RequestReceived"]}
+        rule = {"level": "Metadata", "verbs": ["create", "update", "delete"], "omitStages": ["RequestReceived"]}
         (folder / "policy").write_text(json.dumps({"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [rule]}))
         self.spawn("etcd", "etcd", f"--data-dir={folder}/data")
         self.spawn(
@@ -88,13 +105,21 @@ class Cluster:
         self.start_scheduler()
 
     def is_ready(self) -> bool:
+        self.require_running()
         with suppress(OSError), self.open("GET", "/readyz"):
             return True
         return False
 
     def spawn(self, name: str, *words: str) -> None:
-        self.stop(name)
-        self.processes[name] = subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        with self._lock:
+            require(not self._is_closed, "the cluster was stopped")
+            self.stop(name)
+            self.processes[name] = subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+    def require_running(self) -> None:
+        with self._lock:
+            exited = [name for name, process in self.processes.items() if process.poll() is not None]
+        require(not exited, f"these programs have exited: {exited}")
 
     def component(self, user: str, program: str, *options: str) -> None:
         config = {
@@ -114,13 +139,21 @@ class Cluster:
         self.component("scheduler", "kube-scheduler", "--leader-elect=false")
 
     def stop(self, *names: str) -> None:
-        for name in names:
-            if process := self.processes.pop(name, None):
-                process.kill()
-                process.wait()
+        with self._lock:
+            for name in names:
+                if process := self.processes.pop(name, None):
+                    process.kill()
+                    process.wait()
+
+    def close(self) -> None:
+        """Stops all programs. An experiment that is still running can start no further one."""
+        with self._lock:
+            self._is_closed = True
+            self.stop(*self.processes)
 
     @contextmanager
     def paused(self, name: str) -> Iterator[None]:
+        self.require_running()
         self.processes[name].send_signal(signal.SIGSTOP)
         try:
             yield
@@ -168,6 +201,14 @@ class Cluster:
         """What a watch from this version delivers in three seconds."""
         with self.open("GET", f"{path}?watch=true&timeoutSeconds=3&resourceVersion={version}") as response:
             return [json.loads(line) for line in response]
+
+    def history(self, path: str, version: str) -> list[Json]:
+        """All events of a collection, each of whose objects was written after this version."""
+        latest = {each["metadata"]["resourceVersion"] for each in self.items(path)}
+        events = self.events(path, version)
+        delivered = {event["object"]["metadata"].get("resourceVersion") for event in events}
+        require(latest and latest <= delivered, f"the watch of {path} has not reached the stored objects")
+        return events
 
     def namespace(self, name: str) -> str:
         """Creates a namespace, and returns the prefix of its core resources."""

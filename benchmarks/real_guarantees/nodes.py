@@ -1,14 +1,24 @@
 """Guarantees of the scheduler, and of evictions for taints."""
 
 import time
+from collections import Counter
 
-from benchmarks.real_guarantees.cluster import Cluster, Json, Outcome, eventually, pod_spec, wait
+from benchmarks.real_guarantees.cluster import Cluster, Json, Outcome, eventually, pod_spec, require, wait
 
 NOT_READY, UNREACHABLE = "node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"
 
 
 def bound(cluster: Cluster, pods: str) -> dict[str, str]:
     return {pod["metadata"]["name"]: pod["spec"]["nodeName"] for pod in cluster.items(pods) if "nodeName" in pod["spec"]}
+
+
+def wait_for_scheduler(cluster: Cluster, pods: str) -> None:
+    """Waits until the scheduler has bound or refused each pod."""
+
+    def is_tried(pod: Json) -> bool:
+        return "nodeName" in pod["spec"] or any(c.get("reason") == "Unschedulable" for c in pod["status"].get("conditions", []))
+
+    wait(lambda: all(map(is_tried, cluster.items(pods))))
 
 
 def nodes_are_acceptable(cluster: Cluster) -> Outcome:
@@ -26,6 +36,7 @@ def nodes_are_acceptable(cluster: Cluster) -> Outcome:
     wait(lambda: "control" in bound(cluster, pods))
     cluster.patch("/api/v1/nodes/tainted", spec={"taints": [taint, {"key": "x", "effect": "PreferNoSchedule"}]})
     time.sleep(12)
+    wait_for_scheduler(cluster, pods)
     placed = bound(cluster, pods)
     return Outcome(set(placed) != {"control"}, f"bound: {placed}")
 
@@ -33,37 +44,40 @@ def nodes_are_acceptable(cluster: Cluster) -> Outcome:
 def overcommitment_needs_missed_pods(cluster: Cluster) -> Outcome:
     """Requests more than a node has: in a sidecar, for the whole pod, and in amounts that exceed 64 bits."""
     pods = cluster.namespace("overcommit") + "/pods"
-    cluster.node("one-cpu", cpu="1")
+    for node in ("one-cpu", "overflowing"):
+        cluster.node(node, cpu="1")
     sidecar = pod_spec({"cpu": "600m"})["containers"][0] | {"name": "side", "restartPolicy": "Always"}
     specs = {
         "sidecar": pod_spec({"cpu": "600m"}, initContainers=[sidecar]),
         "pod-level": pod_spec(resources={"requests": {"cpu": "2"}}),
         "cpu-9p": pod_spec({"cpu": "9P"}),
-        "cpu-10p": pod_spec({"cpu": "10P"}),
-        "memory-10e": pod_spec({"memory": "10E"}),
         "control": pod_spec({"cpu": "1m"}),
     }
-    for name, spec in specs.items():
-        cluster.create(pods, name, spec=spec | {"nodeSelector": {"name": "one-cpu"}})
-    wait(lambda: "control" in bound(cluster, pods))
-    time.sleep(3)
-    placed = bound(cluster, pods)
-    return Outcome(set(placed) != {"control"}, f"bound to a node with 1 CPU and no memory: {sorted(placed)}")
+    excluded = {"cpu-10p": pod_spec({"cpu": "10P"}), "memory-10e": pod_spec({"memory": "10E"})}
+    for name, spec in (excluded | specs).items():
+        cluster.create(pods, name, spec=spec | {"nodeSelector": {"name": "overflowing" if name in excluded else "one-cpu"}})
+    wait_for_scheduler(cluster, pods)
+    placed = {*bound(cluster, pods)}
+    broken = bool(placed - {"control", *excluded})
+    require(broken or "control" in placed, "the scheduler has refused a pod that fits")
+    return Outcome(broken, f"bound to a node with 1 CPU and no memory: {sorted(placed)}", bool(placed & {*excluded}))
 
 
 def only_missed_pods_block(cluster: Cluster) -> Outcome:
-    """Fills the only node with memory exactly, by requests that are no whole numbers of bytes."""
+    """Fills the memory of two nodes exactly, one of them by requests that are no whole numbers of bytes."""
     pods = cluster.namespace("rounding") + "/pods"
-    cluster.node("one-gi", memory="1Gi")
-    for number in range(10):
-        cluster.create(pods, f"p{number}", spec=pod_spec({"memory": "0.1Gi"}))
-    wait(lambda: len(bound(cluster, pods)) >= 9)
+    for node, (count, memory) in {"whole": (8, "128Mi"), "fractions": (10, "0.1Gi")}.items():
+        cluster.node(node, memory="1Gi")
+        for number in range(count):
+            cluster.create(pods, f"{node}-{number}", spec=pod_spec({"memory": memory}, nodeSelector={"name": node}))
+    wait_for_scheduler(cluster, pods)
     cluster.start_scheduler()  # A new scheduler tries each pending pod, as the periodic retry would.
-    cluster.create(pods, "control", spec=pod_spec(nodeSelector={"name": "one-gi"}))
+    cluster.create(pods, "control", spec=pod_spec(nodeSelector={"name": "fractions"}))
     wait(lambda: "control" in bound(cluster, pods))
-    fits = eventually(lambda: len(bound(cluster, pods)) == 11, 8)
-    reasons = [each.get("message") for pod in cluster.items(pods) for each in pod["status"].get("conditions", [])]
-    return Outcome(not fits, f"{len(bound(cluster, pods)) - 1} of 10 pods of 0.1Gi are on 1Gi: {[*filter(None, reasons)]}")
+    eventually(lambda: len(bound(cluster, pods)) == 19, 8)
+    placed = Counter(node for name, node in bound(cluster, pods).items() if name != "control")
+    observed = f"{placed['whole']} of 8 pods of 128Mi are on 1Gi, and {placed['fractions']} of 10 pods of 0.1Gi"
+    return Outcome(placed["whole"] < 8, observed, placed["fractions"] < 10)
 
 
 def no_eviction_without_cause(cluster: Cluster) -> Outcome:
@@ -77,7 +91,8 @@ def no_eviction_without_cause(cluster: Cluster) -> Outcome:
     cluster.set_ready(node, "False")
     wait(lambda: f"{pods}/s3" not in cluster.active(pods))
     evicted = [pod["metadata"]["name"] for pod in cluster.items(pods) if "deletionTimestamp" in pod["metadata"]]
-    return Outcome(evicted != ["s3"], f"evicted within a minute, by tolerationSeconds: {evicted}")
+    require("s3" in evicted, "the pod with the shortest toleration was not evicted")
+    return Outcome("s3600" in evicted, f"evicted within a minute, by tolerationSeconds: {evicted}", evicted != ["s3"])
 
 
 def taints_recover(cluster: Cluster) -> Outcome:
