@@ -14,7 +14,7 @@ The exit code is 1 if a guarantee is broken or untried.
 
 The programs etcd, kube-apiserver, kube-controller-manager and kube-scheduler come from the PATH. No kubelet runs: the
 experiments write the statuses of pods and nodes. An experiment that finds nothing is weak evidence, since it is short
-and races are not forced. Run it in a network namespace that has only loopback:
+and few races are forced. Run it in a network namespace that has only loopback:
 
     unshare --net sh -c 'ip link set lo up && python -m benchmarks.real_guarantees'
 """

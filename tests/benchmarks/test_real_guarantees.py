@@ -3,6 +3,7 @@
 import os
 import signal
 import sys
+import threading
 
 import pytest
 
@@ -62,9 +63,10 @@ def test_a_watch_that_stops_short_is_no_history(monkeypatch, tmp_path, versions)
 
 
 def test_sigterm_stops_the_servers_during_an_experiment(run):
-    ends = []
+    ends, threads = [], []
 
     def experiment(cluster):
+        threads.append(threading.current_thread())
         server = cluster.processes["second"]
         os.kill(os.getpid(), signal.SIGTERM)
         ends.append(server.wait())
@@ -73,4 +75,5 @@ def test_sigterm_stops_the_servers_during_an_experiment(run):
 
     with pytest.raises(SystemExit, match="143"):
         run(experiment)
+    threads[0].join()  # The pool does not wait for a thread if the signal comes while it starts that.
     assert ends == [-signal.SIGKILL]
