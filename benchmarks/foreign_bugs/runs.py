@@ -7,6 +7,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from subprocess import DEVNULL, PIPE, STDOUT
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
@@ -52,17 +53,21 @@ def run_test(test: DefaultTest, bug: str) -> Outcome:
 def _serve(options: str, bug: str, folder: Path) -> Iterator[None]:
     arguments = [bug, str(folder / "reached"), "serve", "--kubeconfig", str(folder / "config"), *options.split()]
     command = [sys.executable, "-m", planting.__name__, *arguments]
-    with subprocess.Popen(command, cwd=planting.ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as server:
+    log = folder / "log"
+    with (
+        log.open("w") as errors,
+        subprocess.Popen(command, cwd=planting.ROOT, stdin=DEVNULL, stdout=PIPE, stderr=errors, text=True) as server,
+    ):
         try:
-            if server.stdout is None or "ready" not in server.stdout.readline():
-                sys.exit(f"{bug}: the server did not start")
+            if server.stdout is None or " is ready" not in server.stdout.readline():
+                sys.exit(f"{log.read_text()}{bug}: the server did not start")
             yield
+            if server.poll() is not None:  # An alarm would then say nothing about the bug.
+                sys.exit(f"{bug}: the server exited with the code {server.returncode} during the test")
         finally:
             server.terminate()
 
 
 def _run_kubeproof(arguments: str, folder: Path) -> subprocess.CompletedProcess[str]:
     command = [sys.executable, "-m", "kubeproof", *arguments.split()]
-    return subprocess.run(
-        command, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
-    )
+    return subprocess.run(command, cwd=folder, stdin=DEVNULL, stdout=PIPE, stderr=STDOUT, text=True, check=False)
