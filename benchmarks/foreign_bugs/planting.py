@@ -1,7 +1,7 @@
 """Runs kubeproof with a bug in its reference: `python -m benchmarks.foreign_bugs.planting BUG REACHED ARGUMENT...`.
 
-The edits of all bugs are applied, but only BUG is switched on, or none for `none`. The file REACHED gets the name of each bug
-that would have changed what the reference did. The ARGUMENTs are those of kubeproof.
+The edits of all bugs are applied, but only BUG is switched on. It may be `none`. The file REACHED gets the name of each bug whose
+condition was ever true, although a client may not have seen a difference. The ARGUMENTs are those of kubeproof.
 """
 
 from __future__ import annotations
