@@ -19,8 +19,8 @@ FAIR_DECISIONS = Hypothesis(
 NOTICED_CHANGES = Hypothesis(
     "noticed_changes",
     "the design declares no watch, so the program must watch each kind that it reconciles, owns or writes, without a predicate,"
-    " map each event to all objects that it affects, and go on after its own writes outside the cluster; declare its watches to"
-    " have that checked",
+    " map each event to all objects that it affects, and go on after its own writes outside the cluster, even after one that"
+    " arrives after its sender has crashed; declare its watches to have that checked",
 )
 DECLARED_WATCHES = Hypothesis(
     "declared_watches",

@@ -27,7 +27,7 @@ from kubeproof.models.typed_store.convergence.roles import (
     needs_event,
     requeues,
 )
-from kubeproof.models.typed_store.decisions import Decision, Ending, Precondition, Step, Verb, Watch
+from kubeproof.models.typed_store.decisions import Decision, Ending, Precondition, Read, Step, Verb, Watch
 from kubeproof.models.typed_store.outline import Outline
 from kubeproof.models.typed_store.terms import Variable, Version, find_variables
 from kubeproof.models.typed_store.translation import NO, YES, Values, all_of, any_of
@@ -137,7 +137,7 @@ class QueuedWakeups(Wakeups):
         if not self._watches:
             # It gets no event for an absent object, nor for an external one, such as one that a late request has created.
             is_watched = partial(is_watched_by_default, self._outline)
-            return not all(any(map(is_watched, list_stored_kinds(path))) for path in list_paths(decision))
+            return _is_sweep(decision) or not all(any(map(is_watched, list_stored_kinds(each))) for each in list_paths(decision))
         subject = find_subject(decision)
         watches = [each for each in self._list_watches(decision) if Verb.CREATE in each.events]
         own = [each for each in watches if subject and each.kind is subject.kind and each.handler is None]
@@ -219,6 +219,11 @@ def _maps(store: AnyStore, watch: Watch, version: Any, subject: Any) -> Made:
 def _has_same_key(one: Any, other: Any) -> Made:
     is_namesake = all_of(equality(one.get(part), other.get(part)) for part in one.kind.identity)
     return any_of([equality(one.uid, other.uid), is_namesake])
+
+
+def _is_sweep(decision: Decision) -> bool:
+    """Whether the first thing that a decision reads is an external resource."""
+    return next((each.version.kind.is_external for each in decision.operations if isinstance(each, Read)), False)
 
 
 def _is_followed(step: Step) -> bool:

@@ -146,6 +146,17 @@ def sweep(do):
 @design.goal
 def claim(bucket: Bucket): return App.exists(uid=bucket.name)
 """
+LATE_BUCKET = f"""{HEAD}Bucket = design.external("Bucket", name=App)
+Report = design.kind("Report", users=["create"])
+@design.controller
+def create(do): do.create(Bucket, name=do.get(App))
+@design.controller
+def withdraw(do):
+    do.get(Bucket)
+    do.delete(Report.named("empty"))
+@design.goal
+def claim(bucket: Bucket): return ~Report.exists(name="empty")
+"""
 CASES = {
     "requeued_writes": (PHASES, "\ndef start", "(requeues=True)\ndef start", "@design.controller(requeues=True)"),
     "mapped_events": (REFERENCE, "design.watch(Secret)", HANDLER, HANDLER),
@@ -171,6 +182,13 @@ CASES = {
     "valid_owners for Owns": (OWNED_ROLES, '"App", ', '"App", cluster_scoped=True, ', "cluster_scoped=True"),
     "reconciled_at_start without an object": (SINGLETON, "\ndef ensure", "(polls=True)\ndef ensure", "polls=True"),
     "polled_resources for a sweep": (SWEEP, "\ndef sweep", "(polls=True)\ndef sweep", "polls=True"),
+    "polled_resources for a sweep that writes an object": (LATE_BUCKET, "\ndef with", "(polls=True)\ndef with", "polls=True"),
+    "polled_resources for a sweep that reads an object": (
+        LATE_BUCKET.replace('Report.named("empty")', 'do.get(Report, name="empty")'),
+        "\ndef with",
+        "(polls=True)\ndef with",
+        "polls=True",
+    ),
 }
 
 
