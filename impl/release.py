@@ -586,6 +586,12 @@ class Behaviour(Enum):
         is_in_mix=True,
         gates=("PodTopologyLabelsAdmission",),
     )
+    BAD_DELETE_OPTIONS_REJECTED = Row(
+        Release.V1_35,
+        "A deletion whose options cannot be decoded gets status 400. Otherwise it gets 500.",
+        "staging/src/k8s.io/apiserver/pkg/endpoints/handlers/delete.go (k/k#133358)",
+        is_in_mix=True,
+    )
     CONTAINER_RESTART_RULES = Row(
         Release.V1_35,
         "A container keeps its `restartPolicy` and `restartPolicyRules`. Otherwise only the `Always` of a sidecar is kept.",
@@ -661,6 +667,12 @@ class Behaviour(Enum):
         "pkg/apis/core/validation/validation.go, IsValidIPForLegacyField",
         is_in_mix=True,
         gates=("StrictIPCIDRValidation",),
+    )
+    STORAGE_CLASS_CHANGES_INVALID = Row(
+        Release.V1_36,
+        "A change of a StorageClass's provisioner, parameters or reclaim policy is invalid. Otherwise it is forbidden.",
+        "pkg/apis/storage/validation/validation.go, ValidateStorageClassUpdate (k/k#136822)",
+        is_in_mix=True,
     )
     SUSPENDED_JOBS_MUTABLE = Row(
         Release.V1_36,

@@ -6,12 +6,13 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.bodies import value_of
-from kubeproof.impl.apiserver.errors import bad_request, invalid_value, not_supported
+from kubeproof.impl.apiserver.errors import ApiError, bad_request, invalid_value, not_supported
 from kubeproof.impl.apiserver.list_options import is_true
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.schema import NotDecodable, decode
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.write_options import dry_run_problems, invalid_options
+from kubeproof.impl.release import Behaviour, Release
 
 KIND = "DeleteOptions"
 FINALIZERS = {"Orphan": "orphan", "Foreground": "foregroundDeletion"}
@@ -52,10 +53,19 @@ class DeleteOptions(NamedTuple):
         return cls(grace, policy, wanted.get("uid"), wanted.get("resourceVersion"), bool(given.get("dryRun")), orphans, given)
 
 
-def delete_options(request: Request) -> DeleteOptions:
+def delete_options(request: Request, release: Release) -> DeleteOptions:
     """The options in the body, or in the query if there is no body. Raises ApiError."""
     if not request.body:
         return DeleteOptions.of(_from_query(request.query))
+    try:
+        return DeleteOptions.of(_from_body(request))
+    except ApiError as error:
+        if error.code == 400 and not release.has(Behaviour.BAD_DELETE_OPTIONS_REJECTED):
+            raise ApiError(500, "", error.message) from None
+        raise
+
+
+def _from_body(request: Request) -> Object:
     value = value_of(request, "v1", KIND)
     try:
         options, _ = decode(value, "v1", KIND)
@@ -63,7 +73,7 @@ def delete_options(request: Request) -> DeleteOptions:
         raise bad_request(f"the body of the request is no {KIND}: {error}") from None
     if options["kind"] != KIND:
         raise bad_request(f"decoded object cannot be converted to {KIND}")
-    return DeleteOptions.of(options)
+    return options
 
 
 def _from_query(query: Mapping[str, str]) -> Object:

@@ -134,7 +134,7 @@ class ApiServer:
                 code, value = yield from patch(request, target, self.admission, context)
                 return code, representation.shown(value, show)
             case "delete":
-                options = delete_options(request)
+                options = delete_options(request, context.settings.release)
                 value, is_gone = yield from delete(target, options, self.admission, context)
                 return 200 if is_gone or options.orphan_dependents is not False else 202, representation.shown(value, show)
         return 200, (yield from self._delete_collection(request, target, context, show))
@@ -154,7 +154,7 @@ class ApiServer:
 
     def _delete_collection(self, request: Request, target: Target, context: Context, show: Representation) -> Operation[Object]:
         """Delete the objects one by one, in the order of names. Returns the list of them as it was before."""
-        options = delete_options(request)
+        options = delete_options(request, context.settings.release)
         found = yield from reads.listed(self.caches, request, target, context)
         for item in found.items:
             try:

@@ -40,6 +40,8 @@ def validate(target: Target, value: Object, old: Object | None, context: Context
         if Older.QOS_CLASS_MUTABLE.applies(context.settings.minor):
             tolerated.add("status.qosClass")
         causes = [cause for cause in causes if cause.field not in tolerated]
+        if resource == "storageclasses.storage.k8s.io" and not release.has(Behaviour.STORAGE_CLASS_CHANGES_INVALID):
+            causes = [*map(_forbid_change_of_class, causes)]
     if not target.subresource:
         # What the stored object already has stays valid, so that a cluster can be upgraded or downgraded.
         known = [*_check_object(old, resource, release)] if old else []
@@ -58,6 +60,12 @@ def _find_tolerated(value: Object, resource: str, release: Release) -> Iterator[
     if not release.has(Behaviour.INIT_RESIZE_RESTART_REJECTED):
         policies = find_pod_fields(value, resource, "initContainers.resizePolicy.restartPolicy")
         yield from (field for field in policies if field.value == "RestartContainer")
+
+
+def _forbid_change_of_class(cause: Cause) -> Cause:
+    if cause.field in ("parameters", "provisioner", "reclaimPolicy") and cause.message.endswith("field is immutable"):
+        return forbidden_field(cause.field, f"updates to {cause.field} are forbidden.")
+    return cause
 
 
 def _check_object(value: Object, resource: str, release: Release) -> Iterator[Cause]:

@@ -7,6 +7,7 @@ from random import Random
 import pytest
 
 from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.client import requests
 from kubeproof.impl.client.requests import DEPLOYMENTS, JOBS, PODS
@@ -208,6 +209,21 @@ def take_the_name_of_a_static_binding(release):
         server.create(bindings, {"policyName": "web"}, "static.k8s.io", namespace="").code,
         server.create(PODS, CONTAINERS, "web.static.k8s.io").code,
     ]
+
+
+@experiment(Behaviour.BAD_DELETE_OPTIONS_REJECTED, having=[400, 400, 422], lacking=[500, 500, 422])
+def delete_with_bad_options(release):
+    bodies = (b"{", b'{"apiVersion": "v1", "kind": "Pod"}', b'{"propagationPolicy": "Never"}')
+    return [Server(release).send(Request.to("DELETE", PODS.path("default", "web"), {}, body)).code for body in bodies]
+
+
+@experiment(Behaviour.STORAGE_CLASS_CHANGES_INVALID, having=["FieldValueInvalid"], lacking=["FieldValueForbidden"])
+def change_the_provisioner_of_a_class(release):
+    server = Server(release)
+    classes = "/apis/storage.k8s.io/v1/storageclasses"
+    server.send(requests.create(classes, {"metadata": {"name": "a"}, "provisioner": "example.com/a"}))
+    status = server.send(requests.merge(f"{classes}/a", {"provisioner": "example.com/b"})).body
+    return [cause["reason"] for cause in status["details"]["causes"]]
 
 
 @pytest.mark.essential
