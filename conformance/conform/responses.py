@@ -8,19 +8,18 @@ it has no workloads.
 from __future__ import annotations
 
 from contextlib import closing
-from pathlib import Path
 
 from kubeproof.conformance.conform.cluster.api import Api
 from kubeproof.conformance.conform.cluster.foreign import list_user_workloads
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
+from kubeproof.conformance.record.kubernetes.obstacles import BROKEN_POLICIES
 from kubeproof.conformance.record.kubernetes.profile import inspect_server
 from kubeproof.conformance.record.kubernetes.reach import confine, may_break_policies, needs_whole_cluster
-from kubeproof.conformance.record.kubernetes.record import EVERYDAY, RecordingSummary, record_scripts
+from kubeproof.conformance.record.kubernetes.record import EVERYDAY, SHIPPED, RecordingSummary, record_scripts
+from kubeproof.conformance.record.kubernetes.runner import estimate_seconds
 from kubeproof.conformance.record.kubernetes.story import NeedsServerAccess, RequestScript, read_request_scripts
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import name, namespace
-
-SHIPPED = Path(__file__).parents[2] / "traces/real/apiserver"
 
 
 def record_shipped_scripts(kubeconfig: str, out: str, context: str | None, *, allows_workloads: bool) -> RecordingSummary:
@@ -35,7 +34,7 @@ def record_shipped_scripts(kubeconfig: str, out: str, context: str | None, *, al
 
 
 def select_scripts() -> tuple[list[RequestScript], dict[str, str]]:
-    """Return the everyday script, one of each other theme (the longest first), and why some themes cannot be tested."""
+    """Return the everyday script, one of each other theme (the slowest first), and why some themes cannot be tested."""
     scripts = read_request_scripts(EVERYDAY)
     unsent = {}
     for path in sorted(SHIPPED.glob("*-1.ndjson.gz")):
@@ -43,10 +42,11 @@ def select_scripts() -> tuple[list[RequestScript], dict[str, str]]:
             scripts += map(confine, read_request_scripts(str(path)))
         except NeedsServerAccess:
             unsent[path.name.removesuffix("-1.ndjson.gz")] = "a client can neither restart the server nor compact its store"
-    for script in filter(may_break_policies, scripts):
-        unsent[script.identity.theme] = "after it, the server's policies may find no new parameters until it restarts"
+    for script in scripts:
+        if any(may_break_policies(line, script) for line in script.lines):
+            unsent[script.identity.theme] = BROKEN_POLICIES
     scripts = [script for script in scripts if script.identity.theme not in unsent]
-    return sorted(scripts, key=lambda script: (not script.identity.is_everyday, -len(script.lines))), unsent
+    return sorted(scripts, key=lambda script: (not script.identity.is_everyday, -estimate_seconds(script))), unsent
 
 
 def _find_objection(kubeconfig: str, context: str | None, *, allows_workloads: bool) -> str:

@@ -226,10 +226,10 @@ class Watch(Thread):
                 self._events.append(json.loads(self._read(line.decode())))
                 self._last = time.monotonic()
 
-    def end(self) -> list[Any]:
-        """Close the watch when no event has come for a while. Returns all events."""
+    def end(self, extra_s: float = 0) -> list[Any]:
+        """Close the watch when no event has come for a while, which is longer by `extra_s`. Returns all events."""
         started = time.monotonic()
-        while self.is_alive() and time.monotonic() - max(self._last, started) < QUIET_S:
+        while self.is_alive() and time.monotonic() - max(self._last, started) < QUIET_S + extra_s:
             time.sleep(QUIET_S / 10)
         self.was_ended = not self.is_alive()
         self._client.interrupt()

@@ -14,43 +14,65 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.record.kubernetes.cleanup import JSON, NAMESPACES
 from kubeproof.conformance.record.kubernetes.client import Client, HttpResponse
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
+from kubeproof.conformance.record.kubernetes.reach import requests_fixed_address
 from kubeproof.conformance.record.kubernetes.runner import SERVICE_PREFIX
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript, Step
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import Script
-from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 
 _NAMESPACE = "kubeproof-profile"
 _OWN = f"{NAMESPACES}/{_NAMESPACE}"
 _PRIVILEGED = {"name": "main", "image": "example.com/none", "securityContext": {"privileged": True}}
 _TEMPLATE = {"metadata": {"name": "privileged"}, "template": {"spec": {"containers": [_PRIVILEGED]}}}
 _SELF = {"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"}
+_DUAL_STACK = {"metadata": {"name": "both"}, "spec": {"ports": [{"port": 80}], "ipFamilyPolicy": "RequireDualStack"}}
 _STEPS = (
-    Step(0, "POST", NAMESPACES, body={"metadata": {"name": _NAMESPACE}}),
-    Step(1, "POST", f"{_OWN}/podtemplates?dryRun=All", body=_TEMPLATE),
-    Step(2, "POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", body=_SELF),
-    Step(3, "GET", f"{_OWN}/secrets", {"Impersonate-User": _NAMESPACE}),
-    Step(4, "POST", f"{_OWN}/serviceaccounts", body={"metadata": {"name": "robot"}}),
-    Step(5, "POST", f"{_OWN}/serviceaccounts/robot/token", body={"spec": {}}),
+    Step(0, "POST", f"{NAMESPACES}?dryRun=All", body={"metadata": {"name": _NAMESPACE}}),
+    _AFTER_DRY_RUN := Step(1, "GET", _OWN),
+    Step(2, "POST", NAMESPACES, body={"metadata": {"name": _NAMESPACE}}),
+    _PRIVILEGES := Step(3, "POST", f"{_OWN}/podtemplates?dryRun=All", body=_TEMPLATE),
+    _USER := Step(4, "POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", body=_SELF),
+    _RIGHTS := Step(5, "GET", f"{_OWN}/secrets", {"Impersonate-User": _NAMESPACE}),
+    Step(6, "POST", f"{_OWN}/serviceaccounts", body={"metadata": {"name": "robot"}}),
+    _TOKEN := Step(7, "POST", f"{_OWN}/serviceaccounts/robot/token", body={"spec": {}}),
+    _FAMILIES := Step(8, "POST", f"{_OWN}/services?dryRun=All", body=_DUAL_STACK),
 )
+_NO_RESPONSE = HttpResponse(0)
 
 
 class Server(NamedTuple):
-    """What can be read from a server without writing to it. `service_prefix` is the start of its lowest cluster IPs."""
+    """What decides how scripts are sent to a server. Only the questions show the last two fields."""
 
     version: str
     has_controllers: bool
     service_prefix: str
+    """The start of its lowest cluster IPs."""
+    prefers_ipv6: bool = False
+    taken_addresses: frozenset[str] = frozenset()
+    """The node ports and cluster IPs of its Services, as scripts write them."""
+    is_dual_stack: bool = False
+    ignores_dry_runs: bool = False
 
 
-def inspect_server(access: Access) -> Server:
-    """Raises InvalidInput."""
+def inspect_server(access: Access, scripts: Sequence[RequestScript] = ()) -> Server:
+    """Return what can be read from a server without writing to it, as far as some scripts need it. Raises InvalidInput."""
     with closing(Client(access)) as client:
         version = at(client.send("GET", "/version", JSON).body, "gitVersion")
         # Only the other components of a cluster create these objects.
         has_account = client.send("GET", f"{NAMESPACES}/default/serviceaccounts/default", JSON).code == 200
         has_controllers = has_account or bool(at(client.send("GET", "/api/v1/nodes?limit=1", JSON).body, "items"))
         address = str(at(client.send("GET", f"{NAMESPACES}/default/services/kubernetes", JSON).body, "spec", "clusterIP"))
-    return Server(str(version or ""), has_controllers, address.removesuffix("1") if address.endswith(".1") else SERVICE_PREFIX)
+        services = client.send("GET", "/api/v1/services", JSON).body if any(map(requests_fixed_address, scripts)) else None
+    prefix = address.removesuffix("1") if address.endswith(".1") else SERVICE_PREFIX
+    taken = {each for service in items(services, "items") for each in _list_addresses(service)}
+    taken.discard(address)  # The reference has that Service, too.
+    translated = frozenset(each.replace(prefix, SERVICE_PREFIX) for each in taken)
+    return Server(str(version or ""), has_controllers, prefix, ":" in address, translated)
+
+
+def _list_addresses(service: Any) -> list[str]:
+    ports = [at(port, "nodePort") for port in items(service, "spec", "ports")]
+    return [str(each) for each in (at(service, "spec", "clusterIP"), at(service, "spec", "healthCheckNodePort"), *ports) if each]
 
 
 def make_questions(scripts: Sequence[RequestScript]) -> RequestScript:
@@ -63,9 +85,17 @@ def make_questions(scripts: Sequence[RequestScript]) -> RequestScript:
     return RequestScript("", {}, Script("profile", "profile", _NAMESPACE), lines)
 
 
+def add_answers(server: Server, answers: dict[int, HttpResponse]) -> Server:
+    """Return a server with what the responses to the questions say about it."""
+    return server._replace(
+        is_dual_stack=len(items(answers.get(_FAMILIES.i, _NO_RESPONSE).body, "spec", "ipFamilies")) > 1,
+        ignores_dry_runs=answers.get(_AFTER_DRY_RUN.i, _NO_RESPONSE).code == 200,
+    )
+
+
 def read_settings(answers: dict[int, HttpResponse]) -> dict[str, Any]:
     """Return the fields of a recording's header, from the responses to the questions."""
-    _, template, review, secrets, _, token = (answers.get(step.i, HttpResponse(0)) for step in _STEPS)
+    template, review, secrets, token = (answers.get(step.i, _NO_RESPONSE) for step in (_PRIVILEGES, _USER, _RIGHTS, _TOKEN))
     settings: dict[str, Any] = {"authorization": "RBAC" if secrets.code == 403 else "AlwaysAllow"}
     if template.code == 422 and "securityContext.privileged" in json.dumps(template.body):
         settings["privileged"] = False

@@ -13,32 +13,47 @@ from kubeproof.conformance.record.kubernetes.cleanup import NAMESPACES
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 
-FIXED_ADDRESS = re.compile(r'"(nodePort|healthCheckNodePort)": 3\d{4}\b|"clusterIPs?": \[?"\d|"externalIPs"')
+FIXED_PORT = re.compile(r'"(?:nodePort|healthCheckNodePort)": (3\d{4})\b')
+FIXED_IP = re.compile(r'"(?:clusterIPs?|externalIPs)": \[?"(\d[^"]*)')
 CLUSTER_DEFAULT = re.compile(r'"globalDefault": true|is-default-class": "true"|authorization\.k8s\.io/aggregate-to-')
 OF_WHOLE_CLUSTER = re.compile(r"/metrics|/api/v1/\w+")
 SUBJECT_FIELDS = ("user", "groups", "resourceNames", "Impersonate-User", "Impersonate-Group")
 NAMESPACE_LABEL = "kubernetes.io/metadata.name"
 
 
+def list_fixed_addresses(line: Line) -> list[str]:
+    """Return the node ports and IP addresses that a request takes for a Service. No update can change a cluster IP."""
+    if not line.is_write or "/services" not in line.step.path:
+        return []
+    return FIXED_PORT.findall(line.text) + (FIXED_IP.findall(line.text) if line.step.method == "POST" else [])
+
+
 def requests_fixed_address(script: RequestScript) -> bool:
     """Return whether a script takes a cluster IP, an external IP or a node port, which all namespaces share."""
-    return any(line.step.method == "POST" and "/services" in line.step.path and FIXED_ADDRESS.search(line.text)
-               for line in script.lines)  # fmt: skip
+    return any(map(list_fixed_addresses, script.lines))
 
 
 def needs_whole_cluster(script: RequestScript) -> bool:
-    """Return whether a script writes a cluster-wide object other than its namespaces, or takes a shared address."""
-    return requests_fixed_address(script) or any(_is_cluster_wide(line) for line in script.lines if _may_store(line, script))
+    """Return whether a script writes a cluster-wide object other than its namespaces, or takes a shared address.
+
+    A dry run counts, since a faulty server may carry it out.
+    """
+    return requests_fixed_address(script) or any(_is_cluster_wide(line) for line in script.lines if _is_change(line))
 
 
-def may_break_policies(script: RequestScript) -> bool:
-    """Return whether a script stores a policy whose parameters are of a built-in kind.
+def is_dry_run(line: Line, script: RequestScript) -> bool:
+    """Return whether a request is a change that the server must not store. The runner adds that unless it names the namespace."""
+    return _is_change(line) and ("dryRun=All" in line.step.path or script.namespace not in line.text)
+
+
+def may_break_policies(line: Line, script: RequestScript) -> bool:
+    """Return whether a request stores a policy whose parameters are of a built-in kind.
 
     When the last such policy is deleted, kube-apiserver 1.34 stops the shared informer of that kind. Later policies, also those
     of others, then find no new parameters until the server restarts.
     """
-    kinds = [at(line.step.body, "spec", "paramKind") for line in script.lines if _may_store(line, script)]
-    return any(kind and script.namespace not in str(kind) for kind in kinds)
+    kind = at(line.step.body, "spec", "paramKind")
+    return bool(kind) and script.namespace not in str(kind) and _may_store(line, script)
 
 
 def confine(script: RequestScript) -> RequestScript:
@@ -69,11 +84,12 @@ def _rename_subjects(line: Line, names: Mapping[str, str]) -> Line:
     return line.change(**{part: rename(line.shown[part]) for part in ("headers", "body") if part in line.shown})
 
 
+def _is_change(line: Line) -> bool:
+    return line.is_write and not line.step.path.partition("?")[0].endswith("reviews") and "skipped" not in line.shown
+
+
 def _may_store(line: Line, script: RequestScript) -> bool:
-    """The runner turns a write that does not mention the namespace into a dry run."""
-    path = line.step.path
-    is_stored = line.is_write and "dryRun=All" not in path and not path.partition("?")[0].endswith("reviews")
-    return is_stored and script.namespace in line.text and "skipped" not in line.shown
+    return _is_change(line) and not is_dry_run(line, script)
 
 
 def _is_cluster_wide(line: Line) -> bool:

@@ -4,8 +4,8 @@
 only it can ask the server again:
 
 - Admission, authorization and custom resources work from caches, which may lag on a busy server. So a script with a difference
-  is sent once more with longer pauses, and that run is recorded. It names the differences that have not recurred, which
-  leave its theme `unknown`. No cache explains a lost update, so a run with one is kept.
+  is sent once more with longer pauses and watches, and that run is recorded. If a difference has not recurred although no lag
+  explains it, the recording names it, and cannot hold. No cache explains a lost update, so a run with one is kept.
 - In a recording of several scripts, each difference gets a further script with only the requests that it needs (shortening.py).
 """
 
@@ -27,9 +27,10 @@ from kubeproof.conformance.record.kubernetes.cleanup import delete_events, finis
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.inert import make_inert
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access, read_kubeconfig
-from kubeproof.conformance.record.kubernetes.profile import inspect_server, make_questions, read_settings
-from kubeproof.conformance.record.kubernetes.reach import requests_fixed_address
-from kubeproof.conformance.record.kubernetes.runner import ScriptRunner
+from kubeproof.conformance.record.kubernetes.obstacles import avoid_obstacles
+from kubeproof.conformance.record.kubernetes.profile import add_answers, inspect_server, make_questions, read_settings
+from kubeproof.conformance.record.kubernetes.reach import confine, requests_fixed_address
+from kubeproof.conformance.record.kubernetes.runner import ScriptRunner, may_meet_stale_cache
 from kubeproof.conformance.record.kubernetes.shortening import shorten_script
 from kubeproof.conformance.record.kubernetes.story import RequestScript, read_request_scripts
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
@@ -43,6 +44,8 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.causes import Ca
 
 EVERYDAY = str(Path(__file__).with_name("everyday.ndjson"))
 """A short request script, whose responses do not depend on controllers."""
+SHIPPED = Path(__file__).parents[3] / "traces/real/apiserver"
+"""The recordings of real servers, which are request scripts, too."""
 SCRIPTS_AT_ONCE = 8
 SHORTENING_S = 60.0
 """After this time, the remaining differences keep all requests of their scripts."""
@@ -73,7 +76,9 @@ class _Recorded(NamedTuple):
 
 def record(kubeconfig: str, path: str, out: str, context: str | None = None) -> RecordingSummary:
     """Send the scripts at `path` to a kubeconfig's server, and write the responses to `out`. Raises InvalidInput."""
-    scripts = read_request_scripts(path)
+    # The shipped scripts were written for a server of their own, and a recording of them has their omitted requests, too.
+    shipped = {file.name.removesuffix(".ndjson.gz") for file in SHIPPED.iterdir()}
+    scripts = [confine(script) if script.identity.name in shipped else script for script in read_request_scripts(path)]
     return record_scripts(read_kubeconfig(kubeconfig, context), scripts, out, {})
 
 
@@ -81,10 +86,13 @@ def record_scripts(access: Access, scripts: Sequence[RequestScript], out: str, u
     """Send some scripts, and write the responses to `out`. `unsent` says why themes are skipped. Raises InvalidInput."""
     has_several = len(scripts) > 1
     with interrupt_on_signals():
-        recorder = _Recorder(access)
+        recorder = _Recorder(access, scripts)
         try:
             with open_output(out) as file:
-                header = recorder.describe_server(scripts) | ({"unsent": unsent} if unsent else {})
+                header = recorder.describe_server(scripts)
+                scripts, obstacles = avoid_obstacles(scripts, recorder.server)
+                unsent = {**unsent, **obstacles}
+                header = header | ({"unsent": unsent} if unsent else {})
                 runs = recorder.confirm(recorder.send_all(scripts))
                 runs += recorder.shorten(runs) if has_several else []
                 lines = [line for run in runs for line in (_mark_script(run) if has_several else run.lines)]
@@ -107,9 +115,9 @@ def _mark_script(run: _Recorded) -> list[dict[str, Any]]:
 class _Recorder:
     """Sends scripts from a pool of threads. Signals reach only the main thread, which then calls `end`."""
 
-    def __init__(self, access: Access) -> None:
+    def __init__(self, access: Access, scripts: Sequence[RequestScript]) -> None:
         self._access = access
-        self._server = inspect_server(access)
+        self.server = inspect_server(access, scripts)
         self._header: dict[str, Any] = {"format": "kubernetes-answers", "version": 1, "of": "api"}
         self._pool = ThreadPoolExecutor(SCRIPTS_AT_ONCE)
         self._runners: list[ScriptRunner] = []
@@ -120,14 +128,15 @@ class _Recorder:
     def describe_server(self, scripts: Sequence[RequestScript]) -> dict[str, Any]:
         """Return the header of the recording."""
         [runner] = self._map(self._run, [make_questions(scripts)], "requests about the server's settings")
-        self._header |= {"kubernetes": self._server.version} | read_settings(runner.answers)
-        if self._server.has_controllers and not all(script.identity.is_everyday for script in scripts):
+        self.server = add_answers(self.server, runner.answers)
+        self._header |= {"kubernetes": self.server.version} | read_settings(runner.answers)
+        if self.server.has_controllers and not all(script.identity.is_everyday for script in scripts):
             self._header["controllers"] = True
         return self._header
 
     def send_all(self, scripts: Sequence[RequestScript]) -> list[_Recorded]:
         """Send each script once."""
-        return self._map(self._send, [*map(make_inert, scripts)] if self._server.has_controllers else scripts, "scripts")
+        return self._map(self._send, [*map(make_inert, scripts)] if self.server.has_controllers else scripts, "scripts")
 
     def confirm(self, runs: list[_Recorded]) -> list[_Recorded]:
         """Send scripts again with longer pauses, until each remaining difference has occurred in such a run."""
@@ -139,8 +148,9 @@ class _Recorder:
         while doubtful := sorted({number for cause, number in _find_examples(runs).items() if cause not in confirmed}):
             again = self._map(lambda number: self._send(runs[number].script, is_patient=True), doubtful, "scripts that differ")
             for number, run in zip(doubtful, again, strict=True):
-                if vanished := runs[number].causes.keys() - run.causes.keys():
-                    run.lines[0]["unconfirmed"] = [cause.name for cause in sorted(vanished)]
+                vanished = sorted(runs[number].causes.keys() - run.causes.keys())
+                if unexplained := [cause.name for cause in vanished if not _may_be_lag(cause, runs[number])]:
+                    run.lines[0]["unconfirmed"] = unexplained
                 runs[number] = run
                 confirmed.update(run.causes)
         return runs
@@ -173,10 +183,10 @@ class _Recorder:
             runner.stop()
         self._pool.shutdown(cancel_futures=True)
         remaining = [created for runner in self._runners for created in runner.remaining]
-        left = finish_cleanup(Client(self._access), remaining, has_controllers=self._server.has_controllers)
+        left = finish_cleanup(Client(self._access), remaining, has_controllers=self.server.has_controllers)
         if left:
             raise InvalidInput(self._access.url, None, f"could not delete {', '.join(left)}")
-        if self._server.has_controllers:
+        if self.server.has_controllers:
             delete_events(Client(self._access), [runner.name for runner in self._runners])
 
     def _map(self, work: Callable[[Item], Outcome], items: Sequence[Item], noun: str) -> list[Outcome]:
@@ -186,7 +196,7 @@ class _Recorder:
         return [future.result() for future in futures]
 
     def _run(self, script: RequestScript, *, is_patient: bool = False) -> ScriptRunner:
-        runner = ScriptRunner(self._access, script, self._server.service_prefix, is_patient=is_patient)
+        runner = ScriptRunner(self._access, script, self.server.service_prefix, is_patient=is_patient)
         self._runners.append(runner)
         with self._addresses if requests_fixed_address(script) else nullcontext():
             if not self._stopped.is_set():
@@ -200,11 +210,16 @@ class _Recorder:
 
     def _find_causes(self, script: RequestScript, lines: list[dict[str, Any]]) -> dict[Cause, int]:
         header = script.identity.adapt_header(msgspec.convert(self._header, ApiHeader))
-        checker = ApiChecker(header, choose_release(None, [self._server.version]).model)
+        checker = ApiChecker(header, choose_release(None, [self.server.version]).model)
         with suppress(CannotBeJudged):  # `kubeproof check` reports that.
             for number, line in enumerate(lines):
                 checker.take(number, msgspec.convert(line, Exchange))
         return {mismatch.cause: mismatch.line for mismatch in checker.tally.list_mismatches()}
+
+
+def _may_be_lag(cause: Cause, run: _Recorded) -> bool:
+    """Return whether a correct server may show a difference if the pauses or the watches of a run are too short for it."""
+    return cause.is_lack_of_last_events or may_meet_stale_cache(run.script, run.causes[cause])
 
 
 def _find_examples(runs: Sequence[_Recorded]) -> dict[Cause, int]:

@@ -33,14 +33,37 @@ FOR_ADMISSION = re.compile(
     r"|/admissionregistration\.|/namespaces/[^/]*$"
 )
 """The resources that admission plugins, authorizers and the handler of custom resources read from an informer cache."""
+NEW_ACCOUNT = re.compile(r"/serviceaccounts(\?|$)")
+"""If admission misses a service account in its cache, it reads the store."""
+ANY_VERSION = re.compile(r"[?&]resourceVersion=0\b")
+TIMEOUT = re.compile(r"(?<=[?&]timeoutSeconds=)[1-9]\d*")
+REQUEST_S = 0.02
+"""The time that a request usually takes."""
 CATCH_UP_S = 0.3
 """The time that such a cache is usually behind at most."""
 PATIENT_CATCH_UP_S = 2.0
-"""That time on a busy server."""
+"""That time on a busy server. A watch then gets as much more time for its events."""
 SERVICE_PREFIX = "10.96.0."
 """The start of the cluster IPs that scripts request."""
 FAILURES_MAX = 3
 """After so many requests in a row without a response, the others are skipped."""
+
+
+def estimate_seconds(script: RequestScript) -> float:
+    """Return roughly how long a script takes. Most of that is spent in watches and pauses."""
+    watches = sum(int(seconds) for line in script.lines for seconds in TIMEOUT.findall(line.step.path))
+    pauses = sum(line.is_write and bool(FOR_ADMISSION.search(line.step.path)) for line in script.lines)
+    return watches + CATCH_UP_S * pauses + REQUEST_S * len(script.lines)
+
+
+def may_meet_stale_cache(script: RequestScript, request: int) -> bool:
+    """Return whether Kubernetes may answer a request from a cache that lacks an earlier write of the script."""
+    *earlier, line = script.lines[: request + 1]
+    opening = [each for each in earlier if line.step.close and each.step.open_ == line.step.close]
+    if ANY_VERSION.search([line, *opening][-1].step.path):
+        return True
+    paths = [each.step.path for each in earlier if each.is_write and "dryRun" not in each.step.path]
+    return any(FOR_ADMISSION.search(path) and not NEW_ACCOUNT.search(path) for path in paths)
 
 
 class ScriptRunner:
@@ -58,7 +81,11 @@ class ScriptRunner:
         requested = re.findall(rf"{re.escape(SERVICE_PREFIX)}(\d+)", " ".join(line.text for line in script.lines))
         self._own_addresses = re.compile(rf'(?<="){re.escape(service_prefix)}(?=({"|".join(("0", *requested))})")')
         self._catch_up_s = PATIENT_CATCH_UP_S if is_patient else CATCH_UP_S
+        self._extra_s = round(PATIENT_CATCH_UP_S) if is_patient else 0
+        self._has_written = False
+        """Whether it has sent a write since its last pause."""
         self._is_behind = False
+        """Whether admission reads one of those writes from a cache."""
         self._client = Client(access, self._translate_back)
         self.answers: dict[int, HttpResponse] = {}
         self._bodies: dict[int, Any] = {}
@@ -132,7 +159,7 @@ class ScriptRunner:
         if watch is None:
             self.marks[step.i] = {"skipped": "the watch has not started"}
             return
-        events = watch.end()
+        events = watch.end(self._extra_s)
         self.answers[step.i] = HttpResponse(200, events)
         self._bodies[step.i] = events
         if watch.was_ended and not has_timeout and not any(at(event, "type") for event in events):
@@ -152,15 +179,17 @@ class ScriptRunner:
             path += f"{'&' if '?' in path else '?'}dryRun=All"  # the object does not belong to this recording
         # A series of policies or webhooks needs only one pause, at its end.
         is_cached = bool(is_write and FOR_ADMISSION.search(path))
-        if FROM_CACHE.search(path) or (self._is_behind and "/admissionregistration." not in path):
+        if (self._has_written and FROM_CACHE.search(path)) or (self._is_behind and "/admissionregistration." not in path):
             self._stopped.wait(self._catch_up_s)
-            self._is_behind = False
+            self._has_written = self._is_behind = False
+        self._has_written |= is_write
         path = self._translate(path)
         text = self._translate(text)
         headers = {name: self._translate(value) for name, value in headers.items()}
         if line.step.open_:
             watch = self._watches[line.step.open_] = self._client.watch(path, headers)
             return HttpResponse(watch.code)
+        path = TIMEOUT.sub(lambda seconds: str(int(seconds[0]) + self._extra_s), path)
         self._is_reading = not is_write
         try:
             response = self._client.send(method, path, headers, text.encode() if text else None)

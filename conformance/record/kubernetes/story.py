@@ -14,6 +14,7 @@ namespace that the script creates. Each further line is a request with `i` (its 
 - To protect your cluster, a write is sent as a dry run unless its path or its body contains the name of the script's namespace.
 - Timestamps before 2026 are taken to come from the script, and later ones from the server.
 - On a whole cluster, pods, volume claims, load balancers and Ingresses are changed so that nothing acts on them (inert.py).
+- Requests that would harm the server, or that the reference cannot follow, are omitted (obstacles.py).
 - The reference's calls to webhooks always fail.
 
 The recorder adds some marks. `skipped` is a request that it has not sent, `failure` is a request without a response, and `ended`

@@ -14,7 +14,10 @@ from kubeproof.conformance.record.kubernetes import cleanup, runner
 from kubeproof.conformance.record.kubernetes.client import Client, HttpResponse
 from kubeproof.conformance.record.kubernetes.inert import EXCLUSIONS, NOTHING, make_inert
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
+from kubeproof.conformance.record.kubernetes.obstacles import avoid_obstacles
+from kubeproof.conformance.record.kubernetes.profile import Server, add_answers, make_questions
 from kubeproof.conformance.record.kubernetes.reach import confine, needs_whole_cluster
+from kubeproof.conformance.record.kubernetes.record import record as record_story
 from kubeproof.conformance.record.kubernetes.record import record_scripts
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript, Step, read_request_scripts
 from kubeproof.conformance.run.limits import Limits
@@ -90,7 +93,7 @@ def test_each_theme_is_sent_or_named():
     ("request_", "is_needed"),
     [
         (post(f"{OWN}/configmaps", "a"), False),
-        (post(f"{CLASSES}?dryRun=All", "story-a"), False),
+        (post(f"{CLASSES}?dryRun=All", "story-a"), True),
         (post(CLASSES, "story-a"), True),
         (post(f"{OWN}/services", "a", spec={"ports": [{"nodePort": 30001}]}), True),
     ],
@@ -170,6 +173,15 @@ def test_the_reference_conforms_in_each_theme(server, record):
     assert [len(script.lines) for script in read_request_scripts(str(out))] == [5, 5, 2]
 
 
+def test_a_shipped_script_that_is_sent_alone_touches_no_object_of_the_cluster(server, tmp_path, monkeypatch):
+    monkeypatch.setattr(cleanup, "CONTROLLER_S", 0)
+    out = tmp_path / "answers.ndjson"
+    record_story(str(server.kubeconfig), str(responses.SHIPPED / "priority-1.ndjson.gz"), str(out))
+    skipped = [(line["method"], line["path"]) for line in map(json.loads, out.read_text().splitlines()) if "skipped" in line]
+    assert skipped == [("DELETE", f"{CLASSES}/system-node-critical")]
+    assert kubeproof.check(out).verdict == "holds"
+
+
 def test_a_cluster_with_workloads_gets_no_cluster_wide_objects(record, monkeypatch):
     workload = {"kind": "Deployment", "metadata": {"name": "web", "namespace": "shop"}}
     monkeypatch.setattr(responses, "list_user_workloads", lambda _: iter([workload]))
@@ -198,19 +210,20 @@ def test_a_difference_has_its_shortest_requests_and_can_be_accepted(record, tmp_
     assert kubeproof.check(out, accepted=tmp_path / "accepted.toml").verdict == "holds"
 
 
-def send_with_fault(server, tmp_path, monkeypatch, scripts, change):
+def send_with_fault(server, tmp_path, monkeypatch, scripts, change, patience_s=0):
     """Return a trace of some scripts, in which `change` has made each response from the method, the path and the right one."""
     send = Client.send
     monkeypatch.setattr(cleanup, "CONTROLLER_S", 0)
-    monkeypatch.setattr(runner, "PATIENT_CATCH_UP_S", 0)
+    monkeypatch.setattr(runner, "PATIENT_CATCH_UP_S", patience_s)
     monkeypatch.setattr(Client, "send", lambda client, *request: change(*request[:2], send(client, *request)))
     trace = tmp_path / "answers.ndjson"
     record_scripts(read_kubeconfig(str(server.kubeconfig)), scripts, str(trace), {})
     return trace
 
 
+@pytest.mark.parametrize("others", [[], [PRIORITY]], ids=["alone", "with another script"])
 @pytest.mark.parametrize(("version", "verdict"), [("", "unknown"), ("{{1:metadata/resourceVersion}}", "violated")])
-def test_a_difference_that_does_not_recur_is_no_pass(server, tmp_path, monkeypatch, version, verdict):
+def test_a_difference_that_does_not_recur_is_no_pass(server, tmp_path, monkeypatch, version, verdict, others):
     """With a stale version, it is a lost update."""
     patch = {"method": "PATCH", "path": f"{OWN}/configmaps/a", "headers": MERGE}
     last = patch | {"body": {"metadata": {"resourceVersion": version} if version else {}, "data": {"x": "2"}}}
@@ -221,7 +234,150 @@ def test_a_difference_that_does_not_recur_is_no_pass(server, tmp_path, monkeypat
         patched.extend([response] * (method == "PATCH"))
         return patched[0] if method == "PATCH" and len(patched) == 2 else response
 
-    assert kubeproof.check(send_with_fault(server, tmp_path, monkeypatch, [script], repeat_first_response)).verdict == verdict
+    trace = send_with_fault(server, tmp_path, monkeypatch, [script, *others], repeat_first_response)
+    assert kubeproof.check(trace).verdict == verdict
+
+
+WATCH = {"method": "GET", "path": f"{OWN}/configmaps?watch=1&timeoutSeconds=1&resourceVersion={{{{0:metadata/resourceVersion}}}}"}
+
+
+@pytest.mark.parametrize(("lost", "verdict"), [(-1, "holds"), (0, "unknown")])
+def test_a_slow_watch_may_lack_only_its_last_events(server, tmp_path, monkeypatch, lost, verdict):
+    script = make_script("x", post(f"{OWN}/configmaps", "a"), post(f"{OWN}/configmaps", "b"), WATCH)
+    timeouts = []
+
+    def lose_event_once(_method, path, response):
+        if "watch=1" in path:
+            timeouts.extend(runner.TIMEOUT.findall(path))
+            if len(timeouts) == 1:
+                del response.body[lost]
+        return response
+
+    trace = send_with_fault(server, tmp_path, monkeypatch, [script], lose_event_once, patience_s=0.6)
+    assert (kubeproof.check(trace).verdict, timeouts) == (verdict, ["1", "2"])
+
+
+@pytest.mark.parametrize(("plural", "verdict"), [("limitranges", "holds"), ("serviceaccounts", "unknown")])
+def test_admission_may_lag_behind_only_what_it_reads_from_a_cache(server, tmp_path, monkeypatch, plural, verdict):
+    script = make_script("x", post(f"{OWN}/{plural}", "a"), post(f"{OWN}/configmaps", "a"))
+    refusals = [HttpResponse(403, {"kind": "Status", "reason": "Forbidden", "code": 403})]
+
+    def refuse_once(_method, path, response):
+        return refusals.pop() if refusals and path.endswith("configmaps") else response
+
+    assert kubeproof.check(send_with_fault(server, tmp_path, monkeypatch, [script], refuse_once)).verdict == verdict
+
+
+def test_a_server_that_carries_out_dry_runs_gets_none_outside_the_namespace(server, tmp_path, monkeypatch):
+    script = make_script("x", post(f"{CLASSES}?dryRun=All", "story-a", value=1), post(CLASSES, "foreign", value=1))
+    before = list_names(server, "/api/v1/namespaces")
+    send = Client.send
+    paths = []
+
+    def forget_dry_run(client, method, path, *arguments):
+        paths.append(path)
+        return send(client, method, path.removesuffix("?dryRun=All"), *arguments)
+
+    monkeypatch.setattr(Client, "send", forget_dry_run)
+    outcome = kubeproof.check(send_with_fault(server, tmp_path, monkeypatch, [script], lambda _method, _path, right: right))
+    assert (outcome.verdict, "carries out dry runs" in outcome.text) == ("unknown", True)
+    assert not [path for path in paths if CLASSES in path]
+    assert list_names(server, "/api/v1/namespaces") == before
+
+
+def post_service(name="a", **spec):
+    return post(f"{OWN}/services", name, spec={"type": "NodePort", "ports": [{"port": 80}]} | spec)
+
+
+@pytest.mark.parametrize("spec", [{"ports": [{"port": 80, "nodePort": 30001}]}, {"clusterIP": "10.96.0.100"}])
+def test_an_address_of_another_service_raises_no_alarm(server, tmp_path, monkeypatch, spec):
+    services = "/api/v1/namespaces/default/services"
+    scripts = [make_script("x", post_service(**spec), post_service("b")), MAPS]
+    with server.client() as client:
+        assert server.send(client, "POST", services, post_service(**spec)["body"])[0] == 201
+    try:
+        outcome = kubeproof.check(send_with_fault(server, tmp_path, monkeypatch, scripts, lambda _method, _path, right: right))
+    finally:
+        with server.client() as client:
+            assert server.send(client, "DELETE", f"{services}/a")[0] == 200
+    assert (outcome.verdict, list_themes(outcome)) == ("holds", {"x": "unknown", "maps": "conforms"})
+
+
+PLAIN = Server("v1.36.3", has_controllers=False, service_prefix=runner.SERVICE_PREFIX)
+BOTH_FAMILIES = {make_questions([]).lines[-1].step.i: HttpResponse(201, {"spec": {"ipFamilies": ["IPv4", "IPv6"]}})}
+POLICY = post(BINDINGS.replace("policybindings", "policies"), "story-a", spec={"paramKind": {"kind": "ConfigMap"}})
+
+
+@pytest.mark.parametrize(
+    ("request_", "special"),
+    [
+        (post_service(ipFamilyPolicy="RequireDualStack"), add_answers(PLAIN, BOTH_FAMILIES)),
+        (post_service(), PLAIN._replace(prefers_ipv6=True)),
+        (post_service(""), PLAIN._replace(version="v1.34.3")),
+        (POLICY, PLAIN._replace(has_controllers=True)),
+    ],
+)
+def test_a_request_is_omitted_only_for_a_server_with_its_obstacle(request_, special):
+    scripts = [make_script("x", request_, post(f"{OWN}/configmaps", "a"))]
+    assert avoid_obstacles(scripts, PLAIN) == (scripts, {})
+    [script], reasons = avoid_obstacles(scripts, special)
+    assert (["skipped" in line.shown for line in script.lines], [*reasons]) == ([False, True, False], ["x"])
+
+
+def change_recording(server, tmp_path, monkeypatch, scripts, change):
+    """Return the outcome of a recording of a whole cluster, whose lines `change` has edited."""
+    trace = send_with_fault(server, tmp_path, monkeypatch, scripts, lambda _method, _path, right: right)
+    header, *lines = map(json.loads, trace.read_text().splitlines())
+    change(lines)
+    trace.write_text("\n".join(map(json.dumps, [header | {"controllers": True}, *lines])))
+    return kubeproof.check(trace)
+
+
+@pytest.mark.parametrize(("others", "verdict"), [([], "unknown"), ([MAPS], "holds")], ids=["alone", "with another script"])
+def test_what_a_controller_hides_is_outside_the_claim_only_if_something_else_conforms(
+    server, tmp_path, monkeypatch, others, verdict
+):
+    """A controller restores the finalizer that an update has removed, so the claim outlives its deletion."""
+    claims = f"{OWN}/persistentvolumeclaims"
+    creation = post(claims, "a", spec={"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}})
+    update = creation | {"method": "PUT", "path": f"{claims}/a"}
+    script = make_script("x", creation, update, *({"method": method, "path": f"{claims}/a"} for method in ("DELETE", "GET")))
+
+    def keep_claim(lines):
+        lines[0]["script"] = {"name": "x", "theme": "x", "namespace": "story"}
+        lines[3]["answer"]["metadata"] |= {"deletionTimestamp": "<time>", "finalizers": ["kubernetes.io/pvc-protection"]}
+        lines[4] |= {"code": 200, "answer": lines[3]["answer"]}
+
+    outcome = change_recording(server, tmp_path, monkeypatch, [script, *others], keep_claim)
+    assert (outcome.verdict, list_themes(outcome)["x"]) == (verdict, "unknown")
+
+
+def test_the_status_of_a_budget_decides_why_an_eviction_is_refused(server, tmp_path, monkeypatch):
+    running = {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
+    script = make_script(
+        "x",
+        post(f"{OWN}/serviceaccounts", "default"),
+        post(f"{OWN}/pods", "a", spec={"containers": [{"name": "a", "image": "a"}], "schedulerName": NOTHING}),
+        {"method": "PATCH", "path": f"{OWN}/pods/a/status", "headers": MERGE, "body": running},
+        post("/apis/policy/v1/namespaces/story/poddisruptionbudgets", "a", spec={"selector": {}, "maxUnavailable": 0}),
+        post(f"{OWN}/pods/a/eviction", "a", apiVersion="policy/v1", kind="Eviction"),
+    )
+    outcome = change_recording(
+        server, tmp_path, monkeypatch, [script], lambda lines: lines[-1]["answer"]["details"].pop("retryAfterSeconds")
+    )
+    assert outcome.verdict == "unknown"
+
+
+@pytest.mark.parametrize(("version", "support"), [("", "absent"), ("&resourceVersion=1", "differs")])
+def test_only_a_watch_from_no_version_may_wait_in_vain_for_the_cache(tmp_path, version, support):
+    status = {"kind": "Status", "code": 504, "details": {"causes": [{"field": "", "reason": "ResourceVersionTooLarge"}]}}
+    path = f"/api/v1/namespaces/default/pods?watch=1{version}"
+    lines = [
+        {"format": "kubernetes-answers", "version": 1, "of": "api"},
+        {"i": 0, "method": "GET", "path": path, "code": 200, "answer": [{"type": "ERROR", "object": status}]},
+    ]
+    (tmp_path / "trace").write_text("\n".join(map(json.dumps, lines)))
+    assert support in [row["support"] for row in kubeproof.check(tmp_path / "trace").features]
 
 
 def test_an_administrator_of_a_cloud_conforms_and_keeps_its_assertion(server, tmp_path, monkeypatch):
@@ -303,6 +459,22 @@ def test_controllers_hide_the_status_only_of_a_pod_that_can_run(server, tmp_path
     del lines[-1]["answer"]["status"]["qosClass"]
     trace.write_text("\n".join(map(json.dumps, [header | {"controllers": True}, *lines])))
     assert kubeproof.check(trace).verdict == verdict
+
+
+@pytest.mark.long
+def test_the_whole_default_holds_on_the_reference(tmp_path):
+    collections = ("/api/v1/namespaces", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", "/api/v1/nodes", CLASSES)
+    out = tmp_path / "answers.ndjson"
+    with served(tmp_path, "--api-only", "--authorization", "RBAC") as server:
+        before = [list_names(server, path) for path in collections]
+        subprocess.run([PROGRAM, "record", "kubernetes-answers", "--kubeconfig", server.kubeconfig, "--out", out], check=True)
+        assert [list_names(server, path) for path in collections] == before
+        server.process.kill()  # It has warned of the fields that it only stores.
+        server.process.wait()
+    outcome = kubeproof.check(out)
+    assert outcome.verdict == "holds", outcome.text
+    unchecked = {theme for theme, support in list_themes(outcome).items() if support != "conforms"}
+    assert unchecked == responses.select_scripts()[1].keys()
 
 
 @pytest.mark.long

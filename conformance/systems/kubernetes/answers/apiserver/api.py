@@ -71,7 +71,7 @@ class ApiHeader(Header):
     user: dict[str, Any] | None = None
     """The UserInfo of the recorder."""
     unsent: dict[str, str] = field(default_factory=dict)
-    """The themes whose scripts were not sent, each with the reason."""
+    """The themes whose scripts were not sent, or only in part, each with the reason."""
 
 
 class Script(Struct):
@@ -115,7 +115,7 @@ class Exchange(Struct):
     """Whether the server has ended a watch early, and without an event."""
     script: Script | None = None
     unconfirmed: tuple[str, ...] = ()
-    """The differences that the script had only when it was first sent, with shorter pauses."""
+    """The differences that the script had only when it was first sent, and that no lag of a cache explains."""
 
     def __str__(self) -> str:
         return f"request {self.i}: {self.method} {self.path}" if self.method else f"end of watch {self.close}"
@@ -199,7 +199,7 @@ class ApiChecker(ComparingChecker):
         tally.interference.note_request(request, body)
         self._note_lack_of_rbac(operation, request)
         if exchange.unconfirmed:
-            reason = f"a difference has not recurred, so a cache may have lagged: {join_names(exchange.unconfirmed)}"
+            reason = f"a difference has not recurred when its script was sent again: {join_names(exchange.unconfirmed)}"
             tally.note_gap(Gap(GapKind.UNSETTLED, reason))
         if exchange.open_:
             self._watched[exchange.open_] = operation, request
@@ -282,13 +282,19 @@ class ApiChecker(ComparingChecker):
     def _lacks_streaming(self, request: Request, events: Any) -> bool:
         """Return whether the server declines a streaming list, as Kubernetes does on an etcd without progress requests.
 
-        It also takes a watch with bookmarks from no version for one (findings/apiserver-older-releases.md).
+        It also takes a watch with bookmarks from no version for one (findings/apiserver-older-releases.md). Any watch from no
+        version waits until the cache has the latest revision, which on such an etcd takes a write of the same resource.
         """
         query = request.query
         is_implied = query.get("allowWatchBookmarks") == "true" and query.get("resourceVersion", "0") in ("", "0")
         match events:
             case [{"type": "ERROR", "object": {"code": 500}}] if is_implied or query.get("sendInitialEvents") == "true":
                 self.tally.offer.absent[STREAMING] = Feature(STREAMING, Support.ABSENT, "they end with status 500")
+                return True
+            case [{"type": "ERROR", "object": {"code": 504, "details": {"causes": [{"reason": "ResourceVersionTooLarge"}]}}}] if (
+                not query.get("resourceVersion")
+            ):
+                self.tally.offer.absent[STREAMING] = Feature(STREAMING, Support.ABSENT, "they end with status 504")
                 return True
         return False
 

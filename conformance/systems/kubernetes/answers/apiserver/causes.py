@@ -26,6 +26,10 @@ class Cause(NamedTuple):
     consequence: Consequence
     name: str
 
+    @property
+    def is_lack_of_last_events(self) -> bool:
+        return self.name.endswith(" watch [] is missing")
+
 
 NO_VERSION = Cause(Consequence.WRONG_OBJECT, "no number as resourceVersion")
 

@@ -45,6 +45,7 @@ _MADE = {
 """By the resource of an owner, those of the objects that controllers create, adopt or delete for it."""
 _IN_EACH_NAMESPACE = {"configmaps": "kube-root-ca.crt", "serviceaccounts": "default"}
 _AGGREGATED_ROLES = ("admin", "edit", "view")
+_PROTECTIONS = {"kubernetes.io/pv-protection", "kubernetes.io/pvc-protection"}
 _CONFLICT = 409
 _FORBIDDEN = 403
 _NOT_FOUND = 404
@@ -95,6 +96,8 @@ class Interference:
                 self._expose(key, _RUNNING, may_delete=True)
             case "persistentvolumeclaims" | "persistentvolumes" if is_deleted:  # Their protection ends.
                 self._doomed.add(key)
+            case "persistentvolumeclaims" | "persistentvolumes" if _PROTECTIONS.isdisjoint(finalizers):  # It is restored.
+                self._expose(key, _COLLECTED, may_delete=True)
             case "namespaces" if is_deleted:
                 self._has_deleted_namespace = True
                 self._expose(key, r"status\.conditions|spec\.finalizers", may_delete=True)
@@ -184,6 +187,8 @@ class Interference:
             return False
         if at(expected, "reason") == at(seen, "reason") == "Invalid" and self._is_validated_by_their_status(operation):
             return bool(at(expected, "details", "causes") != at(seen, "details", "causes"))
+        if operation.subresource == "eviction" and at(expected, "reason") == at(seen, "reason") == "TooManyRequests":
+            return bool(at(expected, "details") != at(seen, "details"))  # They say whether the budget's status is current.
         if operation.plural.endswith("reviews"):
             return self._has_aggregated_rights and at(expected, "status") != at(seen, "status")
         query = self._request.query

@@ -3,8 +3,9 @@
 Each script is replayed on a new reference (api.py), and belongs to a theme. A cause that occurs in several scripts is reported
 once, with the shortest series of requests that has reproduced it on the recorded server.
 
-A difference that controllers may have caused, or that has not recurred, leaves only its theme `unknown`. That theme is outside
-the claim, like an absent one. A recording of a single script has nothing else to claim, so there the verdict is `unknown`.
+The claim is about the themes that conform. A theme is outside it if it is absent, if it was not sent in full, or if controllers
+may have written what a response differs in, since no recording of a whole cluster can show more. If no other theme conforms, as
+in a recording of one script, the verdict is `unknown`. A difference that has not recurred is within the claim, and always a gap.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from msgspec import UNSET, structs
 
 from kubeproof.conformance.run.features import Feature, Support, merge_features
 from kubeproof.conformance.run.format import Conclusion
-from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import PREREQUISITES, ApiChecker, ApiHeader, Exchange, Script
@@ -67,8 +68,9 @@ class ThemesChecker(ComparingChecker):
     def conclude(self) -> Conclusion:
         """Return the differences, the features and the themes of the lines so far."""
         checked = [*self._checked, self._conclude_script()]
+        unsent = [Gap(GapKind.UNCHECKED, reason) for reason in self._header.unsent.values()][:1]
         if self._script is None:
-            return checked[0].conclusion
+            return checked[0].conclusion._replace(gaps=[*checked[0].conclusion.gaps, *unsent])
         whole = [each for each in checked if each.script and not each.script.repeats]
         themes = [_describe_theme(each.script.theme, each) for each in whole if each.script]
         themes += [Feature(theme, Support.UNKNOWN, reason) for theme, reason in self._header.unsent.items()]
@@ -77,10 +79,11 @@ class ThemesChecker(ComparingChecker):
         if unchecked := [theme.name for theme in themes if theme.support in (Support.ABSENT, Support.UNKNOWN)]:
             remarks.insert(0, f"{len(unchecked)} of {len(themes)} themes are absent or unknown, and nothing is claimed of them")
         features = merge_features(feature for each in whole for feature in _list_features(each))
-        gaps = {gap.kind: gap for each in reversed(whole) for gap in each.conclusion.gaps}
-        if len(whole) > 1:  # An unsettled difference then leaves only its own theme unknown.
-            gaps.pop(GapKind.UNSETTLED, None)
-        return Conclusion(_choose_examples(checked), features, [*gaps.values()], remarks, themes)
+        gaps = [*(gap for each in whole for gap in each.conclusion.gaps), *unsent]
+        if any(theme.support is Support.CONFORMS for theme in themes):
+            gaps = [gap for gap in gaps if gap not in unsent and not gap.reason.endswith(DISTURBED)]
+        first_of_kind = {gap.kind: gap for gap in reversed(gaps)}
+        return Conclusion(_choose_examples(checked), features, [*first_of_kind.values()], remarks, themes)
 
     def _conclude_script(self) -> _Checked:
         conclusion = self._checker.conclude()
