@@ -1,4 +1,4 @@
-"""Do the default tests find bugs that other implementations have had? `python -m benchmarks.foreign_bugs [BUG...]`.
+"""Do the default tests find bugs that other implementations have had? `python -m benchmarks.foreign_bugs [NAME...]`.
 
 Each bug is planted in the reference, which `kubeproof serve` then offers on loopback. The bugs of api_server.toml are tested by
 `record kubernetes-answers` and `check`, on a server without controllers, and those of controllers.toml by `conform cluster`.

@@ -44,15 +44,16 @@ def score_bugs(test: DefaultTest, bugs: list[str], *, shows_output: bool) -> Cou
 def main() -> None:
     """Print a line for each bug, and one for each file."""
     parser = argparse.ArgumentParser(description=foreign_bugs.__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("bugs", nargs="*", default=[], help="test only these bugs")
+    parser.add_argument("names", nargs="*", default=[], help=f"test only these bugs, or all of {' or '.join(TESTS)}")
     parser.add_argument("--show", action="store_true", help="also print the output of each test")
     arguments = parser.parse_args()
     parts = {part: [bug.name for bug in bugs] for part, bugs in read_bugs().items()}
-    if absent := set(arguments.bugs).difference(*parts.values()):
-        parser.error(f"expected names of bugs, got {', '.join(sorted(absent))}")
+    names = set(arguments.names or parts)
+    if absent := names.difference(parts, *parts.values()):
+        parser.error(f"expected names of bugs or of their files, got {', '.join(sorted(absent))}")
     print_provenance(None)
     for part, bugs in parts.items():
-        if chosen := [bug for bug in bugs if bug in arguments.bugs or not arguments.bugs]:
+        if chosen := [bug for bug in bugs if bug in names or part in names]:
             scores = score_bugs(TESTS[part], chosen, shows_output=arguments.show)
             misses = f"{scores['passed']} passed, {scores['undecided']} undecided, {scores['not reached']} not reached"
             print(f"{part}: {scores['found']} of {len(chosen)} found, {misses}", flush=True)
