@@ -72,8 +72,8 @@ class ThemesChecker(ComparingChecker):
         if self._script is None:
             return checked[0].conclusion._replace(gaps=[*checked[0].conclusion.gaps, *unsent])
         whole = [each for each in checked if each.script and not each.script.repeats]
-        themes = [_describe_theme(each.script.theme, each) for each in whole if each.script]
-        themes += [Feature(theme, Support.UNKNOWN, reason) for theme, reason in self._header.unsent.items()]
+        themes = [Feature(theme, Support.UNKNOWN, reason) for theme, reason in self._header.unsent.items()]
+        themes += [_describe_theme(each.script.theme, each) for each in whole if each.script]
         themes = _merge_themes(themes)
         remarks = describe_omissions(sum(each.omitted for each in whole), has_controllers=self._header.controllers)
         if unchecked := [theme.name for theme in themes if theme.support in (Support.ABSENT, Support.UNKNOWN)]:
