@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.conformance.conform.cluster.admission import Admission
 from kubeproof.conformance.conform.cluster.api import OWNERS
 from kubeproof.conformance.conform.cluster.isolation import list_fields
-from kubeproof.conformance.conform.cluster.learning import find_added_fields
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.cluster.refusals import (
     can_forbid,
@@ -36,6 +36,7 @@ class Interference:
     """That with one run of a plan. Each `find_` method returns a reason, or ""."""
 
     def __init__(self, sandbox: Sandbox, case: Case) -> None:
+        self.admission = Admission(sandbox)
         self._sandbox = sandbox
         self._case = case
         self._can_forbid = can_forbid(case.steps)
@@ -76,25 +77,18 @@ class Interference:
         has_foreign_quota = bool(sandbox.list_own("ResourceQuota")) and "ResourceQuota" not in self._case.kinds
         for owner in owners if sandbox.bed.environment.has_dry_run else ():
             if is_doubtful or has_foreign_quota or owner.get("spec") not in self._admitted:
-                yield find_refused_dependent(sandbox.bed.api, owner, self._note_admission, may_be_planned=self._can_forbid)
+                yield find_refused_dependent(sandbox.bed.api, owner, may_be_planned=self._can_forbid)
                 self._admitted.append(owner.get("spec"))
         yield from map(find_refusal_in_status, owners)
         for namespace in sandbox.list_own("Namespace") if is_doubtful else ():
             yield find_refusal_in_events(sandbox.bed.api, name(namespace))
-
-    def _note_admission(self, response: Object, sent: Object) -> None:
-        """Record what admission adds to the pods of one workload, since a policy may select only some.
-
-        A rejection, as by a full quota, tells nothing. Admission may then add anything to the spec.
-        """
-        environment = self._sandbox.bed.environment
-        added = find_added_fields(response, sent) if response.get("spec") else {"spec"}
-        self._sandbox.record("admission", scheduler=environment.scheduler, added=sorted(added.union(environment.added_fields)))
 
     def find_influence(self) -> str:
         """Return what may rightly lead to another state than the invariants of the plan describe."""
         sandbox = self._sandbox
         if fields := sandbox.bed.environment.admitted_fields:
             return f"admission sets {join_names(fields)} in each pod"
+        if unusual := self.admission.unusual_fields:
+            return f"admission sets {join_names(sorted(unusual))} in the pods of its workloads"
         is_about_placement = SCHEDULER in self._case.features or not all(map(node_of, sandbox.list_own("Pod")))
         return "others have pods on the simulated nodes" if sandbox.has_foreign_pods and is_about_placement else ""

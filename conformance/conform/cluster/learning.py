@@ -18,6 +18,7 @@ from kubeproof.conformance.conform.cluster.refusals import make_dry_run
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox, Testbed
 from kubeproof.conformance.conform.cluster.steps import furnish, make_object
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference
 from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_values
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels
 from kubeproof.conformance.systems.kubernetes.whole.completion import complete, join_path
@@ -56,7 +57,7 @@ def _learn(bed: Testbed) -> Environment:
         stored = response.body if at(response.body, "spec") else sent
         has_dry_run = _has_dry_run(bed, sent | {"metadata": sent["metadata"] | {"name": "second"}})
         sandbox.wait(bed.patience_s, lambda: sandbox.is_current)
-    differences = [*compare_values(*(_select_content(pod) for pod in (stored, sent)))]
+    differences = compare_pods(stored, sent)
     selector = at(stored, "spec", "nodeSelector") or {}
     return bed.environment._replace(
         scheduler=at(stored, "spec", "schedulerName") or bed.environment.scheduler,
@@ -67,10 +68,14 @@ def _learn(bed: Testbed) -> Environment:
     )
 
 
+def compare_pods(stored: Object, sent: Object) -> list[Difference]:
+    """Return what admission has done to the labels and the spec of a pod."""
+    return [*compare_values(_select_content(stored), _select_content(sent))]
+
+
 def find_added_fields(stored: Object, sent: Object) -> set[str]:
     """Return the fields that admission has added to the spec of a pod."""
-    differences = compare_values(_select_content(stored), _select_content(sent))
-    return {join_path(each.path) for each in differences if each.reference is None and each.path[0] == "spec"}
+    return {join_path(each.path) for each in compare_pods(stored, sent) if each.reference is None and each.path[0] == "spec"}
 
 
 def _has_dry_run(bed: Testbed, pod: Object) -> bool:

@@ -222,6 +222,7 @@ class _Player:
                     self._rest()
             self.account.checked += (STEPS_ACCEPTED, CONVERGES)
         self._sandbox.wait(AFTERMATH_S)
+        self._interference.admission.learn()
 
     def _set_up(self) -> None:
         for step in self._case.setup:
@@ -309,6 +310,7 @@ class _Player:
         if any(finding.property == DURABLE for finding in unmet):  # The watch may only be late.
             self._relist()
             now, unmet = self._converge()
+        self._interference.admission.learn()
         if refusal := self._interference.find_refused_controller(is_doubtful=bool(unmet)):
             raise self._give_up(refusal)
         for finding in unmet:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from http import HTTPStatus
 
 from kubeproof.conformance.conform.cluster.api import Api, add_type, describe_response, get_resource
@@ -39,17 +39,11 @@ def make_dry_run(value: Object) -> Request:
     return create(get_resource(value["kind"]).path(namespace(value)), value)._replace(query={"dryRun": "All"})
 
 
-def find_refused_dependent(api: Api, owner: Object, note_pod: Callable[[Object, Object], None], *, may_be_planned: bool) -> str:
-    """Return why a controller cannot create what a workload needs, or "". No watch shows that, so the test tries it itself.
-
-    `note_pod` gets the body of the response for each pod, and the pod that was sent.
-    """
+def find_refused_dependent(api: Api, owner: Object, *, may_be_planned: bool) -> str:
+    """Return why a controller cannot create what a workload needs, or "". No watch shows that, so the test tries it itself."""
     for kind, template in _list_templates(owner):
         metadata = (template.get("metadata") or {}) | {"namespace": namespace(owner), "name": f"{name(owner)}-dry-run"}
-        sent = add_type(kind, {"metadata": metadata, "spec": template.get("spec")})
-        response = api.send(make_dry_run(sent))
-        if kind == "Pod":
-            note_pod(response.body, sent)
+        response = api.send(make_dry_run(add_type(kind, {"metadata": metadata, "spec": template.get("spec")})))
         if is_refusal(response, may_be_planned=may_be_planned):
             return f"the cluster refuses a {kind} of the {owner['kind']} {name(owner)} with {describe_response(response)}"
     return ""

@@ -22,15 +22,16 @@ OBSERVING = frozenset(
 )
 """The kinds that have a generation, and a status that names one."""
 UNLIMITED_PODS = "1000000"
-ALWAYS_ADDED = (
+ORDINARY = (
     *(f"spec.{field}" for field in ("serviceAccount", "serviceAccountName", "imagePullSecrets", "volumes", "tolerations")),
-    *(f"spec.{field}" for field in ("priority", "priorityClassName", "preemptionPolicy", "overhead", "nodeSelector")),
-    *(f"spec.{containers}.{field}" for containers in ("containers", "initContainers") for field in ("volumeMounts", "resources")),
+    *(f"spec.{field}" for field in ("priority", "priorityClassName", "preemptionPolicy")),
+    *(f"spec.{containers}.volumeMounts" for containers in ("containers", "initContainers")),
 )
-"""What the default admission plugins may add to a pod: ServiceAccount, DefaultTolerationSeconds, Priority, RuntimeClass and
-LimitRanger."""
-MERGED = ("labelSelector", "matchExpressions")
-"""Here the API server adds the values of `matchLabelKeys`. A dry run of a template lacks some, such as pod-template-hash."""
+"""What the admission plugins ServiceAccount, DefaultTolerationSeconds and Priority add to a pod."""
+ALWAYS_ADDED = (*ORDINARY, "spec.overhead", "spec.nodeSelector", "spec.containers.resources", "spec.initContainers.resources")
+"""What the default admission plugins may add to a pod, which also include RuntimeClass and LimitRanger."""
+MERGED = ".labelSelector.matchExpressions"
+"""Here the API server adds the values of `matchLabelKeys`."""
 
 
 def complete(kind: str, value: Object) -> Object:
@@ -140,7 +141,7 @@ class Fields:
         """Whether a field of a new object may come from the API server, and not from its creator."""
         if kind != "pods" or path[0] != "spec" or self.added_by_admission is None or self.is_partial:
             return True
-        return tuple(path[-3:-1]) == MERGED or _is_within(path, (*ALWAYS_ADDED, *self.added_by_admission))
+        return is_ordinary_addition(join_path(path)) or _is_within(path, (*ALWAYS_ADDED, *self.added_by_admission))
 
     def fill(self, kind: str, value: Object) -> Object:
         """Return an object in which the unimplemented fields have values that no rule objects to."""
@@ -165,6 +166,11 @@ class Fields:
 def join_path(path: Sequence[str]) -> str:
     """Return the name of a field, without positions in lists."""
     return ".".join(step for step in path if not step.startswith("["))
+
+
+def is_ordinary_addition(field: str) -> bool:
+    """Whether a cluster without any policy adds a field to pods."""
+    return field.endswith(MERGED) or _is_within([field], ORDINARY)
 
 
 def _is_within(path: Sequence[str], fields: Iterable[str]) -> bool:

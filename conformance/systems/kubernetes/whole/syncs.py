@@ -107,7 +107,7 @@ def search_caches(history: History, release: Release, check: Callable[[StateView
 
 
 def list_intended(
-    controller: Controller, view: StateView, key: Hashable, now: float, memory: Hashable = None, *, is_refused: bool = False
+    controller: Controller, view: View, key: Hashable, now: float, memory: Hashable = None, *, is_refused: bool = False
 ) -> list[Write]:
     """Return the writes of a sync, if each of them is accepted. If it `is_refused`, its creations and deletions are not."""
     writes: list[Write] = []
@@ -124,7 +124,7 @@ def list_intended(
     return writes
 
 
-def _serve(request: Request, view: StateView, now: float, writes: list[Write]) -> Response:
+def _serve(request: Request, view: View, now: float, writes: list[Write]) -> Response:
     if request.path.count("/") <= (2 if request.path.startswith("/api/") else 3):
         raise Unrecorded("customresourcedefinitions")
     resource, key = parse_path(request.path)

@@ -13,8 +13,8 @@ this format without a flag, but cannot read it from a pipe. These are the action
 - `fault`: The time `t` at which a fault starts.
 - `absent`: The `component` that does not run, such as `job-controller`.
 - `admission`: The name of the `scheduler` to check, which is then read as `default-scheduler`, and the `fields` of new pods
-  whose values admission replaces. It comes before the first `watch`. Later ones may list the fields that admission has `added`
-  to the spec of a pod. If any does, a controller may add no others.
+  whose values admission replaces. It comes before the first `watch`. Later ones may list further `fields`, and those that
+  admission has `added` to the spec of a pod. If any has that list, a controller may add no others.
 - `difference`: A difference that the test has found by itself, with `t`, `property`, `message` and `code`.
 
 Events with other actions only describe the test, and are not checked.
