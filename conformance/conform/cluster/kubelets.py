@@ -75,6 +75,8 @@ class Kubelets:
         machine.behaviours = StandIn(self._images).behaviour
         machine.kubelet_version = self._version
         self.machines[node] = machine
+        # A simulator that manages all nodes becomes a second kubelet of one whose Lease is free (kwok, tryAcquireOrRenew).
+        self._renew_lease(machine, time.time())
         return create(NODES.path(""), self._make_node(machine, time.time()))
 
     def lose_machine(self, node: str) -> None:

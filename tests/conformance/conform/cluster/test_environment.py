@@ -194,6 +194,21 @@ def test_a_pod_of_others_on_a_simulated_node_is_noticed_and_goes_with_it(ignores
     assert (bed.watches.stranded, left) == ({"default/web"}, {"agent", "on-real-node", "on-node-of-other-run"})
 
 
+def test_a_simulator_of_all_nodes_finds_the_lease_of_a_new_node_taken():
+    def note_creation(request):
+        if request.method == "POST" and request.path.endswith(("/nodes", "/kube-node-lease/leases")):
+            created.append(json.loads(request.body))
+        return request
+
+    created = []
+    with open_testbed(note_creation) as bed:
+        sandbox = Sandbox(bed)
+        furnish(sandbox, 1, creates_account=True)
+    node = f"{sandbox.name}-node-1"
+    lease, registered = [value for value in created if value["metadata"]["name"] == node]
+    assert (lease["spec"]["holderIdentity"], registered["kind"]) == (node, "Node")
+
+
 def test_the_taints_of_new_nodes_are_tolerated():
     def add_taint(node):
         if taints := node.get("spec", {}).get("taints"):
