@@ -14,7 +14,7 @@ from typing import NamedTuple
 from msgspec import UNSET, UnsetType, structs
 
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, PATCHES, SUPPORTED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, KNOWN, MIXED, PATCHES, SUPPORTED, Release
 
 GivenRelease = str | float | None
 """A release as users write it. Without quotes, YAML and TOML read it as a number."""
@@ -41,6 +41,13 @@ class ReleaseChoice(NamedTuple):
     def api_minor(self) -> int:
         """The minor version whose kinds and fields exist."""
         return self.model.minor if self.minor is None else self.minor
+
+    @property
+    def controllers(self) -> Release:
+        """The nearest release whose controllers and scheduler are known. It may be older than any model."""
+        if self.unmodelled_minor is None:
+            return self.model
+        return min(KNOWN, key=lambda release: abs(release.minor - self.api_minor))
 
     @property
     def unmodelled_minor(self) -> int | None:

@@ -41,7 +41,7 @@ def _check(options: CheckOptions, limits: Limits) -> CheckedTrace:
     for word in options.list_flags():
         if (flag := word.partition("=")[0]) in INAPPLICABLE:
             raise InvalidInput(options.files[0], None, f"expected no {flag} with the trace of a whole cluster")
-    release = None if options.release is None else choose_release(options.release).model
+    release = None if options.release is None else choose_release(options.release).controllers
     given = LogOptions((), options.cache_lag, options.scheduler_profiles, options.custom_controllers)
     if _is_run(options):
         return check_run(options.files[0], release, given, limits)

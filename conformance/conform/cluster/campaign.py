@@ -39,6 +39,7 @@ from kubeproof.conformance.run.acceptance import try_accept
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET
 from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER, pods_that_fit_are_bound
@@ -200,7 +201,7 @@ class Campaign:
 
     def _test_generated(self, empty: GeneratedPlan) -> Played | None:
         with self._lock:
-            case = draw_case(empty, self._bed.release, self._supports)
+            case = draw_case(empty, choose_release(self._bed.release).model, self._supports)
         if not (case.generated and case.generated.moves):
             self.skipped[case.name] = "a step that the cluster supports"
             return None

@@ -72,7 +72,7 @@ def check_cluster(
         _require_testable(target, served)
         version = api.read_version()
         choice = choose_twin(target.release, version)
-        release = choice.model
+        release = choice.controllers
         with closing(Watches(api, served)) as watches:
             nodes = f"pods that run {target.image}" if target.image else "simulated nodes"
             tell(f"creating namespaces, {nodes}, volumes and classes under {watches.prefix}-* at {target.access.url}")
@@ -129,7 +129,7 @@ def check_cluster(
     folder = out or Path(tempfile.mkdtemp(prefix="kubeproof-"))
     details = ClusterDetails(
         version=version,
-        compared_with=release,
+        compared_with=choice.model,
         cluster_release=choice.cluster_release,
         plans=len(played),
         plan_steps=sum(len(run.commands) for run in played),
@@ -153,7 +153,7 @@ def check_cluster(
         admitted_fields=campaign.environment.admitted_fields,
         stray_pods=sorted({*campaign.strays}),
     )
-    message = decision.explain() or f"the tested features conform to Kubernetes {release}"
+    message = decision.explain() or f"the tested features conform to Kubernetes {choice.model}"
     return decision.make_result(subject, KIND, details, message=message, seconds=time.monotonic() - started)
 
 

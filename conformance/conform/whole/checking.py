@@ -28,6 +28,7 @@ from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.findings import AnyFinding, Finding, Version, apply_excuses
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, at, controller, is_healthy, name, namespace, uid
 from kubeproof.conformance.systems.kubernetes.objects.uids import MAY_CONFUSE
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type, list_rejections
@@ -159,7 +160,8 @@ def list_unmet(trace: Trace, now: float, release: Release | None = None, limits:
 
 
 def _list_releases(release: Release | None) -> Sequence[Release]:
-    return [release] if release else [*SUPPORTED]
+    """A result names the nearest model of an older release, so a cluster may behave like either."""
+    return [*dict.fromkeys((release, choose_release(release).model))] if release else [*SUPPORTED]
 
 
 def _confirm_in_other_orders(suspects: Sequence[Found], trace: Trace, settings: Settings) -> list[Found]:

@@ -41,7 +41,7 @@ def check_run(path: str, release: Release | None, options: LogOptions, limits: L
     for line, event in reader.numbered():
         traces[event.actor].add(event.action, event.args or {}, (path, line))
     if release is None and (recorded := reader.header.options.get("release")) is not None:
-        release = choose_release(recorded).model
+        release = choose_release(recorded).controllers
     return _check_all([trace for trace in traces.values() if trace.listed_at], release, options, limits)
 
 
