@@ -54,15 +54,15 @@ class Results:
         self.unchecked: dict[str, str] = {}
         self.uncompared: set[str] = set()
         """The effects of writes for which the reference has neither found a reason, nor excluded one."""
-        self._trace = trace
+        self.trace = trace
 
     def run(self, id_: str, check: Callable[[], Check]) -> Check:
         """Return the result of a check, or None if the trace lacks what it needs, or has that with a wrong type."""
-        if lack := find_lack(self._trace, id_):
+        if lack := find_lack(self.trace, id_):
             self.unchecked.setdefault(id_, lack)
             return None
         result: Check = None
-        with self._trace.mistypings.observe() as lacks:
+        with self.trace.mistypings.observe() as lacks:
             try:
                 result = check()
             except Unrecorded as missing:
@@ -80,7 +80,7 @@ class Results:
         custom = self.settings.custom
         if not {actor, ALL}.isdisjoint(custom) or (custom and actor == CLUSTER):
             return None
-        checks = (comparison(history, release, self._trace.fields) for release in self.settings.releases)
+        checks = (comparison(history, release, self.trace.fields) for release in self.settings.releases)
         return self.run(EXPLAINED, partial(any_of, checks))
 
     def count(self, id_: str, result: Check) -> list[Mismatch]:

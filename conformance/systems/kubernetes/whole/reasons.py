@@ -39,7 +39,9 @@ from kubeproof.conformance.systems.kubernetes.whole.completion import MANAGED_BY
 from kubeproof.conformance.systems.kubernetes.whole.controllers import CLAIMS, SUBJECTS, Subject, may_be_refused
 from kubeproof.conformance.systems.kubernetes.whole.differences import HASHES, make_mismatch
 from kubeproof.conformance.systems.kubernetes.whole.preemption import compare_victim
+from kubeproof.conformance.systems.kubernetes.whole.surplus import compare_surplus
 from kubeproof.conformance.systems.kubernetes.whole.syncs import StateView, list_intended, search_caches
+from kubeproof.conformance.systems.kubernetes.whole.trace import Trace
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers import job, job_pods
 from kubeproof.impl.controllers.daemon_pods import target_of
@@ -108,7 +110,7 @@ def _is_resized(write: Write) -> bool:
     return write.change == UPDATES and any(at(write.old, *path) != at(write.new, *path) for path in paths)
 
 
-def compare_effect(effect: Effect, write: Write, history: History, release: Release, fields: Fields) -> Check:
+def compare_effect(effect: Effect, write: Write, trace: Trace, history: History, release: Release, fields: Fields) -> Check:
     """Expect that the latest write has a reason for an effect. Return None if the reference or the trace cannot tell."""
     try:
         if not _is_modelled(effect, write, history):
@@ -119,7 +121,10 @@ def compare_effect(effect: Effect, write: Write, history: History, release: Rele
             return Mismatch("that it stays, since no controller has a reason to delete it", "its deletion", code=DELETION)
         if write.actor == SCHEDULER:
             return None if fields.is_partial else compare_victim(write.old or {}, history, release)
-        return _compare_with_syncs(effect, write, history, release, fields)
+        result = _compare_with_syncs(effect, write, history, release, fields)
+        if isinstance(result, Mismatch) and write.actor == POD_COLLECTOR and write.old and has_ended(write.old):
+            return compare_surplus(write.old, history, trace) if effect.sort == DELETION else None
+        return result
     except Unrecorded:
         return None
 
@@ -129,8 +134,6 @@ def _is_modelled(effect: Effect, write: Write, history: History) -> bool:
         return (
             effect.sort == DELETION and write.kind in DELETED_BY_CONTROLLERS and not is_foreign(write.kind, write.value, history)
         )
-    if write.actor == POD_COLLECTOR and write.old and has_ended(write.old):
-        return False  # That depends on --terminated-pod-gc-threshold and on the pods of all namespaces, which no trace has.
     if write.actor == OF_WORKLOAD["jobs"]:
         owner = write.value if write.kind == "jobs" else history.objects.get_by_uid("jobs", controller(write.value))
         if at(owner, "spec", "managedBy") not in (None, job.NAME):

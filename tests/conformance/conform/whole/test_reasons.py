@@ -6,6 +6,7 @@ from importlib import import_module
 
 import pytest
 
+import kubeproof
 from kubeproof.conformance.conform.explanations import EXPLAINED, OTHER_WRITES
 from kubeproof.conformance.conform.whole.checking import join_plans
 from kubeproof.conformance.run.decision import Account, decide
@@ -26,7 +27,7 @@ from kubeproof.impl.client.requests import (
     get,
     merge,
 )
-from tests.conformance.conform.whole.recording import Recording, check_lines, start_cluster
+from tests.conformance.conform.whole.recording import Recording, check_lines, save_run, start_cluster
 from tests.conformance.conform.whole.test_whole_cluster import (
     CREATE_SERVICE,
     LABELS,
@@ -143,6 +144,38 @@ def test_only_a_terminated_pod_may_exceed_the_threshold_of_the_collector(phase, 
     decision = decide(check_lines(recording.step().lines))
     assert decision.verdict == verdict
     assert ("deletion of pods" in decision.not_judged.get(OTHER_WRITES, "")) == (verdict == "holds")
+
+
+@pytest.mark.parametrize(
+    ("victims", "reason", "codes"),
+    [(["old"], "Error", []), (["new", "old"], "Error", []), (["new"], "Evicted", []), (["new"], "Error", ["victim"])],
+    ids=["oldest", "one pass", "evicted", "newest"],
+)
+def test_no_threshold_explains_that_an_older_terminated_pod_stays(victims, reason, codes):
+    recording = Recording(start_cluster())
+    for name, its_reason in ("old", "Error"), ("new", reason):
+        pod = make_pod(name=name)
+        pod["spec"]["schedulerName"] = "none"
+        status = {"status": {"phase": "Failed", "reason": its_reason}}
+        recording.step(create(PODS.path("default"), pod), merge(f"{PODS.path('default', name)}/status", status))
+    for name in victims:
+        assert recording.cluster.send(delete_by_name(PODS.path("default", name))).code < 300
+    decision = decide(check_lines(recording.step().lines))
+    assert (decision.verdict, list_codes(decision)) == ("violated" if codes else "holds", codes)
+
+
+@pytest.mark.parametrize(("release", "verdict"), [("1.32", "holds"), ("1.33", "violated")])
+def test_only_the_slices_of_an_older_release_may_lack_the_port_of_a_sidecar(tmp_path, release, verdict):
+    pod = make_pod(name="web")
+    sidecar = {"name": "proxy", "image": "proxy:1", "restartPolicy": "Always", "ports": [{"name": "proxy", "containerPort": 81}]}
+    pod["spec"]["initContainers"] = [sidecar]
+    ports = [{"name": "a", "port": 80}, {"name": "b", "port": 81, "targetPort": "proxy"}]
+    service = {"metadata": {"name": "web"}, "spec": {"selector": LABELS, "ports": ports}}
+    lines = Recording(start_cluster()).step(create(PODS.path("default"), pod), create(CREATE_SERVICE.path, service)).lines
+    assert kubeproof.check(save_run(tmp_path / "new.ndjson", plan=lines), release="1.33").verdict == "holds"
+    for each in select(lines, "endpointslices"):
+        each["ports"] = [port for port in each.get("ports") or () if port["name"] != "b"]
+    assert kubeproof.check(save_run(tmp_path / "old.ndjson", plan=lines), release=release).verdict == verdict
 
 
 def test_the_api_server_may_merge_the_labels_of_a_pod_into_its_selectors():
