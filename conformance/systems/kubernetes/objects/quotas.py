@@ -40,6 +40,11 @@ def may_reject_claims(headroom: Amounts, claims: Sequence[Object]) -> bool:
     return _exceeds({resource: totals.get(resource.rpartition("/")[2], 0) for resource in headroom}, headroom)
 
 
+def may_reject_revision(headroom: Amounts, kind: str) -> bool:
+    """Whether the headroom is too small for a further ReplicaSet or ControllerRevision."""
+    return headroom.get(f"count/{kind}.apps", ONE) < ONE
+
+
 def _exceeds(needs: dict[str, float], headroom: Amounts) -> bool:
     return any(need > max(0, headroom[resource]) for resource, need in needs.items())
 

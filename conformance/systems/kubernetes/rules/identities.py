@@ -40,7 +40,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.quotas import may_reject_claims, may_reject_pod
+from kubeproof.conformance.systems.kubernetes.objects.quotas import may_reject_claims, may_reject_pod, may_reject_revision
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Unrecorded, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.replicas import (
@@ -102,11 +102,8 @@ def get_revision(pod: Object) -> str:
     return labels(pod).get(REVISION, "")
 
 
-def _find_latest_revisions(workload: Object, history: History) -> set[str]:
-    """Return the revision labels that mark a pod as having the workload's current template.
-
-    Pods are compared by this label, because admission may change anything else in them.
-    """
+def _list_matching_revisions(workload: Object, history: History) -> list[Object]:
+    """Return the revisions that have the workload's current template."""
     revisions = history.list_controlled_versions(REVISIONS, uid(workload))
     matching = [revision for revision in revisions if make_template_key(revision["data"]) == make_template_key(workload)]
     if not matching:  # the controller finds a revision by its name even if it has lost it (history.CreateControllerRevision)
@@ -114,8 +111,22 @@ def _find_latest_revisions(workload: Object, history: History) -> set[str]:
             revision for state in history.iter_recent_states(REVISIONS) for revision in state.all(REVISIONS, namespace(workload))
         )
         matching = [revision for revision in others if make_template_key(revision.get("data", {})) == make_template_key(workload)]
+    return matching
+
+
+def may_await_revision(workload: Object, history: History) -> bool:
+    """Whether a quota may have rejected the revision of a template. Each sync then ends before it acts or reports."""
+    return may_reject_revision(history.get_headroom(workload), REVISIONS) and not _list_matching_revisions(workload, history)
+
+
+def _find_latest_revisions(workload: Object, history: History) -> set[str]:
+    """Return the revision labels that mark a pod as having the workload's current template.
+
+    Pods are compared by this label, because admission may change anything else in them.
+    """
+    revisions = history.list_controlled_versions(REVISIONS, uid(workload))
     # A controller that is older than its API server omits new fields from a revision.
-    latest = matching or sorted(revisions, key=lambda revision: revision["revision"])[-1:]
+    latest = _list_matching_revisions(workload, history) or sorted(revisions, key=lambda revision: revision["revision"])[-1:]
     return {get_revision(revision) or name(revision) for revision in latest}
 
 
@@ -417,6 +428,8 @@ def ordinals_are_complete(history: History) -> Check:
     partition, and its status says so. Otherwise a lost member is never replaced, or an update is stuck without a cause."""
 
     def check(stateful_set: Object, pods: list[Object]) -> Check:
+        if may_await_revision(stateful_set, history):
+            return None
         ordinals = sorted(map(_parse_ordinal, pods))
         wanted = [*_get_desired_ordinals(stateful_set)]
         if ordinals != wanted:
@@ -455,6 +468,8 @@ def broken_ordinals_are_repaired(history: History) -> Check:
     it. Otherwise that member never returns."""
 
     def check(stateful_set: Object, pods: list[Object]) -> Check:
+        if may_await_revision(stateful_set, history):
+            return None
         by_ordinal = {_parse_ordinal(pod): pod for pod in pods}
         wanted = map(by_ordinal.get, _get_desired_ordinals(stateful_set))
         now = find_latest_recount(stateful_set, history)
@@ -724,6 +739,8 @@ def daemons_are_where_they_belong(history: History) -> Check:
     surge. Otherwise an agent runs where it was withdrawn."""
 
     def check(daemon_set: Object) -> Check:
+        if may_await_revision(daemon_set, history):
+            return None
         pods = [*filter(is_active, history.objects.list_controlled("pods", uid(daemon_set)))]
         # The controller looks only at nodes that exist. Pods that are bound to others wait for the pod garbage collector.
         pods = [pod for pod in pods if not node_of(pod) or history.objects.get("nodes", node_of(pod), "")]
@@ -745,6 +762,8 @@ def daemons_are_replaced(history: History) -> Check:
     objects = history.objects
 
     def check(daemon_set: Object, pods: list[Object]) -> Check:
+        if may_await_revision(daemon_set, history):
+            return None
         nodes = _find_eligible_nodes(objects, daemon_set)
         for pod in pods:
             # A pod that has failed waits for a backoff, of up to 15 minutes.

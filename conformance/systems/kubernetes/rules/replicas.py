@@ -14,6 +14,7 @@ from functools import partial
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
+    condition,
     controller,
     has,
     has_ended,
@@ -475,6 +476,7 @@ def rollouts_complete(history: History) -> Check:
             or deployment["spec"].get("paused")
             or history.is_in_terminating_namespace(deployment)
             or any(has(replica_set, "ReplicaFailure") for replica_set in replica_sets)
+            or (not latest and condition(deployment, "Progressing").get("reason") == "ReplicaSetCreateError")
         ):
             return None
         active = sum(map(is_active, pods))

@@ -94,6 +94,8 @@ def stateful_sets_report_their_pods(history: History) -> Check:
     revision is the current one. Otherwise whatever waits for the update hangs, or goes on too early."""
 
     def check(stateful_set: Object, pods: list[Object]) -> Check:
+        if identities.may_await_revision(stateful_set, history):
+            return None
         ready = [pod for pod in pods if at(pod, "status", "phase") == "Running" and has(pod, "Ready")]
         revisions = [identities.get_revision(pod) for pod in pods if not is_deleted(pod)]
         updated = revisions.count(at(stateful_set, "status", "updateRevision"))
@@ -123,6 +125,8 @@ def daemon_sets_report_their_pods(history: History) -> Check:
     DaemonSet whose pods are rejected looks complete."""
 
     def check(daemon_set: Object, pods: list[Object]) -> Check:
+        if identities.may_await_revision(daemon_set, history):
+            return None
         readiness = defaultdict(list)
         for pod in pods:
             if not (is_deleted(pod) and has_ended(pod)):

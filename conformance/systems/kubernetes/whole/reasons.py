@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.quotas import may_reject_revision
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, SCHEDULER, UPDATES, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.ownership import NAMESPACES
@@ -61,6 +62,8 @@ DELETED_BY_CONTROLLERS = frozenset(
     | {"priorityclasses", "resourcequotas", "runtimeclasses", "serviceaccounts", "storageclasses"}
 )
 """The reference has all components that delete a user's objects of these kinds. It has no cloud and no driver of volumes."""
+REVISIONS = ("replicasets", "controllerrevisions")
+"""A sync ends if it cannot create the object of one of these kinds that holds its template."""
 FAILURES = {"replicasets": "pods", "replicationcontrollers": "pods", "deployments": "replicasets"}
 """The kinds that report a refused request in a condition, each with the kind of that request."""
 
@@ -149,16 +152,22 @@ def _compare_with_syncs(effect: Effect, write: Write, history: History, release:
         (subject, key) for subject in SUBJECTS if subject.actor == write.actor for key in _list_keys(subject, write, history)
     ]
     differences: list[Mismatch] = []
+    withheld = [] if fields.is_partial else _list_withheld(write, history)
 
     def check(view: StateView, *, is_refused: bool = False) -> Check:
         if fields.is_partial and write.actor in REPLICATORS:  # It need not spread its victims over the nodes.
             view.hide_owners(WORKLOADS[write.actor])
-        for intended in _iter_intended(syncs, write, view, history, is_refused=is_refused):
-            result = _compare(effect, write, intended, fields)
-            if result:
-                return True
-            if result is not None:
-                differences.append(result)
+        for sync in _iter_syncs(syncs, write, view, history, is_refused=is_refused):
+            for intended in sync:
+                if intended.creates and intended.kind in withheld:
+                    expected = f"no such write while a quota refuses the new {intended.value['kind']}, as in the reference"
+                    differences.append(Mismatch(expected, f"the {effect}", code=f"{effect.sort} after refusal"))
+                    break
+                result = _compare(effect, write, intended, fields)
+                if result:
+                    return True
+                if result is not None:
+                    differences.append(result)
         return Mismatch("no such write, as in the reference", f"the {effect}", code=f"{effect.sort} {effect.type}".strip())
 
     result = search_caches(history, release, check) if syncs else None
@@ -176,15 +185,21 @@ def _compare_with_syncs(effect: Effect, write: Write, history: History, release:
     return next(iter(differences), None if effect.sort == SCALING else result)
 
 
+def _list_withheld(write: Write, history: History) -> list[str]:
+    """Return the kinds of revisions for which a quota has had no room, and of which none has been created since the last rest."""
+    created = {each.kind for each in history.writes[history.observed :] if each.creates}
+    return [kind for kind in REVISIONS if kind not in created and may_reject_revision(history.get_headroom(write.value), kind)]
+
+
 def _list_keys(subject: Subject, write: Write, history: History) -> list[Hashable]:
     keys = [key_of(write.value)] if write.kind in subject.kinds else subject.find_owners(write, history)
     return [subject.make_key(write.kind, key) for key in dict.fromkeys(keys)]
 
 
-def _iter_intended(
+def _iter_syncs(
     syncs: Sequence[tuple[Subject, Hashable]], write: Write, view: StateView, history: History, *, is_refused: bool
-) -> Iterator[Write]:
-    """Yield what some syncs write on a cache, in each state of their controllers, and at each time that their clocks may have."""
+) -> Iterator[list[Write]]:
+    """Yield what each sync writes on a cache, in each state of its controller, and at each time that its clock may have."""
 
     def pick(candidates: Sequence[Any], count: int) -> Sequence[Any]:
         return sorted(candidates, key=lambda each: not _is_chosen(each, write))[:count]
@@ -194,7 +209,7 @@ def _iter_intended(
     for now in (history.now, history.now + history.skew_s, started - history.skew_s):
         for subject, key in syncs:
             for reference in subject.make(pick):
-                yield from list_intended(reference, view, key, now, subject.recall(write.value), is_refused=is_refused)
+                yield list_intended(reference, view, key, now, subject.recall(write.value), is_refused=is_refused)
 
 
 def _is_chosen(candidate: Object | str, write: Write) -> bool:

@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.quotas import may_reject_pod
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Unrecorded, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type, list_rejections
 from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, Write
@@ -113,7 +114,7 @@ def _list_omissions(
                     yield make_mismatch(difference, write.kind, write.old)._replace(related=[owner])
             continue
         # What follows in the sync depends on a creation or a deletion.
-        if fields.is_partial or _may_be_prevented(write, history):
+        if fields.is_partial or _may_be_prevented(write, owner, history):
             return
         if write.old:
             yield Mismatch("its deletion, as in the reference", "none", write.old, f"{write.kind} deletion", [owner])
@@ -122,11 +123,17 @@ def _list_omissions(
         return
 
 
-def _may_be_prevented(write: Write, history: History) -> bool:
-    """Whether admission or a backoff may prevent a creation or a deletion. The rules know when they do that to a pod."""
+def _may_be_prevented(write: Write, owner: Object, history: History) -> bool:
+    """Whether admission or a backoff may prevent a creation or a deletion.
+
+    The rules know when they do that to a pod. But they expect none of a StatefulSet while it has an unavailable one.
+    """
     if write.old:
         return has_ended(write.old) or is_deleted(write.old)
-    if write.kind == "pods" or may_be_refused(write.value, history):
+    if may_be_refused(write.value, history):
+        return True
+    is_parallel = at(owner, "spec", "podManagementPolicy") == "Parallel"
+    if write.kind == "pods" and (not is_parallel or may_reject_pod(history.get_headroom(owner), owner)):
         return True
     # Kubernetes may overlook the deletion of a slice. Only one with endpoints is missed by any client.
     is_placeholder = write.kind == "endpointslices" and not items(write.value, "endpoints")
