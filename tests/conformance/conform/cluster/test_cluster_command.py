@@ -306,3 +306,4 @@ def test_a_step_that_cannot_be_taken_is_named():
     [skipped] = tested.skipped_steps
     assert skipped.endswith("status 409")
     assert "1 optional step could not be taken" in tested.text
+    assert "not checked: Events, Leases and other kinds" in tested.text
