@@ -27,7 +27,7 @@ REWRITTEN = (
 )
 """The modules whose branches count. No test compares Events, or the hashes of templates."""
 ROUNDS = 4
-BUDGET = 1180
+BUDGET = 1330
 """`keep_settings` adds about 130. `conform_cluster_speed` says how long the chosen plans take on a real cluster."""
 
 

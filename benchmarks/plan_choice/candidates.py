@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import json
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from functools import cache, partial
+from http import HTTPStatus
 from itertools import product
 from pathlib import Path
 from random import Random
@@ -16,8 +18,10 @@ import msgspec
 
 from benchmarks.plan_choice.branches import Branches
 from benchmarks.plan_choice.coverage import ASSERTION, CLAUSE, FEATURE, SITUATION, Candidate, Goal, Period
+from benchmarks.plan_choice.dependents import Passage, State
 from benchmarks.plan_choice.mistakes import Examiner
-from benchmarks.plan_choice.situations import SITUATIONS, State
+from benchmarks.plan_choice.situations import list_situations
+from kubeproof.conformance.conform.cluster.api import KINDS
 from kubeproof.conformance.conform.cluster.isolation import find_obstacle
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.cluster.survey import load_probes
@@ -30,13 +34,15 @@ from kubeproof.conformance.operators.harness.inputs import Operator, Step
 from kubeproof.conformance.operators.harness.rules import ESTABLISHED_BY
 from kubeproof.conformance.operators.harness.steps import NotPossible, list_requests
 from kubeproof.conformance.operators.plan import format_step
-from kubeproof.conformance.systems.kubernetes.objects.fields import is_deleted
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted
+from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.rules.rule import Check, Mismatch
 from kubeproof.conformance.systems.kubernetes.whole import reference
 from kubeproof.conformance.systems.kubernetes.whole.completion import Fields
 from kubeproof.conformance.systems.kubernetes.whole.controllers import SUBJECTS
 from kubeproof.conformance.systems.kubernetes.whole.pending import compare_pending
+from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client import workers
 from kubeproof.impl.control_plane.names import ACCOUNTS
 from kubeproof.impl.controllers import DEFAULT
@@ -48,6 +54,7 @@ from kubeproof.impl.scheduler.framework import schedule
 RELEASE = SUPPORTED[0]
 """The oldest release has most of the known bugs. A plan that meets one would wait for the whole patience."""
 FAMILIES = Path(__file__).with_name("families.yaml")
+KINDS_BY_PLURAL = {kind.plural: name for name, kind in KINDS.items()}
 REST = "rest"
 RESTS = 14
 """The length of a candidate. The test checks its whole trace at each rest, so longer ones cost more for each step."""
@@ -136,6 +143,14 @@ def _start_run(nodes: int, images: tuple[Rule, ...], branches: Branches, examine
     cluster = Cluster(operator._replace(images=images), snapshot, DEFAULT.root_ca)
     cluster.rules.monitor.checker = CHECKER
     work = workers._Worker._step
+    handle = cluster.handler.handle
+    refused: list[Object] = []
+
+    def handle_and_note(request: Request) -> Any:
+        number, response = handle(request)
+        if request.method == "POST" and response.code == HTTPStatus.FORBIDDEN:
+            refused.append(json.loads(request.body) | {"kind": KINDS_BY_PLURAL.get(request.path.rpartition("/")[2])})
+        return number, response
 
     def examine_and_work(worker: Any, key: Hashable, now: float, user_agent: str) -> Any:
         if worker.controller.name in ACCOUNTS.values():  # The kubelets have workers, too.
@@ -152,18 +167,21 @@ def _start_run(nodes: int, images: tuple[Rule, ...], branches: Branches, examine
         with (
             patch.object(workers._Worker, "_step", examine_and_work),
             patch.object(scheduler, "schedule", examine_and_schedule),
+            patch.object(cluster.handler, "handle", handle_and_note),
         ):
-            yield _Run(cluster, branches, examiner)
+            yield _Run(cluster, refused, branches, examiner)
 
 
 class _Run:
     """One plan on one cluster. If the reference has not passed all its `periods`, only so many are `sound`."""
 
-    def __init__(self, cluster: Cluster, branches: Branches, examiner: Examiner) -> None:
+    def __init__(self, cluster: Cluster, refused: list[Object], branches: Branches, examiner: Examiner) -> None:
         self.cluster = cluster
         self.steps: list[Step] = []
         self.periods: list[Period] = []
         self.sound: int | None = None
+        self._refused = refused
+        self._deleted: list[Object] = []
         self._branches = branches
         self._examiner = examiner
         self._earlier: set[Goal] = set()
@@ -191,6 +209,8 @@ class _Run:
             for request in list_requests(step, cluster):
                 cluster.read(request)
         former = cluster.writes[first].old if len(cluster.writes) > first else None
+        if former and step.verb in ("delete", "evict", "lose-pod"):
+            self._deleted.append(former)
         self._examiner.note_step(step, former, pods, is_hasty=is_hasty)
 
     def rest(self) -> None:
@@ -204,7 +224,10 @@ class _Run:
         places = [self._branches.names[branch] for branch in self._branches.taken]
         covered = self._examiner.covered | {Goal(CLAUSE, "rules", place) for place in places if "/rules/" in place}
         before, self._state = self._state, self._read_state()
-        covered |= {Goal(SITUATION, "cluster", each.__name__) for each in SITUATIONS if each(before, self._state)}
+        situations = list_situations(Passage(before, self._state, self._deleted, self._refused))
+        covered |= {Goal(SITUATION, "cluster", each) for each in situations}
+        self._deleted.clear()
+        self._refused.clear()
         cost = self._cost + 1 + SECOND_COST * (ticks or 0) + WRITE_COST * (len(self.cluster.writes) - self._writes)
         self.periods.append(Period(len(self.steps) - self._rested_at, cost, sorted(covered - self._earlier)))
         self.steps[-1] = self.steps[-1]._replace(rests=True)
@@ -230,8 +253,13 @@ class _Run:
             cluster.components.converge(syncs=True)
             if len(cluster.writes) > writes:
                 last = ticks
-            elif not any(isinstance(check, Mismatch) for check in self._check_rest()):
-                return last
+                continue
+            try:
+                if not any(isinstance(check, Mismatch) for check in self._check_rest()):
+                    return last
+            except Unrecorded:  # A write is missing. This history cannot tell whether its controller was woken at all.
+                if ticks == TICKS_MAX:
+                    return last
         return None
 
     def _tick(self) -> bool:

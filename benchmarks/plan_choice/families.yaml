@@ -34,6 +34,33 @@ parts:
   lasting: {restartPolicy: Never, terminationGracePeriodSeconds: 100000}
   lasting-image: !one [app, app, app, stays, stays, pending]
 
+  # ---- templates that gain and lose fields. Each shape removes those of the other.
+  first-shape:
+    metadata: {labels: {app: web, track: first, version: null}, annotations: {example.com/first: a, example.com/second: null}}
+    spec: {containers: [{name: app, image: !use image, args: [first]}], enableServiceLinks: false, hostAliases: null}
+  second-shape:
+    metadata: {labels: {track: null, version: v2}, annotations: {example.com/first: null, example.com/second: b}}
+    spec:
+      containers: [{name: app, image: !use next-image, env: [{name: MODE, value: second}]}, {name: helper, image: app}]
+      enableServiceLinks: null
+      hostAliases: [{ip: 192.0.2.1, hostnames: [peer]}]
+  next-image: "app:2"
+  # Such a pod stays terminating after its deletion, and its finalizer keeps it after its end.
+  lingering-shape:
+    +: !use first-shape
+    metadata: {finalizers: [example.com/hold]}
+    spec: !use staying-containers
+  passing-shape: {+: !use second-shape, metadata: {finalizers: null}, spec: {terminationGracePeriodSeconds: null}}
+  reshape: {patch $kind $any: {spec: {template: !use second-shape}}}
+  restore-shape: {patch $kind $any: {spec: {template: !use first-shape}}}
+  grow-and-reshape: {patch $kind $any: {spec: {replicas: !one [4, 5], template: !use passing-shape}}}
+  shrink-and-restore: {patch $kind $any: {spec: {replicas: !one [1, 2], template: !use first-shape}}}
+  leave-pods: [end-pod, delete-bound-pod]
+  # Each of these amounts is already exceeded, so the quota refuses whatever a controller creates next, except for pods.
+  refuse-dependents:
+    create ResourceQuota dependents:
+      spec: {hard: {count/replicasets.apps: "0", count/controllerrevisions.apps: "0", count/jobs.batch: "0", persistentvolumeclaims: "0"}}
+
   # ---- resources. A node has 4 processors, 16 GiB of memory and 100 GiB of local storage.
   cpu: {cpu: !one ["1", "1", "2", "2", "2", "3", 1500m, "2.5", 2001m]}
   memory: {memory: !one [4Gi, 4Gi, 8Gi, 8Gi, 12Gi, 8193Mi, 8500M, "4294967296", 9e9]}
@@ -173,6 +200,18 @@ families:
     first: [resize-node, burst]
     moves: {<<: *resource-moves, add-node: 1, lose-node: 4, resize-node: 4}
 
+  rare-resources:
+    <<: *resources
+    title: One pod takes so much local storage and so many huge pages that others wait for each.
+    weight: 1
+    parts:
+      take-both: {create Pod $new: {spec: {containers: [{name: app, image: app, resources: {limits: {ephemeral-storage: 75Gi, hugepages-2Mi: 6Mi, memory: 1Mi}}}]}}}
+      ask-for-storage: {create Pod $new: {spec: {containers: [{name: app, image: app, resources: {limits: !use storage}}]}}}
+      ask-for-pages: {create Pod $new: {spec: {containers: [{name: app, image: app, resources: {limits: !use huge-pages}}]}}}
+      ask: [ask-for-storage, ask-for-pages]
+    first: [add-devices, take-both, ask]
+    moves: {ask: 3, delete-bound-pod: 2}
+
   host-ports:
     <<: *resources
     title: Pods compete for host ports, with each protocol and address.
@@ -289,6 +328,26 @@ families:
         priorityClassName/40: low
       prepare: [priorities, label-nodes]
 
+  futile-preemptions:
+    title: An urgent pod spares a node on which its victims would free too little, and another preempts for the number of pods.
+    like: node-filters
+    nodes: [2]
+    weight: 1
+    parts:
+      large: {containers: [{name: app, image: app, resources: {requests: {cpu: "3", memory: 12Gi}}}]}
+      small: {containers: [{name: app, image: app, resources: {requests: {cpu: 500m, memory: 1Gi}}}]}
+      plain: {containers: [{name: app, image: app}]}
+      place-important: {create Pod important: {spec: {+: !use large, nodeName: node-1, priorityClassName: high}}}
+      place-small: {create Pod small: {spec: {+: !use small, nodeName: node-1}}}
+      place-large: {create Pod large: {spec: {+: !use large, nodeName: node-2}}}
+      claim-resources: {create Pod urgent: {spec: {+: !use large, priorityClassName: high}}}
+      limit-pods: {patch Node node-1: {status: {allocatable: {pods: "2"}}}}
+      wait-for-place: {create Pod $new: {spec: {+: !use plain, nodeSelector: {kubernetes.io/hostname: node-1}}}}
+      claim-place: {create Pod $new: {spec: {+: !use plain, nodeSelector: {kubernetes.io/hostname: node-1}, priorityClassName: high}}}
+      prepare: [add-high, rest, place-important, place-small, place-large, limit-pods]
+    first: [prepare, wait-for-place, claim-resources, claim-place]
+    moves: {wait-for-place: 2, claim-place: 2, delete-bound-pod: 3}
+
   queues:
     title: Pods of different priority that may not preempt wait for the same place, on nodes that have their images.
     like: node-filters
@@ -371,19 +430,82 @@ families:
       pause: {patch Deployment $any: {spec: {paused: true}}}
       restart: {patch $kind $any: {spec: {template: {metadata: {annotations: {kubectl.kubernetes.io/restartedAt: !one [a, b]}}}}}}
     moves: {create: 40, change: 5, scale: 6, roll-out: 9, roll-out-and-scale: 2, roll-out-twice: 1, restart: 1, pause: 2, resume: 5, delete: 1,
-            delete-replica-set: 1, delete-pod: 1, end-pod: 2, end-termination: 5, make-unready: 2, make-ready: 4, free: 9}
+            delete-replica-set: 1, delete-pod: 1, end-pod: 2, end-termination: 5, make-unready: 2, make-ready: 4, free: 9,
+            grow-and-reshape: 2, shrink-and-restore: 2, reshape: 2, refuse-dependents: 1}
+
+  reshaped-rollouts:
+    title: A Deployment changes its size and the fields of its template at once, beside pods that stay, and is refused a ReplicaSet.
+    like: deployment
+    weight: 2
+    parts:
+      image: "unready:1"
+      metadata: {}
+      fixed: {selector: {matchLabels: {app: web}}, template: !use lingering-shape}
+      mutable: {replicas: 3, strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 1}}}
+      shrink-and-restore: {patch Deployment $any: {spec: {replicas: 3, template: !use first-shape}}}
+      lose-ready-pod: {lose-pod Pod $ready: {}}
+      delete-replica-set: {delete ReplicaSet $any: {}}
+      roll-out: {patch Deployment $any: {spec: {template: {spec: {containers: [{name: app, image: "app:3"}]}}}}}
+    first: [create, leave-pods, grow-and-reshape, shrink-and-restore, lose-ready-pod, delete-replica-set, refuse-dependents, roll-out]
+    moves: {scale: 2, reshape: 1, end-termination: 3, free-pod: 3}
 
   replica-counts: &replica-counts
     title: A ReplicaSet adopts, releases, replaces and removes pods in each state.
     like: replica-set
     moves: {create: 20, change: 2, scale: 6, scale-twice: 1, scale-and-delete: 1, roll-out: 2, delete: 1, recreate: 1, create-pod: 3, delete-pod: 2,
             end-pod: 2, end-termination: 3, make-unready: 3, make-ready: 2, relabel-pod: 3, release-pod: 1, set-deletion-cost: 2, free: 9,
-            lose-node: 1}
+            lose-node: 1, grow-and-reshape: 2, shrink-and-restore: 2}
 
   replication-counts:
     <<: *replica-counts
     title: A ReplicationController adopts, releases, replaces and removes pods in each state.
     like: replication-controller
+
+  reshaped-replicas: &reshaped-replicas
+    title: A ReplicaSet changes its size and the fields of its template at once, beside pods that have ended or are terminating.
+    like: replica-set
+    nodes: [1]
+    weight: 1
+    parts: &reshaped-parts
+      image: app
+      metadata: {}
+      fixed: {selector: {matchLabels: {app: web}}, template: !use lingering-shape}
+      mutable: {replicas: 3}
+    first: [create, leave-pods, grow-and-reshape, shrink-and-restore]
+    moves: {scale: 2, reshape: 1, end-termination: 3, free-pod: 3}
+
+  reshaped-replications:
+    <<: *reshaped-replicas
+    title: A ReplicationController changes its size and the fields of its template at once, beside pods that stay.
+    like: replication-controller
+    parts: {<<: *reshaped-parts, fixed: {selector: {app: web}, template: !use lingering-shape}}
+
+  reshaped-ordinals:
+    <<: *reshaped-replicas
+    title: A parallel StatefulSet grows, updates and shrinks beside pods that have ended or are terminating.
+    like: stateful-set
+    parts:
+      <<: *reshaped-parts
+      mutable: {replicas: 3, podManagementPolicy: Parallel}
+      end-pod: {patch Pod web-0: {status: {phase: !one [Failed, Succeeded], conditions: [{type: Ready, status: "False"}]}}}
+      delete-bound-pod: {delete Pod web-1: {}}
+
+  partitions:
+    title: Below its partition, a StatefulSet restores pods with the fields of the old template. A quota then refuses its dependents.
+    like: stateful-set
+    weight: 1
+    parts:
+      image: app
+      metadata: {}
+      fixed: {selector: {matchLabels: {app: web}}, template: !use first-shape, volumeClaimTemplates: [{metadata: {name: data}, spec: !use plain-claim}]}
+      mutable: {replicas: 2, updateStrategy: {rollingUpdate: {partition: 1}}}
+      lose-first: {lose-pod Pod web-0: {}}
+      delete-last-claim: {delete PersistentVolumeClaim data-web-1: {}}
+      finish: {patch StatefulSet $any: {spec: {replicas: 3, updateStrategy: {rollingUpdate: {partition: 0}}}}}
+      roll-out: {patch StatefulSet $any: {spec: {replicas: 2, template: {spec: {containers: [{name: app, image: "app:3"}]}}}}}
+      prepare: [add-disk, add-disk]
+    first: [prepare, create, reshape, lose-first, delete-revision, delete-last-claim, refuse-dependents, finish, roll-out]
+    moves: {scale: 2, lose-first: 1, restore-shape: 1}
 
   stateful-updates: &stateful-updates
     title: A StatefulSet scales and updates with each policy, while its pods fail and recover.
@@ -404,7 +526,8 @@ families:
         ordinals/15: {start: !one [1, 3]}
       make-two-unready: [make-unready, make-unready]
     moves: {create: 40, change: 5, scale: 7, roll-out: 7, roll-out-and-scale: 2, scale-twice: 1, delete: 1, delete-revision: 1, delete-pod: 4,
-            end-pod: 3, end-termination: 6, make-unready: 2, make-two-unready: 2, make-ready: 4, relabel-pod: 1, release-pod: 1, free: 9}
+            end-pod: 3, end-termination: 6, make-unready: 2, make-two-unready: 2, make-ready: 4, relabel-pod: 1, release-pod: 1, free: 9,
+            grow-and-reshape: 2, shrink-and-restore: 2, reshape: 2, refuse-dependents: 1}
 
   stateful-shrinking:
     <<: *stateful-updates
@@ -451,7 +574,24 @@ families:
     first: [label-nodes, create]
     moves: {create: 40, change: 5, roll-out: 10, roll-out-and-change: 1, delete: 1, delete-revision: 1, delete-pod: 2, end-pod: 3,
             end-termination: 6, make-unready: 3, make-ready: 3, relabel-pod: 1, cordon: 1, taint-node: 3, untaint-node: 3, relabel-node: 3,
-            add-node: 2, lose-node: 2, revive-node: 2, free: 9}
+            add-node: 2, lose-node: 2, revive-node: 2, free: 9, reshape: 3, restore-shape: 3, refuse-dependents: 1}
+
+  reshaped-daemons:
+    title: A DaemonSet changes its strategy and the fields of its template at once, beside pods that stay, and is refused a revision.
+    like: daemon-set
+    nodes: [4]
+    weight: 1
+    parts:
+      <<: *reshaped-parts
+      mutable: {}
+      hasten-and-reshape:
+        patch DaemonSet $any: {spec: {updateStrategy: {rollingUpdate: {maxUnavailable: 3}}, template: !use passing-shape}}
+      hasten-and-restore:
+        patch DaemonSet $any: {spec: {updateStrategy: {rollingUpdate: {maxUnavailable: 100%}}, template: !use first-shape}}
+      add-node: {add-node Node $new: {}}
+      go-on: [hasten-and-reshape, add-node]
+    first: [create, leave-pods, go-on, delete-revision, refuse-dependents, hasten-and-restore]
+    moves: {add-node: 1, end-termination: 3, free-pod: 3}
 
   job-counts: &job-counts
     title: A Job counts pods that succeed, fail and are deleted, and is suspended and resized meanwhile.
@@ -500,6 +640,44 @@ families:
       mutable: {parallelism: !one [2, 3], podReplacementPolicy/30: Failed}
     first: [create, succeed, end-termination]
     moves: {succeed: 4, fail: 1, end-termination: 6, renew: 1, free: 9}
+
+  reshaped-jobs:
+    title: A Job starts with other fields in its template, and grows and shrinks beside pods that have ended or are terminating.
+    like: job
+    replaces: [job-controller]
+    weight: 1
+    parts:
+      metadata: {}
+      fixed:
+        template: {metadata: {annotations: {example.com/first: a}}, spec: {restartPolicy: Never, +: !use staying-containers}}
+        completions: 9
+      # By the other policy, a terminating pod would count as failed, and the next one would wait for ten seconds.
+      mutable: {suspend: true, parallelism: 2, podReplacementPolicy: Failed}
+      resume-and-reshape:
+        patch Job $any: {spec: {suspend: false, template: {metadata: {labels: {version: v2}, annotations: null}}}}
+      grow: {patch Job $any: {spec: {parallelism: 4, backoffLimit: 3}}}
+      shrink: {patch Job $any: {spec: {parallelism: 1}}}
+      succeed: {patch Pod $ready: {metadata: {annotations: {kubeproof.io/behavior: succeeds}}}}
+    first: [create, resume-and-reshape, succeed, delete-bound-pod, grow, shrink]
+    moves: {grow: 1, shrink: 1, succeed: 2}
+
+  reshaped-schedules:
+    title: A CronJob does not repeat a deleted Job, takes the next from a template with other fields, and is refused a further one.
+    like: cron-job
+    weight: 1
+    parts:
+      metadata: {}
+      image: pause
+      next-image: pause
+      fixed: {jobTemplate: {spec: {template: {+: !use first-shape, spec: {restartPolicy: Never}}}}}
+      mutable: {schedule: "@every 4s", concurrencyPolicy: Forbid}
+      reshape: {patch CronJob $any: {spec: {failedJobsHistoryLimit: 0, jobTemplate: {spec: {template: !use second-shape}}}}}
+      await-next: {wait: 4}
+      start: [create, await-next]
+      go-on: [reshape, delete-job, await-next]
+      lose-job: [delete-job, await-next]
+    first: [start, go-on, refuse-dependents, lose-job]
+    moves: {lose-job: 1, succeed: 1}
 
   schedules:
     title: A CronJob starts Jobs by its policy for concurrency, and prunes their history.
@@ -554,6 +732,27 @@ families:
       mutable: {ports: [{name: a, port: 80}], selector/10: {app: web}}
     first: [create, write-endpoints]
     moves: {create: 30, change: 2, write-endpoints: 6, delete-endpoints: 2, delete-slice: 1, delete: 1, free: 9}
+
+  lost-dependents:
+    title: The slice that mirrors some Endpoints and the ephemeral claim of a pod come back after their deletion.
+    like: service
+    replaces: [endpointslice-mirroring-controller, ephemeral-volume-controller]
+    nodes: [1]
+    weight: 1
+    parts:
+      metadata: {}
+      fixed: {}
+      mutable: {ports: [{name: a, port: 80}]}
+      create-pod:
+        create Pod $new:
+          spec:
+            containers: [{name: app, image: app}]
+            schedulerName: other
+            volumes: [{name: cache, ephemeral: {volumeClaimTemplate: {spec: !use plain-claim}}}]
+      prepare: [create, write-endpoints, create-pod]
+      lose-both: [delete-slice, delete-claim]
+    first: [prepare, lose-both]
+    moves: {write-endpoints: 1, lose-both: 1}
 
   budgets:
     title: A disruption budget counts the pods of each kind of workload, and limits evictions.

@@ -2,14 +2,16 @@
 
 The reference handles some of them without a branch of their own: a table gives the taint of each condition, and a queue the order
 of pods. Others have one branch, which does not pay for the steps that lead to it. Each function gets the states at two successive
-rests, so a plan of any family may cover it.
+rests, so a plan of any family may cover it. dependents.py has the situations that count once for each kind of owner.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+import re
+from collections.abc import Iterator
 from itertools import product
 
+from benchmarks.plan_choice.dependents import OF_DEPENDENTS, Passage, State
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
@@ -25,9 +27,11 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     node_of,
     uid,
 )
+from kubeproof.conformance.systems.kubernetes.whole.pending import OF_PLACEMENT, RESOURCES, decide
+from kubeproof.impl.release import DEFAULT_RELEASE
 
-State = defaultdict[str, dict[str, Object]]
-"""The objects by their resource and their name."""
+LACK = re.compile(r"(?:Insufficient|Too many) (\S+)[,.] ")
+"""How the scheduler says that a node lacks a resource."""
 
 
 def node_recovers(before: State, after: State) -> bool:
@@ -78,6 +82,40 @@ def unready_pods_block_a_scale_down(before: State, after: State) -> bool:
         if has_shrunk and all(map(is_healthy, pods[:size])) and sum(not is_healthy(pod) for pod in pods[size:]) > 1:
             return True
     return False
+
+
+def resource_fills_node(passage: Passage) -> Iterator[str]:
+    """A pod lacks only one resource, which other pods have taken."""
+    containers = [container for pod in _list_bound(passage.after) for container in pod["spec"]["containers"]]
+    taken = {"pods"}.union(*(at(container, "resources", "requests") or () for container in containers))
+    for pod in _list_pending(passage.after):
+        lacking = {*LACK.findall(condition(pod, "PodScheduled").get("message", "").partition("preemption")[0])}
+        if len(lacking) == 1:
+            yield from lacking & taken
+
+
+def preemption_makes_room(passage: Passage) -> Iterator[str]:
+    """A new pod preempts although its victims free no resource but their places, or although they are too small elsewhere."""
+    before = passage.before
+    lists = {kind: [*before[kind].values()] for kind in OF_PLACEMENT}
+    for pod in [pod for pod in _list_bound(passage.after) if name(pod) not in before["pods"] and pod["spec"]["priority"] > 0]:
+        unbound = pod | {"spec": pod["spec"] | {"nodeName": ""}, "status": {}}
+        decision = decide(unbound, lists, DEFAULT_RELEASE)
+        if not (decision.post_filter and decision.post_filter.chosen):
+            continue
+        full = {node for node, rejection in decision.rejected.items() if rejection.plugin == RESOURCES}
+        lesser = {node_of(other) for other in _list_bound(before) if other["spec"]["priority"] < pod["spec"]["priority"]}
+        if (full & lesser) - {candidate.node for candidate in decision.post_filter.candidates}:
+            yield "beside a node on which it would not help"
+        if node_of(pod) in full and not any(at(each, "resources", "requests") for each in pod["spec"]["containers"]):
+            yield "for the number of pods"
+
+
+def list_situations(passage: Passage) -> set[str]:
+    """Return the names of the situations to which the steps between two rests have led."""
+    found = {each.__name__ for each in SITUATIONS if each(passage.before, passage.after)}
+    varied = (*OF_DEPENDENTS, resource_fills_node, preemption_makes_room)
+    return found | {f"{each.__name__}: {variant}" for each in varied for variant in each(passage)}
 
 
 def _list_pending(state: State) -> list[Object]:

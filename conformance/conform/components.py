@@ -65,9 +65,13 @@ def find_shipped() -> dict[str, Path]:
 
 
 def list_chosen() -> list[str]:
-    """Return the names of the shipped plans that together cover most of the reference and of the rules."""
+    """Return the names of the shipped plans that together cover most of the reference and of the rules.
+
+    The costliest come first, so that no long plan runs alone at the end.
+    """
     _header, *rows = (PLANS / "chosen.tsv").read_text(encoding="utf-8").splitlines()
-    return [row.partition("\t")[0] for row in rows]
+    costs = {name: int(cost) for name, cost, _goals in (row.split("\t") for row in rows)}
+    return sorted(costs, key=lambda name: -costs[name])
 
 
 class Component(NamedTuple):

@@ -2,6 +2,8 @@
 
 import subprocess
 import sys
+from collections import defaultdict
+from itertools import product
 from unittest.mock import Mock
 
 import pytest
@@ -68,12 +70,38 @@ def test_a_written_plan_is_kept_for_a_field_of_a_spec_that_no_other_covers():
     assert [plan.name for plan in keep_settings(chosen, written)] == ["chosen", "first"]
 
 
-def test_the_default_plans_reach_each_situation():
-    names = ["node-conditions-1", "queues-1", "stateful-shrinking-1", "success-policies-1", "waiting-claims-1", "replicaset"]
+def list_reached(names):
     assert {*names} <= {*list_chosen()}
     measured = [candidates.measure_written(case, Branches(), Mock(covered=set())) for case in load_cases(names)]
-    reached = [goal.text for candidate in measured for goal in candidate.goals if goal.sort == SITUATION]
+    return [goal.text for candidate in measured for goal in candidate.goals if goal.sort == SITUATION]
+
+
+def test_the_default_plans_reach_each_situation():
+    names = ["node-conditions-1", "queues-1", "stateful-shrinking-1", "success-policies-1", "waiting-claims-1", "replicaset"]
+    reached = [text for text in list_reached(names) if ":" not in text]
     assert sorted(reached) == sorted(situation.__name__ for situation in SITUATIONS)
+
+
+def test_the_default_plans_reach_each_situation_for_each_kind():
+    names = [name for name in list_chosen() if name.startswith(("reshaped-", "partitions-", "futile-", "rare-", "lost-"))]
+    reached = defaultdict(set)
+    for text in list_reached([*names, "furnishing", "mirrors-1", "memory-1", "queues-1", "preemptions-3"]):
+        situation, _, variant = text.partition(": ")
+        reached[situation].add(variant)
+    with_pods = {"DaemonSet", "Deployment", "Job", "ReplicaSet", "ReplicationController", "StatefulSet"}
+    assert reached["edit_changes_two_fields"] == {*with_pods, "CronJob", "Deployment that shrinks", "StatefulSet that shrinks"}
+    assert reached["pod_follows_reshaped_template"] == {*with_pods, "CronJob"}
+    assert reached["pod_of_old_revision_returns"] == {"Deployment", "StatefulSet"}
+    beside = product(with_pods, ("creates", "deletes"), ["beside"], ("an ended one", "a terminating one"))
+    assert reached["owner_goes_on_beside_pod"] == {*map(" ".join, beside)}
+    refused = {"ReplicaSet of Deployment", "Job of CronJob", "PersistentVolumeClaim of StatefulSet"}
+    refused |= {"ControllerRevision of DaemonSet", "ControllerRevision of StatefulSet"}
+    assert reached["dependent_is_refused"] == refused
+    others = {"EndpointSlice of Service", "Endpoints of Service", "EndpointSlice of Endpoints", "PersistentVolumeClaim of Pod"}
+    others |= {"ConfigMap of Namespace", "ServiceAccount of Namespace"}
+    assert reached["user_deletes_dependent"] == refused | others | {f"Pod of {kind}" for kind in with_pods - {"Deployment"}}
+    assert reached["resource_fills_node"] == {"cpu", "memory", "ephemeral-storage", "hugepages-2Mi", "example.com/device", "pods"}
+    assert reached["preemption_makes_room"] >= {"beside a node on which it would not help", "for the number of pods"}
 
 
 def test_the_program_ships_a_plan_that_stays_in_a_sandbox(tmp_path):
