@@ -237,17 +237,19 @@ def _described(kind: Kind) -> Iterator[Object]:
 
 def _aggregated(kind: Kind) -> Object:
     """A kind with its subresources, as the aggregated document has them."""
+    group, version = (kind.group, kind.version) if kind.strategy.is_custom else ("", "")
+    response_kind = {"group": group, "version": version, "kind": kind.name}
     subresources = [
         {
             "subresource": name,
-            "responseKind": {"group": each.group, "version": each.version, "kind": each.kind or kind.name},
+            "responseKind": {"group": each.group, "version": each.version, "kind": each.kind} if each.kind else response_kind,
             "verbs": [*each.verbs],
         }
         for name, each in _subresources(kind)
     ]
     return {
         "resource": kind.plural,
-        "responseKind": {"group": "", "version": "", "kind": kind.name},
+        "responseKind": response_kind,
         "scope": "Namespaced" if kind.namespaced else "Cluster",
         "singularResource": kind.singular,
         "verbs": _verbs(kind),

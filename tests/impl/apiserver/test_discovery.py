@@ -120,3 +120,24 @@ def test_the_version_has_the_fields_that_generated_clients_require() -> None:
 
 def test_documents_refuse_an_invalid_timeout() -> None:
     assert [Client().send("GET", f"/version?timeout={each}")[0] for each in ("32s", "soon")] == [200, 400]
+
+
+def test_discovery_follows_a_definition_until_its_deletion() -> None:
+    client = Client()
+    definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+
+    def send(method: str, path: str, body: Any = None, headers: dict[str, str] | None = None) -> Any:
+        return client.server.handle(Request.to(method, path, headers or {}, json.dumps(body).encode() if body else b"")).body
+
+    def describe() -> Any:
+        return send("GET", "/apis", headers=AGGREGATED)["items"][-1]["versions"][0]["resources"][0]
+
+    names = {"plural": "backups", "kind": "Backup", "shortNames": ["bk"], "categories": ["data"]}
+    send("POST", definitions, DEFINITION | {"spec": DEFINITION["spec"] | {"names": names}}, {"Content-Type": "application/json"})
+    assert describe()["responseKind"] == {"group": "example.com", "version": "v1beta1", "kind": "Backup"}
+    assert describe().keys() >= {"shortNames", "categories"}
+    path = f"{definitions}/backups.example.com"
+    patch = {"spec": {"names": {"shortNames": None, "categories": None}}}
+    changed = send("PATCH", path, patch, {"Content-Type": "application/merge-patch+json"})
+    assert not describe().keys() & {"shortNames", "categories"}
+    assert send("DELETE", path)["metadata"]["generation"] == changed["metadata"]["generation"]

@@ -262,6 +262,8 @@ class RunChecker(ComparingChecker):
             if self._is_of_earlier_release and DISCOVERY.search(self._names[recorded.number]):
                 expected_body = _drop_completed_groups(expected_body)
                 recorded_body = _drop_completed_groups(recorded_body)
+            if DISCOVERY.search(self._names[recorded.number]):
+                expected_body = _adopt_missing_groups(expected_body, recorded_body)
             self._compare(line, recorded.number, expected_body, recorded_body, codes=codes)
 
     def _compare_event(self, line: int, event: WatchEvent) -> None:
@@ -294,6 +296,18 @@ class RunChecker(ComparingChecker):
         if self._hides_values and self._hidden.may_explain(request, codes, difference):
             return LimitReached(f"line {line}: {shortened(self._names[number])}: the response {NEEDS_VALUES}")
         return ResponseMismatch(line, self._names[number], difference)
+
+
+def _adopt_missing_groups(expected: Any, recorded: Any) -> Any:
+    """Return a discovery document as earlier releases wrote it, if the Run has that: without the group of a `responseKind`."""
+    match expected, recorded:
+        case {"group": _, "version": _, "kind": _}, {"group": "", "version": ""}:
+            return expected | {"group": "", "version": ""}
+        case dict(), dict():
+            return {name: _adopt_missing_groups(child, recorded.get(name)) for name, child in expected.items()}
+        case list(), list() if len(expected) == len(recorded):
+            return [*map(_adopt_missing_groups, expected, recorded)]
+    return expected
 
 
 def _drop_completed_groups(document: Any) -> Any:
