@@ -9,18 +9,19 @@ from __future__ import annotations
 
 import json
 import re
+import time
 from random import SystemRandom
 from threading import Event
 from typing import Any
 from urllib.parse import quote
 
-from kubeproof.conformance.record.kubernetes.cleanup import Cleanup, Created
+from kubeproof.conformance.record.kubernetes.cleanup import POLL_S, Cleanup, Created
 from kubeproof.conformance.record.kubernetes.client import Client, HttpResponse, Watch
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.record.kubernetes.numbering import Numbering
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import normalize_response
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.discovery import normalize_entries
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import UnresolvedReference, resolve_references
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
@@ -43,6 +44,10 @@ CATCH_UP_S = 0.3
 """The time that such a cache is usually behind at most."""
 PATIENT_CATCH_UP_S = 2.0
 """That time on a busy server. A watch then gets as much more time for its events."""
+DISCOVERY_S = 2.0
+"""How long after a change of a definition a discovery document is read again, if it is not yet the recorded one."""
+PATIENT_DISCOVERY_S = 20.0
+"""That time on a busy server."""
 SERVICE_PREFIX = "10.96.0."
 """The start of the cluster IPs that scripts request."""
 FAILURES_MAX = 3
@@ -82,6 +87,8 @@ class ScriptRunner:
         self._own_addresses = re.compile(rf'(?<="){re.escape(service_prefix)}(?=({"|".join(("0", *requested))})")')
         self._catch_up_s = PATIENT_CATCH_UP_S if is_patient else CATCH_UP_S
         self._extra_s = round(PATIENT_CATCH_UP_S) if is_patient else 0
+        self._discovery_s = PATIENT_DISCOVERY_S if is_patient else DISCOVERY_S
+        self._discovery_deadline = 0.0
         self._has_written = False
         """Whether it has sent a write since its last pause."""
         self._is_behind = False
@@ -139,7 +146,11 @@ class ScriptRunner:
             self.marks[step.i] = {"skipped": "the server no longer responds"}
             return
         try:
-            self.answers[step.i] = self._send(line, *resolve_references([step.path, step.headers, step.body], self._bodies))
+            request = resolve_references([step.path, step.headers, step.body], self._bodies)
+            response = self._send(line, *request)
+            while self._may_be_outdated(line, response) and not self._stopped.wait(POLL_S):
+                response = self._send(line, *request)
+            self.answers[step.i] = response
             self._bodies[step.i] = self.answers[step.i].body
             self._failures = 0
         except UnresolvedReference as problem:
@@ -149,6 +160,12 @@ class ScriptRunner:
         except InvalidInput as problem:
             self.marks[step.i] = {"failure": problem.gist.replace(self.name, self._namespace)}
             self._failures += 1
+
+    def _may_be_outdated(self, line: Line, response: HttpResponse) -> bool:
+        """Return whether a discovery document may not yet show the latest change of a definition."""
+        if line.is_write or not line.step.entries or time.monotonic() >= self._discovery_deadline:
+            return False
+        return (response.code, normalize_entries(response.body, line.step.entries)) != line.recorded
 
     def _close_watch(self, path: str, line: Line) -> None:
         step = line.step
@@ -203,6 +220,8 @@ class ScriptRunner:
         if not {name.lower() for name in headers} & {"authorization", "impersonate-user"}:
             _conceal_extra(response.body)
         self._is_behind |= is_cached and response.code < 300 and "dryRun" not in path
+        if is_write and "/customresourcedefinitions" in path and response.code < 300:
+            self._discovery_deadline = time.monotonic() + self._discovery_s
         return response
 
     def _note_created(self, method: str, path: str, response: HttpResponse) -> None:
@@ -220,7 +239,7 @@ class ScriptRunner:
     def list_lines(self) -> list[dict[str, Any]]:
         """Return each request with its normalized response."""
         lines = self.script.lines
-        responses = [normalize_response(self._bodies.get(line.step.i)) for line in lines]
+        responses = [normalize_entries(self._bodies.get(line.step.i), line.step.entries) for line in lines]
         numbering = Numbering(responses, "\n".join(json.dumps(line.shown) for line in lines))
         recorded = []
         for line, response in zip(lines, responses, strict=True):

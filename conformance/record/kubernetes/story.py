@@ -1,6 +1,6 @@
 """Reads a request script: the API requests that record.py sends to a real server.
 
-A script has the same NDJSON format as a recording of an API server (`kubernetes-answers`), and any responses in it are ignored.
+A script has the same NDJSON format as a recording of an API server (`kubernetes-answers`), and its responses are not compared.
 So a recording of one server can be repeated on another, unless it restarts the server or compacts its store, which a client
 cannot do.
 
@@ -11,6 +11,9 @@ namespace that the script creates. Each further line is a request with `i` (its 
 - A request can use an earlier response. For example, `{{3:metadata/uid}}` stands for that field of the response to request 3.
 - A watch with `"open": "NAME"` stays open until a line such as `{"i": 9, "close": "NAME"}`. Any other watch needs
   `timeoutSeconds`.
+- A request for a discovery document may have `"entries"`: the groups, or the resources of a version, that are recorded and
+  compared. A server updates these documents asynchronously. So for some seconds after a change of a CustomResourceDefinition,
+  the request is repeated until it gets the `code` and the `answer` of its line.
 - To protect your cluster, a write is sent as a dry run unless its path or its body contains the name of the script's namespace.
 - Timestamps before 2026 are taken to come from the script, and later ones from the server.
 - On a whole cluster, pods, volume claims, load balancers and Ingresses are changed so that nothing acts on them (inert.py).
@@ -60,6 +63,7 @@ class Step(Struct):
     path: str = ""
     headers: dict[str, str] = {}
     body: Any = None
+    entries: tuple[str, ...] = ()
     open_: str = field(name="open", default="")
     close: str = ""
 
@@ -70,6 +74,8 @@ class Line(NamedTuple):
     number: int
     step: Step
     shown: dict[str, Any]
+    recorded: tuple[Any, Any] = (None, None)
+    """The status and the body that an earlier server has sent, if the script is a recording."""
 
     @property
     def is_write(self) -> bool:
@@ -141,4 +147,5 @@ def _parse_line(path: str, number: int, value: dict[str, Any]) -> Line:
     step = _convert(path, number, value, Step)
     if not step.method and not step.close:
         raise InvalidInput(path, number, "expected method or close")
-    return Line(number, step, {name: content for name, content in value.items() if name not in ANSWERS})
+    shown = {name: content for name, content in value.items() if name not in ANSWERS}
+    return Line(number, step, shown, (value.get("code"), value.get("answer")))

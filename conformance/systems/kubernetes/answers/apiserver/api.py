@@ -26,8 +26,8 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import PATTERNS, VersionBetween
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.discovery import normalize_entries
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import normalize_response
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.operations import Operation, identify_operation
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import UnresolvedReference, resolve_references
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import (
@@ -101,6 +101,8 @@ class Exchange(Struct):
     path: str = ""
     headers: dict[str, str] = {}
     body: Any = UNSET
+    entries: tuple[str, ...] = ()
+    """The groups or resources of a discovery document that are compared (discovery.py)."""
     code: int | UnsetType = UNSET
     answer: Any = None
     open_: str = field(name="open", default="")
@@ -227,9 +229,15 @@ class ApiChecker(ComparingChecker):
         offer = self.tally.offer
         if not offer.may_lack(operation, _require_code(exchange), exchange.answer):
             return False
+        if self._describes_custom_group(exchange) and offer.has_served(operation.resource):
+            return False  # The server has accepted the definition, so it must describe its kind as it does others.
         if operation.resource in offer.absent:
             return True
         return self._try(request, body) != exchange.code
+
+    def _describes_custom_group(self, exchange: Exchange) -> bool:
+        kinds = self._server.api.directory.kinds if exchange.entries else ()
+        return any(kind.strategy.is_custom and kind.group in exchange.entries for kind in kinds)
 
     def _note_lack_of_rbac(self, operation: Operation, request: Request) -> None:
         """A script that tries the rights of a role shows nothing about them on a server that allows everything."""
@@ -316,16 +324,18 @@ class ApiChecker(ComparingChecker):
         self._compare(line, exchange, operation, code, response)
 
     def _compare(self, line: int, exchange: Exchange, operation: Operation, code: int, response: Any) -> None:
-        seen = Reply(_require_code(exchange), normalize_response(exchange.answer))
+        seen = Reply(_require_code(exchange), normalize_entries(exchange.answer, exchange.entries))
         if seen.code < 300:
             self.tally.offer.note_success(operation)
-        self.tally.compare(RecordedRequest(line, str(exchange)), operation, Reply(code, normalize_response(response)), seen)
+        expected = Reply(code, normalize_entries(response, exchange.entries))
+        self.tally.compare(RecordedRequest(line, str(exchange)), operation, expected, seen)
         self.has_compared = True
 
     def _send_to_reference(self, exchange: Exchange, request: Request, body: Any) -> tuple[int, Any]:
         """Return the reference's status and body. The events of an open watch are compared when it is closed."""
         response = self._server.handle(request, Webhooks.UNREACHABLE)
-        if response.code == 404 and exchange.code not in (404, 405) and not self._server.api.serves(request.path):
+        is_unknown = response.code == 404 and not exchange.entries and not self._server.api.serves(request.path)
+        if is_unknown and exchange.code not in (404, 405):
             raise CannotBeJudged(f"path: expected a resource that the reference serves, got {request.path}")
         if exchange.method == "HEAD":
             return response.code, None

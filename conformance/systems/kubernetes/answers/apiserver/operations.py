@@ -73,6 +73,10 @@ class Offer:
         """Record that an operation has worked."""
         self._served |= {operation.resource, operation.feature}
 
+    def has_served(self, resource: str) -> bool:
+        """Return whether any operation on a resource has worked."""
+        return resource in self._served
+
     def may_lack(self, operation: Operation, code: int, body: Any) -> bool:
         """Return whether a response is about a path, a verb or a media type that has never worked, and not about an object."""
         if operation.feature in self._served or at(body, "code") not in (None, code) or at(body, "kind") not in (None, "Status"):
