@@ -165,7 +165,10 @@ class ScriptRunner:
         """Return whether a discovery document may not yet show the latest change of a definition."""
         if line.is_write or not line.step.entries or time.monotonic() >= self._discovery_deadline:
             return False
-        return (response.code, normalize_entries(response.body, line.step.entries)) != line.recorded
+        code, body = line.recorded
+        if code == response.code == 200 and at(body, "kind") != at(response.body, "kind"):
+            return False  # No lag explains another kind of document.
+        return (response.code, normalize_entries(response.body, line.step.entries)) != (code, body)
 
     def _close_watch(self, path: str, line: Line) -> None:
         step = line.step
