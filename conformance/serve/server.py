@@ -91,7 +91,9 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
         output, hashed = stack.enter_context(open_runs(options.out, options.complete_out))
         token = token_urlsafe(32)
         access = Access(options.authorization, digest(token))
-        start = run_events.Options(seed=seed, time=clock.time, revision=store.store.revision, **access._asdict())
+        start = run_events.Options(
+            seed=seed, time=clock.time, revision=store.store.revision, exact_definitions=True, **access._asdict()
+        )
         if options.release is not MIXED:
             start.release = options.release
         if options.coordinates_elections:

@@ -31,7 +31,7 @@ def delete(target: Target, options: DeleteOptions, admission: Admission, context
         _check(target, options._replace(uid=None) if context.bugs.uid_of_deletion_ignored else options, old)
         write = Write(target, None, (yield from in_version(target.kind, old, context)))
         yield from admission.validate(write, context)
-        last, stays = _marked(target, old, options, context.now)
+        last, stays = _marked(target, old, options, context)
         try:
             if context.dry_run:
                 return _dry_answer(
@@ -64,9 +64,9 @@ def _check(target: Target, options: DeleteOptions, old: Object) -> None:
             raise conflict(target, message, is_precondition=not target.kind.strategy.marks_before_deletion)
 
 
-def _marked(target: Target, old: Object, options: DeleteOptions, now: str) -> tuple[Object, bool]:
+def _marked(target: Target, old: Object, options: DeleteOptions, context: Context) -> tuple[Object, bool]:
     """The object after this deletion, and whether it stays. It is the old one if there is nothing to write."""
-    strategy, before = target.kind.strategy, old["metadata"]
+    strategy, before, now = target.kind.strategy, old["metadata"], context.now
     if before.get("deletionTimestamp") and strategy.ignores_deletion(old):
         return old, True
     value = old | {"metadata": dict(before)}
@@ -90,16 +90,16 @@ def _marked(target: Target, old: Object, options: DeleteOptions, now: str) -> tu
     if grace is None and not stays:
         return old, False
     if not marks.get("deletionTimestamp"):
-        _mark(marks, now, 0)
+        _mark(marks, now, 0, keeps_generation=strategy.marks_before_deletion and context.settings.exact_definitions)
         strategy.mark_deleted(value, now)
     elif grace is None:
         marks["deletionGracePeriodSeconds"] = 0  # the first deletion of a namespace does not set it
     return value, stays or bool(grace)
 
 
-def _mark(marks: Object, time: str, grace: int) -> None:
+def _mark(marks: Object, time: str, grace: int, *, keeps_generation: bool = False) -> None:
     marks |= {"deletionTimestamp": time, "deletionGracePeriodSeconds": grace}
-    if marks.get("generation"):
+    if marks.get("generation") and not keeps_generation:
         marks["generation"] += 1
 
 

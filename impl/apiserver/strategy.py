@@ -70,7 +70,10 @@ class Strategy:
     is_cached: ClassVar[bool] = True
     """Whether reads that are content with an old state are answered from the watch cache."""
     marks_before_deletion: ClassVar[bool] = False
-    """Whether the first deletion only marks an object, which has storage of its own: namespaces and definitions."""
+    """Whether the first deletion only marks an object, which has storage of its own: namespaces and definitions.
+
+    That storage leaves the generation as it is (apiextensions-apiserver, pkg/registry/customresourcedefinition, REST.Delete).
+    """
     deletes_collections: ClassVar[bool] = True
     """Whether a DELETE of the collection is allowed."""
     finalizers_on_deletion: ClassVar[tuple[str, ...]] = ()

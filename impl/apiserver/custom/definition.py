@@ -91,9 +91,7 @@ class DefinitionStrategy(Strategy):
                 yield from checks.immutable(f"{place}.{name}", new[name], present[name])
 
     def mark_deleted(self, value: Object, now: str) -> None:
-        # Its own REST.Delete sets only the timestamp (apiextensions-apiserver, pkg/registry/customresourcedefinition).
         value["metadata"].pop("deletionGracePeriodSeconds", None)
-        value["metadata"]["generation"] -= 1
         message = "CustomResourceDefinition marked for deletion; CustomResource deletion will begin soon"
         value["status"] = dict(value["status"])
         set_condition(value, "Terminating", "True", "InstanceDeletionPending", message, now)

@@ -78,7 +78,8 @@ def _accept_names(definition: Object, context: Context) -> Operation[None]:
     taken = [each["status"]["acceptedNames"] for each in others if each["spec"]["group"] == spec["group"]]
     resources = {name for each in taken for name in (each["plural"], each.get("singular"), *each.get("shortNames", ()))}
     kinds = {name for each in taken for name in (each["kind"], each.get("listKind"))}
-    new = {field: name for field, name in accepted.items() if field in spec["names"]}
+    dropped = accepted.keys() - spec["names"].keys() if context.settings.exact_definitions else set()
+    new = {field: name for field, name in accepted.items() if field not in dropped}
     problem = None
     for field, wanted in spec["names"].items():
         used = {"kind": kinds, "listKind": kinds, "categories": set()}.get(field, resources)

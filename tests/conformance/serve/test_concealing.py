@@ -99,7 +99,9 @@ class Recorded:
         self._path, self._file = path, BytesIO()
         self.run, clock = ConcealedRun(self._file), Clock(lambda: NOW)
         server = Alone(clock, Random(1), libraries=LIBRARIES)
-        self.handler = Handler(server, clock, lambda: None, Recording(self.run, Options(seed=1, time=NOW)))
+        self.handler = Handler(
+            server, clock, lambda: None, Recording(self.run, Options(seed=1, time=NOW, exact_definitions=True))
+        )
 
     def send(self, code, method, path, body=None, media_type=JSON, accept=JSON):
         data = body if isinstance(body, bytes) else json.dumps(body).encode() if body else b""

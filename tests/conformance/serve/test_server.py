@@ -60,6 +60,7 @@ def test_run_of_a_server(tmp_path: Path) -> None:
         path = "/apis/apps/v1/namespaces/default/deployments"
         assert server.send(client, "POST", path, {"metadata": {"name": "web"}, "spec": spec})[0] == 201
         wait_until(lambda: server.send(client, "GET", f"{path}/web")[1]["status"].get("availableReplicas") == 2)
+    assert '"exact_definitions":true' in run.read_text().partition("\n")[0], "it must not pass for a Run of an earlier release"
     result = check_file(str(run), None, Limits())
     assert (result.verdict, result.message) == (Verdict.HOLDS, "")
 

@@ -119,13 +119,18 @@ class RunChecker(ComparingChecker):
         super().__init__(SAME_ANSWERS, "the Run has no response and no event of a watch")
         self._time = options.time
         self._is_of_earlier_release = not options.admin_token_sha256
+        self._has_exact_definitions = options.exact_definitions
         access = Access(options.authorization, options.admin_token_sha256)
         self._lag_s = lag_s
         self._violations: dict[str, str] = {}
         """The first violation of each rule that is not yet reported, as a sentence."""
         self._monitor = Monitor(Checker(select_rules_with(BODIES)), History(skew_s=SKEW_S), self._note_mismatch)
         self.release = options.release or MIXED
-        settings = Settings(release=self.release, coordinates_elections=options.coordinates_elections is True)
+        settings = Settings(
+            release=self.release,
+            coordinates_elections=options.coordinates_elections is True,
+            exact_definitions=options.exact_definitions,
+        )
         self._server = ReportingServer(
             lambda: self._time, Random(options.seed), self._monitor.add, access=access, settings=settings
         )
@@ -262,7 +267,7 @@ class RunChecker(ComparingChecker):
             if self._is_of_earlier_release and DISCOVERY.search(self._names[recorded.number]):
                 expected_body = _drop_completed_groups(expected_body)
                 recorded_body = _drop_completed_groups(recorded_body)
-            if DISCOVERY.search(self._names[recorded.number]):
+            if not self._has_exact_definitions and DISCOVERY.search(self._names[recorded.number]):
                 expected_body = _adopt_missing_groups(expected_body, recorded_body)
             self._compare(line, recorded.number, expected_body, recorded_body, codes=codes)
 

@@ -35,6 +35,8 @@ class Options(Struct, kw_only=True):
     """Whether confidential values are placeholders."""
     coordinates_elections: bool | UnsetType = UNSET
     """Whether the feature gate CoordinatedLeaderElection is on."""
+    exact_definitions: bool = False
+    """Runs of earlier releases lack it. Their server was wrong about some details of CustomResourceDefinitions."""
 
 
 class _Event(_Strict, kw_only=True, tag_field="action"):
