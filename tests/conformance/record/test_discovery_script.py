@@ -56,16 +56,25 @@ def test_no_group_of_a_user_is_kept_even_if_its_server_is_down():
     assert normalize_entries({"groups": [{"name": "shop.example.org"}]}, [GROUP]) == {"groups": []}
 
 
+def test_the_address_of_the_server_is_masked():
+    def describe(address):
+        return {"groups": [{"name": GROUP, "serverAddressByClientCIDRs": [{"serverAddress": address}]}]}
+
+    assert normalize_entries(describe("192.0.2.1:6443"), [GROUP]) == describe("<address>")
+
+
 def test_a_document_that_lags_is_read_again(tmp_path, monkeypatch):
     pytest.importorskip("uvicorn")
     pytest.importorskip("cryptography")
     send = Client.send
     lagging = []
+    stale = []
 
     def lag(client, method, path, *arguments):
         if method != "GET":
             lagging[:] = [HttpResponse(503)] * 2
         elif lagging and ".example.com/" in path:
+            stale.append(path)
             return lagging.pop()
         return send(client, method, path, *arguments)
 
@@ -77,3 +86,4 @@ def test_a_document_that_lags_is_read_again(tmp_path, monkeypatch):
     with served(tmp_path, "--api-only") as server:
         record(str(server.kubeconfig), str(SCRIPT), str(tmp_path / "answers.ndjson"))
     assert kubeproof.check(tmp_path / "answers.ndjson").verdict == "holds"
+    assert len(stale) == 2 * sum(line.get("method", "GET") != "GET" for line in read_lines()), "the script was sent only once"

@@ -5,7 +5,8 @@ So a request names its `entries`: whole groups such as `example.com`, or resourc
 document of a version. The recorder and the checker drop all others, also from a malformed document.
 
 Resources and verbs are sorted: kube-apiserver lists the custom resources of a group in the order of a Go map. The hash of the
-storage version is dropped, since it depends on a feature gate, and on the random name of a script's group.
+storage version is dropped, since it depends on a feature gate, and on the random name of a script's group. The
+server's address is masked.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import normalize_response
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import HIDDEN, normalize_response
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
 _NOT_FOUND = "404 page not found\n"
@@ -33,18 +34,18 @@ def normalize_entries(response: Any, entries: Collection[str]) -> Any:
         for field in (("groups", "items") if is_whole_group else ("groups", "items", "resources"))
         if isinstance(response.get(field), list)
     }
-    return _sort_entries(response | selected)
+    return _normalize_part(response | selected)
 
 
 def _name_entry(entry: Any) -> str:
     return str(at(entry, "name") or at(entry, "resource") or at(entry, "subresource") or at(entry, "metadata", "name") or entry)
 
 
-def _sort_entries(value: Any, field: str = "") -> Any:
+def _normalize_part(value: Any, field: str = "") -> Any:
     if isinstance(value, dict):
         # Before 1.34, Go writes `creationTimestamp: null` into the metadata of each group.
         omitted = {"storageVersionHash", "creationTimestamp"}
-        return {name: _sort_entries(child, name) for name, child in value.items() if name not in omitted}
+        return {name: _normalize_part(child, name) for name, child in value.items() if name not in omitted}
     if isinstance(value, list):
-        return [*map(_sort_entries, sorted(value, key=_name_entry) if field in _UNORDERED else value)]
-    return value
+        return [*map(_normalize_part, sorted(value, key=_name_entry) if field in _UNORDERED else value)]
+    return HIDDEN.get(field, value)
