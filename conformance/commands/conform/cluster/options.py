@@ -8,7 +8,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 
 GENERATED = 20
 """The number of generated plans that a seed adds to the default run."""
-JOBS = 8
+JOBS = 10
 ROUNDS = 2
 
 
