@@ -5,7 +5,7 @@ only it can ask the server again:
 
 - Admission, authorization and custom resources work from caches, which may lag on a busy server. So a script with a difference
   is sent once more with longer pauses and watches, and that run is recorded. If a difference has not recurred although no lag
-  explains it, the recording names it, and cannot hold. No cache explains a lost update, so a run with one is kept.
+  explains it (lag.py), the recording names it, and cannot hold. No cache explains a lost update, so a run with one is kept.
 - In a recording of several scripts, each difference gets a further script with only the requests that it needs (shortening.py).
 """
 
@@ -27,10 +27,11 @@ from kubeproof.conformance.record.kubernetes.cleanup import delete_events, finis
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.inert import make_inert
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access, read_kubeconfig
+from kubeproof.conformance.record.kubernetes.lag import find_lags
 from kubeproof.conformance.record.kubernetes.obstacles import avoid_obstacles
 from kubeproof.conformance.record.kubernetes.profile import add_answers, inspect_server, make_questions, read_settings
 from kubeproof.conformance.record.kubernetes.reach import confine, requests_fixed_address
-from kubeproof.conformance.record.kubernetes.runner import ScriptRunner, may_meet_stale_cache
+from kubeproof.conformance.record.kubernetes.runner import ScriptRunner
 from kubeproof.conformance.record.kubernetes.shortening import shorten_script
 from kubeproof.conformance.record.kubernetes.story import RequestScript, read_request_scripts
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
@@ -148,9 +149,9 @@ class _Recorder:
         while doubtful := sorted({number for cause, number in _find_examples(runs).items() if cause not in confirmed}):
             again = self._map(lambda number: self._send(runs[number].script, is_patient=True), doubtful, "scripts that differ")
             for number, run in zip(doubtful, again, strict=True):
-                vanished = sorted(runs[number].causes.keys() - run.causes.keys())
-                if unexplained := [cause.name for cause in vanished if not _may_be_lag(cause, runs[number])]:
-                    run.lines[0]["unconfirmed"] = unexplained
+                first = runs[number]
+                if unexplained := first.causes.keys() - run.causes.keys() - find_lags(first.script, first.causes, first.lines):
+                    run.lines[0]["unconfirmed"] = [cause.name for cause in sorted(unexplained)]
                 runs[number] = run
                 confirmed.update(run.causes)
         return runs
@@ -215,11 +216,6 @@ class _Recorder:
             for number, line in enumerate(lines):
                 checker.take(number, msgspec.convert(line, Exchange))
         return {mismatch.cause: mismatch.line for mismatch in checker.tally.list_mismatches()}
-
-
-def _may_be_lag(cause: Cause, run: _Recorded) -> bool:
-    """Return whether a correct server may show a difference if the pauses or the watches of a run are too short for it."""
-    return cause.is_lack_of_last_events or may_meet_stale_cache(run.script, run.causes[cause])
 
 
 def _find_examples(runs: Sequence[_Recorded]) -> dict[Cause, int]:

@@ -34,9 +34,6 @@ FOR_ADMISSION = re.compile(
     r"|/admissionregistration\.|/namespaces/[^/]*$"
 )
 """The resources that admission plugins, authorizers and the handler of custom resources read from an informer cache."""
-NEW_ACCOUNT = re.compile(r"/serviceaccounts(\?|$)")
-"""If admission misses a service account in its cache, it reads the store."""
-ANY_VERSION = re.compile(r"[?&]resourceVersion=0\b")
 TIMEOUT = re.compile(r"(?<=[?&]timeoutSeconds=)[1-9]\d*")
 REQUEST_S = 0.02
 """The time that a request usually takes."""
@@ -59,16 +56,6 @@ def estimate_seconds(script: RequestScript) -> float:
     watches = sum(int(seconds) for line in script.lines for seconds in TIMEOUT.findall(line.step.path))
     pauses = sum(line.is_write and bool(FOR_ADMISSION.search(line.step.path)) for line in script.lines)
     return watches + CATCH_UP_S * pauses + REQUEST_S * len(script.lines)
-
-
-def may_meet_stale_cache(script: RequestScript, request: int) -> bool:
-    """Return whether Kubernetes may answer a request from a cache that lacks an earlier write of the script."""
-    *earlier, line = script.lines[: request + 1]
-    opening = [each for each in earlier if line.step.close and each.step.open_ == line.step.close]
-    if ANY_VERSION.search([line, *opening][-1].step.path):
-        return True
-    paths = [each.step.path for each in earlier if each.is_write and "dryRun" not in each.step.path]
-    return any(FOR_ADMISSION.search(path) and not NEW_ACCOUNT.search(path) for path in paths)
 
 
 class ScriptRunner:

@@ -257,7 +257,9 @@ def test_a_slow_watch_may_lack_only_its_last_events(server, tmp_path, monkeypatc
     assert (kubeproof.check(trace).verdict, timeouts) == (verdict, ["1", "2"])
 
 
-@pytest.mark.parametrize(("plural", "verdict"), [("limitranges", "holds"), ("serviceaccounts", "unknown")])
+@pytest.mark.parametrize(
+    ("plural", "verdict"), [("resourcequotas", "holds"), ("limitranges", "unknown"), ("serviceaccounts", "unknown")]
+)
 def test_admission_may_lag_behind_only_what_it_reads_from_a_cache(server, tmp_path, monkeypatch, plural, verdict):
     script = make_script("x", post(f"{OWN}/{plural}", "a"), post(f"{OWN}/configmaps", "a"))
     refusals = [HttpResponse(403, {"kind": "Status", "reason": "Forbidden", "code": 403})]

@@ -30,6 +30,12 @@ class Cause(NamedTuple):
     def is_lack_of_last_events(self) -> bool:
         return self.name.endswith(" watch [] is missing")
 
+    @property
+    def codes(self) -> list[int]:
+        """The recorded and the expected HTTP status, if those are what differs."""
+        found = re.search(r" gets (\d+) for (\d+)$", self.name)
+        return [*map(int, found.groups())] if found else []
+
 
 NO_VERSION = Cause(Consequence.WRONG_OBJECT, "no number as resourceVersion")
 
