@@ -354,6 +354,32 @@ def test_what_a_controller_hides_is_outside_the_claim_only_if_something_else_con
     assert (outcome.verdict, list_themes(outcome)["x"]) == (verdict, "unknown")
 
 
+@pytest.mark.parametrize(("is_short", "support"), [(False, "conforms"), (True, "differs")])
+def test_the_root_ca_hides_no_page(server, tmp_path, monkeypatch, is_short, support):
+    """The script creates it in place of a controller, and the recording then omits that request."""
+    maps = f"{OWN}/configmaps"
+    pages = [{"method": "GET", "path": f"{maps}?limit=2{more}"} for more in ("", "&continue={{5:metadata/continue}}")]
+    script = make_script("x", *(post(maps, name) for name in ("kube-root-ca.crt", "m", "n", "o")), *pages)
+
+    def change(lines):
+        lines[0]["script"] = {"name": "x", "theme": "x", "namespace": "story"}
+        lines[1]["skipped"] = "a controller does that"
+        if is_short:
+            del lines[-1]["answer"]["items"][0]
+
+    assert list_themes(change_recording(server, tmp_path, monkeypatch, [script], change)) == {"x": support}
+
+
+@pytest.mark.parametrize(("number", "verdict"), [(2, "unknown"), (3, "violated")], ids=["create", "get"])
+def test_the_usage_of_a_quota_forbids_no_read(server, tmp_path, monkeypatch, number, verdict):
+    read = {"method": "GET", "path": f"{OWN}/secrets/a"}
+    script = make_script("x", post(f"{OWN}/resourcequotas", "a"), post(f"{OWN}/secrets", "a"), read)
+    refusal = {"code": 403, "answer": {"kind": "Status", "reason": "Forbidden", "code": 403}}
+    assert (
+        change_recording(server, tmp_path, monkeypatch, [script], lambda lines: lines[number].update(refusal)).verdict == verdict
+    )
+
+
 def test_the_status_of_a_budget_decides_why_an_eviction_is_refused(server, tmp_path, monkeypatch):
     running = {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
     script = make_script(

@@ -27,6 +27,7 @@ from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import PATTERNS, VersionBetween
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.discovery import normalize_entries
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.interference import ROOT_CA
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.operations import Operation, identify_operation
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import UnresolvedReference, resolve_references
@@ -222,6 +223,7 @@ class ApiChecker(ComparingChecker):
             tally.skip(operation)
         elif not self._adopt_default_account(exchange, operation, request):
             self._supply_default_account(exchange, operation, request, body)
+            self._supply_root_ca(exchange, operation, request)
             self._send_and_compare(line, exchange, operation, request, body)
 
     def _is_absent(self, exchange: Exchange, operation: Operation, request: Request, body: Any) -> bool:
@@ -286,6 +288,13 @@ class ApiChecker(ComparingChecker):
         if self.tally.interference.is_active and is_admitted and needs_account and self._try(request, body) == 403:
             accounts = f"{request.path.rstrip('/').removesuffix('pods')}serviceaccounts"
             self._server.handle(_build_request("POST", accounts, {}, {"metadata": {"name": "default"}}))
+
+    def _supply_root_ca(self, exchange: Exchange, operation: Operation, request: Request) -> None:
+        """Create the ConfigMap that a controller has published, since it takes a place in a page."""
+        if self.tally.interference.starts_pages_with_root_ca(operation, exchange.answer):
+            response = self._server.handle(_build_request("POST", request.path, {}, {"metadata": {"name": ROOT_CA}}))
+            if response.code == 201:
+                self.tally.interference.note_root_ca(int(response.body["metadata"]["resourceVersion"]))
 
     def _lacks_streaming(self, request: Request, events: Any) -> bool:
         """Return whether the server declines a streaming list, as Kubernetes does on an etcd without progress requests.

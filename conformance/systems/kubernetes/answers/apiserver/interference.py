@@ -43,9 +43,11 @@ _MADE = {
     "endpoints": ("endpointslices",),
 }
 """By the resource of an owner, those of the objects that controllers create, adopt or delete for it."""
-_IN_EACH_NAMESPACE = {"configmaps": "kube-root-ca.crt", "serviceaccounts": "default"}
+ROOT_CA = "kube-root-ca.crt"
+_IN_EACH_NAMESPACE = {"configmaps": ROOT_CA, "serviceaccounts": "default"}
 _AGGREGATED_ROLES = ("admin", "edit", "view")
 _PROTECTIONS = {"kubernetes.io/pv-protection", "kubernetes.io/pvc-protection"}
+_TAKE_NOTHING = ("get", "list", "table", "watch", "delete", "deletecollection")
 _CONFLICT = 409
 _FORBIDDEN = 403
 _NOT_FOUND = 404
@@ -66,14 +68,31 @@ class Interference:
         """The objects that a controller may delete."""
         self._has_deleted_namespace = False
         self._has_aggregated_rights = False
+        self._paged: set[str] = set()
+        self._complete_since: dict[str, int] = {}
+        """By the path of some ConfigMaps, the version since which the reference has the root CA among them, too."""
 
     def note_request(self, request: Request, body: Any) -> None:
         """Take the request whose response is compared next."""
         self._request = request
         self._sent = body
 
+    def starts_pages_with_root_ca(self, operation: Operation, recorded: Any) -> bool:
+        """Return whether the request is the script's first for a page of some ConfigMaps, and that page has the root CA."""
+        path, query = self._request.path, self._request.query
+        if (operation.verb, operation.plural) != ("list", "configmaps") or "limit" not in query or path in self._paged:
+            return False
+        self._paged.add(path)
+        return self.is_active and ROOT_CA in map(name_item, _list_items(recorded))
+
+    def note_root_ca(self, version: int) -> None:
+        """Record that the reference has got the root CA, so that its pages are no longer shifted."""
+        self._complete_since[self._request.path] = version
+
     def note_response(self, operation: Operation, response: Any) -> None:
         """Take a response of the reference."""
+        if operation.plural == "configmaps" and (operation.verb == "deletecollection" or operation.name == ROOT_CA):
+            self._complete_since.clear()  # A controller restores it at some time.
         if operation.verb in ("get", "list", "table", "watch") or "dryRun" in self._request.query:
             return
         if operation.subresource == "binding" or operation.plural == "bindings":
@@ -116,7 +135,7 @@ class Interference:
             self._doomed.add(key)
 
     def omit_their_objects(self, operation: Operation, body: Any) -> Any:
-        """Return a recorded list, table or watch without the objects that controllers have created."""
+        """Return a list, table or watch without the objects that controllers have created."""
         if not self.is_active or not (items := _list_items(body)):
             return body
         kept = [item for item in items if not self._is_theirs(operation.plural, item)]
@@ -167,7 +186,8 @@ class Interference:
             return True
         if operation.subresource == "eviction":
             return self._has_created("poddisruptionbudgets") or self._may_change(plural, name)
-        if _FORBIDDEN in codes and (self._has_created("resourcequotas") or self._uses_aggregated_rights()):
+        needs_quota = operation.verb not in _TAKE_NOTHING and self._has_created("resourcequotas")
+        if _FORBIDDEN in codes and (needs_quota or self._uses_aggregated_rights()):
             return True
         if (operation.resource, operation.verb, expected, seen) == ("nodes", "update", 200, 422):
             return not at(self._sent, "spec", "podCIDR")  # The range allocator may have set one, which no update may remove.
@@ -189,16 +209,24 @@ class Interference:
             return bool(at(expected, "details", "causes") != at(seen, "details", "causes"))
         if operation.subresource == "eviction" and at(expected, "reason") == at(seen, "reason") == "TooManyRequests":
             return bool(at(expected, "details") != at(seen, "details"))  # They say whether the budget's status is current.
+        if operation.name == ROOT_CA and self._paged:  # The reference's copy has no content.
+            return True
         if operation.plural.endswith("reviews"):
             return self._has_aggregated_rights and at(expected, "status") != at(seen, "status")
         query = self._request.query
-        has_their_objects = operation.plural in self._made or operation.plural in _IN_EACH_NAMESPACE
+        has_their_objects = operation.plural in self._made or (operation.plural in _IN_EACH_NAMESPACE and not self._is_complete())
         if has_their_objects and query.keys() & {"limit", "continue"} and "labelSelector" not in query:  # They shift the pages.
             return operation.verb != "watch" and _name_page(expected) != _name_page(seen)
         ours = [*map(name_item, _list_items(expected))]
         theirs = [*map(name_item, _list_items(seen))]
         uneven = [name for name in {*ours, *theirs} if ours.count(name) != theirs.count(name)]
         return bool(uneven) and all(self._may_change(operation.plural, name) for name in uneven)
+
+    def _is_complete(self) -> bool:
+        """Return whether the reference has the controllers' object, too, in the state that the request reads."""
+        since = self._complete_since.get(self._request.path)
+        version = self._request.query.get("resourceVersion", "")
+        return since is not None and not self._has_deleted_namespace and not (version.isdecimal() and int(version) < since)
 
     def _uses_aggregated_rights(self) -> bool:
         return self._has_aggregated_rights and bool(self._request.headers.keys() & {"impersonate-user", "authorization"})

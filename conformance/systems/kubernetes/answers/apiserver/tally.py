@@ -69,6 +69,8 @@ class Tally:
     def compare(self, request: RecordedRequest, operation: Operation, expected: Reply, seen: Reply) -> None:
         """Compare the reference's response with the recorded one."""
         self._has_versions |= bool(VERSION.fullmatch(str(at(seen.body, "metadata", "resourceVersion"))))
+        if operation.plural == "configmaps":  # The reference may have got the root CA.
+            expected = expected._replace(body=self.interference.omit_their_objects(operation, expected.body))
         self.interference.note_response(operation, expected.body)
         seen = seen._replace(body=self.interference.omit_their_objects(operation, seen.body))
         if self._is_disturbed(operation, expected, seen):
