@@ -1,5 +1,6 @@
 """The default test of responses: which scripts it sends, what they may touch, and what its recording shows."""
 
+import gzip
 import json
 import signal
 import subprocess
@@ -378,6 +379,16 @@ def test_the_usage_of_a_quota_forbids_no_read(server, tmp_path, monkeypatch, num
     assert (
         change_recording(server, tmp_path, monkeypatch, [script], lambda lines: lines[number].update(refusal)).verdict == verdict
     )
+
+
+@pytest.mark.parametrize(("number", "version", "verdict"), [(21, "v900", "holds"), (22, "v1", "violated")])
+def test_a_version_that_a_controller_may_have_written_orders_no_other(tmp_path, number, version, verdict):
+    """An eviction writes a budget and then a pod. The budget's controller may write again before the script reads both."""
+    text = gzip.decompress((responses.SHIPPED / "eviction-1.ndjson.gz").read_bytes()).decode()
+    header, *lines = map(json.loads, text.replace('"n1"', '"eviction-1-n1"').splitlines()[:24])
+    lines[number]["answer"]["metadata"]["resourceVersion"] = version
+    (tmp_path / "trace").write_text("\n".join(map(json.dumps, [header | {"controllers": True, "requests": 23}, *lines])))
+    assert kubeproof.check(tmp_path / "trace").verdict == verdict
 
 
 def test_the_status_of_a_budget_decides_why_an_eviction_is_refused(server, tmp_path, monkeypatch):

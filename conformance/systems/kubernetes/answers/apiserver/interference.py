@@ -138,15 +138,30 @@ class Interference:
         """Return a list, table or watch without the objects that controllers have created."""
         if not self.is_active or not (items := _list_items(body)):
             return body
-        kept = [item for item in items if not self._is_theirs(operation.plural, item)]
-        if isinstance(body, list):
-            return kept
-        return body | {"rows" if "rows" in body else "items": kept}
+        return _replace_items(body, [item for item in items if not self._is_theirs(operation.plural, item)])
 
     def _is_theirs(self, plural: str, item: Any) -> bool:
         name = name_item(item)
         is_made = plural in self._made or _IN_EACH_NAMESPACE.get(plural) == name
         return bool(name) and is_made and (plural, name) not in self._created
+
+    def blank_their_versions(self, operation: Operation, value: Any) -> Any:
+        """Return a response of the reference without the versions that controllers may have replaced.
+
+        The comparison would learn a wrong order from them, and blame the next object whose version does not fit it.
+        """
+        if not self.is_active or (operation.verb == "create" and not operation.subresource):
+            return value
+        if items := _list_items(value):
+            return _replace_items(value, [self._blank_version(operation.plural, item) for item in items])
+        return self._blank_version(operation.plural, value)
+
+    def _blank_version(self, plural: str, item: Any) -> Any:
+        if not name_item(item) or not self._may_change(plural, name_item(item)):
+            return item
+        if "metadata" not in item:  # an event or a row
+            return item | {"object": self._blank_version(plural, item["object"])}
+        return item | {"metadata": item["metadata"] | {"resourceVersion": ""}}
 
     def owns_field(self, operation: Operation, difference: Difference, name: str) -> bool:
         """Return whether controllers write a field of the object with a name. None has seen one that is being created."""
@@ -263,6 +278,10 @@ def _is_invented(node: Any, path: str) -> bool:
 def _list_items(body: Any) -> list[Any]:
     items = body if isinstance(body, list) else at(body, "items") or at(body, "rows")
     return items if isinstance(items, list) and not at(body, "metadata", "name") else []
+
+
+def _replace_items(body: Any, items: list[Any]) -> Any:
+    return items if isinstance(body, list) else body | {"rows" if "rows" in body else "items": items}
 
 
 def _name_page(body: Any) -> tuple[Any, ...]:

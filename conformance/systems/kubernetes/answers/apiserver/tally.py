@@ -137,7 +137,8 @@ class Tally:
         if ours and theirs and ours != theirs:  # No other field would agree.
             differences = [Difference("answer.kind", ours, theirs)]
         else:
-            differences = [*self.comparison.iter_differences(expected.body, seen.body, "answer")]
+            body = self.interference.blank_their_versions(operation, expected.body)
+            differences = [*self.comparison.iter_differences(body, seen.body, "answer")]
         for difference in differences:
             if not self.interference.owns_field(operation, difference, _name_object(expected.body, difference)):
                 found.setdefault(classify_field(operation, difference, is_status=ours == "Status"), difference)
