@@ -31,9 +31,11 @@ _RBAC = r"/\w*role(binding)?s\b"
 _DEFINITIONS = r"/customresourcedefinitions\b"
 _CUSTOM = r" /apis/(?![^/]*\.k8s\.io/)[^/]*\."
 _DISCOVERY = r"^GET /(openapi/|apis(/[^/ ]*){0,2} )"
+_NOT_OLDER = r"^GET (?!.*(watch=|=Exact)).*[?&]resourceVersion=[^& ]"
 _BEHIND_TOKENS = rf"{_CHANGES}/(serviceaccounts|pods|secrets|nodes)\b"
 _CACHES = (
     _Cache(_ANY, r"[?&]resourceVersion=0\b", (404,), _ANY),
+    _Cache(_ANY, _NOT_OLDER, (404,), _ANY),
     _Cache(r"/limitranges\b", rf"{_STORES}/(pods|persistentvolumeclaims)\b", (403, 422), "resources|annotations|qosClass"),
     _Cache(r"/resourcequotas\b", _STORES, (403,)),
     _Cache(r"/resourcequotas\b", r"/resourcequotas\b", (409,), r"status|resourceVersion|\[\]"),  # Admission writes the usage.

@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import at
 JSON = "application/json"
 LETTERS = "ghjkmnpqrstvwxyz"
 """The letters of the random namespace. No UID contains them, so the name does not occur in a response by accident."""
-FROM_CACHE = re.compile(r"[?&](watch=(1|true)|resourceVersion=0)\b")
+FROM_CACHE = re.compile(r"[?&](watch=(1|true)\b|resourceVersion=\d)")
 FOR_ADMISSION = re.compile(
     r"/(resourcequotas|limitranges|\w+classes|serviceaccounts|\w*roles|\w*rolebindings|customresourcedefinitions)\b"
     r"|/admissionregistration\.|/namespaces/[^/]*$"

@@ -50,6 +50,9 @@ def list_lags(requests, differences):
         (POLICY, POD, 201, "metadata.uid is missing", False),
         (POD, f"GET {OWN}/pods?resourceVersion=0", 200, "pods list items[] is missing", True),
         (POD, f"GET {OWN}/pods?resourceVersion=0", 500, "pods list gets 500 for 200", False),
+        (POD, f"GET {OWN}/pods?resourceVersion=5", 200, "pods list items[] is surplus", True),
+        (POD, f"GET {OWN}/pods?resourceVersion=5&resourceVersionMatch=Exact", 200, "pods list items[] is surplus", False),
+        (POD, f"GET {OWN}/pods?resourceVersion=5&watch=1", 200, "pods watch [] differs", False),
         (POD, f"GET {OWN}/pods", 200, "pods list items[] is missing", False),
     ],
 )
