@@ -17,7 +17,7 @@ from kubeproof.conformance.conform.cluster.steps import furnish
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.requests import create, delete_by_name, get
-from tests.conformance.conform.cluster.served import PATIENT_S, conform, list_features, open_testbed, serving
+from tests.conformance.conform.cluster.served import PATIENT_S, conform, list_features, list_leftovers, open_testbed, serving
 from tests.sampling import sample_first
 from tests.timing import TIMEOUT_S, wait_until
 
@@ -207,6 +207,13 @@ def test_a_simulator_of_all_nodes_finds_the_lease_of_a_new_node_taken():
     node = f"{sandbox.name}-node-1"
     lease, registered = [value for value in created if value["metadata"]["name"] == node]
     assert (lease["spec"]["holderIdentity"], registered["kind"]) == (node, "Node")
+
+
+def test_the_lease_of_a_node_that_the_cluster_refuses_is_removed():
+    with serving(edit("POST", "/nodes", lambda node: node["metadata"].update(name="Not valid"))) as api:
+        with pytest.raises(kubeproof.InvalidInput, match="cannot create a Node"):
+            conform("scaling.yaml")
+        assert not list_leftovers(api)
 
 
 def test_the_taints_of_new_nodes_are_tolerated():
