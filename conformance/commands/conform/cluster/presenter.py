@@ -17,6 +17,7 @@ from kubeproof.conformance.run.features import Support
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.properties import list_unchecked
+from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 
@@ -76,6 +77,9 @@ class ClusterPresenter(Presenter[ClusterDetails]):
     def list_scope(self) -> Iterator[str]:
         details = self.details
         yield from super().list_scope()
+        choice = choose_release(details.cluster_release or None)
+        if choice.controllers is not choice.model:
+            yield f"the controllers and the scheduler may also behave like those of Kubernetes {choice.controllers}"
         if details.scheduler != DEFAULTS.scheduler_name:
             yield f"the row kube-scheduler is about the scheduler named {details.scheduler}"
         if details.admitted_fields:

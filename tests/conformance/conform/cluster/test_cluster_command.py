@@ -307,3 +307,12 @@ def test_a_step_that_cannot_be_taken_is_named():
     assert skipped.endswith("status 409")
     assert "1 optional step could not be taken" in tested.text
     assert "not checked: Events, Leases and other kinds" in tested.text
+    assert "may also behave" not in tested.text
+
+
+def test_a_pass_names_the_older_release_whose_behaviours_it_allows():
+    with serving():
+        tested = conform("scaling.yaml", release="1.32")
+    assert "conform to Kubernetes 1.34" in tested.text
+    assert "may also behave like those of Kubernetes 1.32" in tested.text
+    assert kubeproof.check("out/cluster.ndjson").verdict == tested.verdict == "holds"
