@@ -53,7 +53,7 @@ class Results:
         self.checked: set[str] = set()
         self.unchecked: dict[str, str] = {}
         self.uncompared: set[str] = set()
-        """The effects of writes for which the reference has neither found a reason, nor excluded one."""
+        """The effects and the fields of writes for which the reference has neither found a reason, nor excluded one."""
         self.trace = trace
 
     def run(self, id_: str, check: Callable[[], Check]) -> Check:

@@ -64,7 +64,7 @@ def _check_write(write: Write, history: History, results: Results) -> dict[str, 
 
 
 def _check_effect(effect: Effect, write: Write, history: History, results: Results) -> Check:
-    check = results.compare(write.actor, partial(compare_effect, effect, write, results.trace), history)
+    check = results.compare(write.actor, partial(compare_effect, effect, write, results.trace, results.uncompared), history)
     if check is None:
         results.uncompared.add(str(effect))
     return check

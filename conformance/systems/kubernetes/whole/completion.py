@@ -30,6 +30,11 @@ ORDINARY = (
 """What the admission plugins ServiceAccount, DefaultTolerationSeconds and Priority add to a pod."""
 ALWAYS_ADDED = (*ORDINARY, "spec.overhead", "spec.nodeSelector", "spec.containers.resources", "spec.initContainers.resources")
 """What the default admission plugins may add to a pod, which also include RuntimeClass and LimitRanger."""
+ADDED_TO_OTHERS = {
+    "jobs": ("metadata.labels", "spec.selector", "spec.template.metadata.labels"),
+    "persistentvolumeclaims": ("spec.storageClassName",),
+}
+"""What the API server generates for a Job, and what the plugin DefaultStorageClass adds to a claim."""
 MERGED = ".labelSelector.matchExpressions"
 """Here the API server adds the values of `matchLabelKeys`."""
 
@@ -118,7 +123,10 @@ class Fields:
         self.set_by_admission: set[str] = set()
         """The fields of new pods that say nothing about their creator, such as `spec.containers.image`."""
         self.added_by_admission: set[str] | None = None
-        """Those that admission adds to the spec of a pod, beyond `ALWAYS_ADDED`. With None, it may add any."""
+        """Those that admission adds to the spec of a pod, beyond `ALWAYS_ADDED`. With None or `spec`, it may add any.
+
+        A list stands only for its new items, so a sidecar excuses no field of another container.
+        """
         self._paths: dict[str, set[Path]] = {}
 
     def note(self, kind: str, served: Object) -> None:
@@ -141,7 +149,7 @@ class Fields:
         """Whether a field of a new object may come from the API server, and not from its creator."""
         if kind != "pods" or path[0] != "spec" or self.added_by_admission is None or self.is_partial:
             return True
-        return is_ordinary_addition(join_path(path)) or _is_within(path, (*ALWAYS_ADDED, *self.added_by_admission))
+        return is_default_addition(kind, path) or not self.added_by_admission.isdisjoint(("spec", join_path(path)))
 
     def fill(self, kind: str, value: Object) -> Object:
         """Return an object in which the unimplemented fields have values that no rule objects to."""
@@ -171,6 +179,13 @@ def join_path(path: Sequence[str]) -> str:
 def is_ordinary_addition(field: str) -> bool:
     """Whether a cluster without any policy adds a field to pods."""
     return field.endswith(MERGED) or _is_within([field], ORDINARY)
+
+
+def is_default_addition(kind: str, path: Sequence[str]) -> bool:
+    """Whether the API server or its default admission plugins may add a field to a new object."""
+    if kind == "pods":
+        return is_ordinary_addition(join_path(path)) or _is_within(path, ALWAYS_ADDED)
+    return _is_within(path, ADDED_TO_OTHERS.get(kind, ()))
 
 
 def _is_within(path: Sequence[str], fields: Iterable[str]) -> bool:

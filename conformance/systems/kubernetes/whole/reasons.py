@@ -36,7 +36,7 @@ from kubeproof.conformance.systems.kubernetes.rules.ownership import NAMESPACES
 from kubeproof.conformance.systems.kubernetes.rules.readiness import BUDGETS
 from kubeproof.conformance.systems.kubernetes.rules.rule import Check, Mismatch
 from kubeproof.conformance.systems.kubernetes.whole.actors import CLUSTER, OF_WORKLOAD, POD_COLLECTOR, is_foreign
-from kubeproof.conformance.systems.kubernetes.whole.completion import MANAGED_BY, Fields
+from kubeproof.conformance.systems.kubernetes.whole.completion import MANAGED_BY, Fields, is_default_addition, join_path
 from kubeproof.conformance.systems.kubernetes.whole.controllers import CLAIMS, SUBJECTS, Subject, may_be_refused
 from kubeproof.conformance.systems.kubernetes.whole.differences import HASHES, make_mismatch
 from kubeproof.conformance.systems.kubernetes.whole.preemption import compare_victim
@@ -113,8 +113,13 @@ def _is_resized(write: Write) -> bool:
     return write.change == UPDATES and any(at(write.old, *path) != at(write.new, *path) for path in paths)
 
 
-def compare_effect(effect: Effect, write: Write, trace: Trace, history: History, release: Release, fields: Fields) -> Check:
-    """Expect that the latest write has a reason for an effect. Return None if the reference or the trace cannot tell."""
+def compare_effect(
+    effect: Effect, write: Write, trace: Trace, uncompared: set[str], history: History, release: Release, fields: Fields
+) -> Check:
+    """Expect that the latest write has a reason for an effect. Return None if the reference or the trace cannot tell.
+
+    If a new object differs only in fields that may come from admission, it passes, and those are added to `uncompared`.
+    """
     try:
         if not _is_modelled(effect, write, history):
             return None
@@ -124,7 +129,7 @@ def compare_effect(effect: Effect, write: Write, trace: Trace, history: History,
             return Mismatch("that it stays, since no controller has a reason to delete it", "its deletion", code=DELETION)
         if write.actor == SCHEDULER:
             return None if fields.is_partial else compare_victim(write.old or {}, history, release)
-        result = _compare_with_syncs(effect, write, history, release, fields)
+        result = _compare_with_syncs(effect, write, uncompared, history, release, fields)
         if isinstance(result, Mismatch) and write.actor == POD_COLLECTOR and write.old and has_ended(write.old):
             return compare_surplus(write.old, history, trace) if effect.sort == DELETION else None
         return result
@@ -147,7 +152,9 @@ def _is_modelled(effect: Effect, write: Write, history: History) -> bool:
     return effect.type == TARGET if write.kind == "pods" else write.kind in (*OF_WORKLOAD, BUDGETS) and "/" not in effect.type
 
 
-def _compare_with_syncs(effect: Effect, write: Write, history: History, release: Release, fields: Fields) -> Check:
+def _compare_with_syncs(
+    effect: Effect, write: Write, uncompared: set[str], history: History, release: Release, fields: Fields
+) -> Check:
     syncs = [
         (subject, key) for subject in SUBJECTS if subject.actor == write.actor for key in _list_keys(subject, write, history)
     ]
@@ -165,6 +172,7 @@ def _compare_with_syncs(effect: Effect, write: Write, history: History, release:
                     break
                 result = _compare(effect, write, intended, fields)
                 if result:
+                    uncompared.update(_name_admitted_fields(write, intended.value, fields))
                     return True
                 if result is not None:
                     differences.append(result)
@@ -259,17 +267,31 @@ def _compare_content(write: Write, intended: Object, fields: Fields) -> Check:
     """Compare a new object with one of the reference, unless that is for another node, ordinal or claim."""
     if _identify(write.value, write.actor) != _identify(intended, write.actor):
         return None
+    for difference in _list_differences(write, intended, fields):
+        is_added = difference.reference is None and fields.may_be_added(write.kind, *difference.path)
+        if not (is_added or fields.is_set_by_admission(write.kind, *difference.path)):
+            return make_mismatch(difference, write.kind)
+    return True
+
+
+def _name_admitted_fields(write: Write, intended: Object, fields: Fields) -> Iterator[str]:
+    """Yield the fields of an accepted object that are left to admission, although its creator may have set them."""
+    if write.creates and write.kind in FROM_TEMPLATES and not fields.is_partial:
+        for difference in _list_differences(write, intended, fields):
+            if difference.reference is not None or not is_default_addition(write.kind, difference.path):
+                yield f"field {join_path(difference.path)} of new {write.kind}"
+
+
+def _list_differences(write: Write, intended: Object, fields: Fields) -> Iterator[Difference]:
+    """Yield the differences of a new object, except in the fields that its controller may choose or does not implement."""
     index, wanted_index = [at(value, "metadata", "annotations", INDEX) for value in (write.value, intended)]
     # Which index comes next depends on backoffs that no object has.
     ignored = HASHES | OF_INDEX if index and wanted_index and index != wanted_index else HASHES
     for difference in compare_values(_select_content(write.value), _select_content(intended)):
         path = difference.path
         is_free = fields.is_partial and path in (("spec", "replicas"), ("metadata", "generateName"))
-        is_added = difference.reference is None and fields.may_be_added(write.kind, *path)
-        is_admitted = is_added or fields.is_set_by_admission(write.kind, *path)
-        if ignored.isdisjoint(path) and not (is_free or is_admitted or fields.lacks(write.kind, *path)):
-            return make_mismatch(difference, write.kind)
-    return True
+        if ignored.isdisjoint(path) and not (is_free or fields.lacks(write.kind, *path)):
+            yield difference
 
 
 def _identify(value: Object, actor: str) -> str:

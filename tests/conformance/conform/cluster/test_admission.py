@@ -6,6 +6,7 @@ from kubeproof.conformance.conform.cluster.admission import list_planned_pods
 from kubeproof.conformance.conform.cluster.learning import learn_environment
 from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.cluster.player import Pace, play
+from kubeproof.conformance.conform.explanations import OTHER_WRITES
 from kubeproof.conformance.systems.kubernetes.whole.completion import complete
 from kubeproof.impl.client.requests import DAEMON_SETS, JOBS, REPLICA_SETS, STATEFUL_SETS, create
 from kubeproof.impl.release import DEFAULT_RELEASE
@@ -62,4 +63,5 @@ def test_a_controller_is_blamed_for_what_it_adds_and_not_for_what_admission_adds
         played = play(bed._replace(environment=learn_environment(bed)), WHOLE, *load_cases(["scaling.yaml"]), Pace(0.3))
     assert played.is_complete
     assert [finding.code for finding in played.differences.values()] == codes
+    assert codes or "field spec.containers.image of new pods" in played.account.outside[OTHER_WRITES]
     assert "hostAliases" in str([args.get("object") for _, args in played.lines])

@@ -22,10 +22,10 @@ UNWATCHED = ("leases", "events", "ipaddresses", "clusterroles", "clusterrolebind
 TICK_S = 1e-4
 
 
-def start_cluster():
+def start_cluster(**options):
     nodes = machines(2)
     cluster = Cluster()
-    for component in master(cloud_of(nodes), Random(1).choice, bugs=AS_RELEASED):
+    for component in master(cloud_of(nodes), Random(1).choice, bugs=AS_RELEASED, **options):
         cluster.start(component.lease, component.start)
     for machine in nodes:
         cluster.start(machine.name, partial(Kubelet, machine))

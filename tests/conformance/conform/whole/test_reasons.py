@@ -1,5 +1,6 @@
 """Each write of a whole cluster needs a reason. A wrong write is one that the cluster sends past the test's log of requests."""
 
+import re
 from copy import deepcopy
 from functools import cache
 from importlib import import_module
@@ -12,6 +13,7 @@ from kubeproof.conformance.conform.whole.checking import join_plans
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.impl.client.requests import (
     CONFIG_MAPS,
+    CRON_JOBS,
     DAEMON_SETS,
     DEPLOYMENTS,
     ENDPOINT_SLICES,
@@ -22,6 +24,7 @@ from kubeproof.impl.client.requests import (
     REPLICA_SETS,
     RESOURCE_QUOTAS,
     SERVICE_ACCOUNTS,
+    STATEFUL_SETS,
     create,
     delete_by_name,
     get,
@@ -116,6 +119,52 @@ def test_only_admission_may_add_to_a_pod(added, codes):
     assert list_codes(decide(check_lines([("admission", {"added": added}), *lines]))) == codes
 
 
+@pytest.mark.parametrize(
+    ("admission", "field"),
+    [
+        ({"added": ["spec"]}, "workingDir"),
+        ({"added": ["spec.containers.workingDir"]}, "workingDir"),
+        ({}, "workingDir"),
+        ({"added": [], "fields": ["spec.containers.image"]}, "image"),
+    ],
+    ids=["rejected dry run", "policy", "no dry run", "shifted"],
+)
+def test_a_pass_names_each_field_that_it_has_left_to_admission(admission, field):
+    def list_named():
+        decision = decide(check_lines([("admission", admission), *lines]))
+        assert decision.verdict == "holds"
+        return re.findall(r"field (\S+) of new pods", decision.not_judged.get(OTHER_WRITES, ""))
+
+    lines = deepcopy(record_start())
+    assert list_named() == []
+    for pod in select(lines, "pods"):
+        pod["spec"]["containers"][0][field] = "other"
+    assert list_named() == [f"spec.containers.{field}"]
+
+
+def test_a_sidecar_of_admission_excuses_no_field_of_another_container():
+    lines = [("admission", {"added": ["spec.containers"]}), *deepcopy(record_start())]
+    for pod in select(lines, "pods"):
+        pod["spec"]["containers"].append({"name": "proxy", "image": "proxy:1", "workingDir": "/proxy"})
+    assert decide(check_lines(lines)).verdict == "holds"
+    for pod in select(lines, "pods"):
+        pod["spec"]["containers"][0]["workingDir"] = "/other"
+    assert list_codes(decide(check_lines(lines))) == ["pods spec.containers[0].workingDir"]
+
+
+def test_a_pass_does_not_name_the_labels_that_the_api_server_gives_a_job():
+    template = make_pod()
+    template["spec"]["restartPolicy"] = "Never"
+    spec = {"schedule": "* * * * *", "jobTemplate": {"spec": {"template": template}}}
+    recording = Recording(start_cluster(is_complete=True))
+    recording.step(create(CRON_JOBS.path("default"), {"metadata": {"name": "web"}, "spec": spec}))
+    recording.cluster.run_for(60)
+    assert select(recording.step().lines, "jobs")
+    decision = decide(check_lines(recording.lines))
+    assert decision.verdict == "holds"
+    assert "jobs" not in decision.not_judged.get(OTHER_WRITES, "")
+
+
 def test_an_extension_may_give_a_workload_dependents_of_other_kinds():
     [*_, owner] = select(record_start(), "replicasets")
     reference = {
@@ -162,6 +211,54 @@ def test_no_threshold_explains_that_an_older_terminated_pod_stays(victims, reaso
         assert recording.cluster.send(delete_by_name(PODS.path("default", name))).code < 300
     decision = decide(check_lines(recording.step().lines))
     assert (decision.verdict, list_codes(decision)) == ("violated" if codes else "holds", codes)
+
+
+def fail_pod(name):
+    return merge(f"{PODS.path('default', name)}/status", {"status": {"phase": "Failed"}})
+
+
+def create_failed_pod(name, **metadata):
+    pod = make_pod(name=name)
+    pod["metadata"] |= metadata
+    pod["spec"]["schedulerName"] = "none"
+    return create(PODS.path("default"), pod), fail_pod(name)
+
+
+@pytest.mark.parametrize(
+    ("kept", "victim", "codes"), [(":00Z", ":00Z", []), (":00.5Z", ":00Z", []), (":00Z", ":01Z", ["victim"])]
+)
+def test_the_collector_may_take_either_of_two_pods_that_were_created_in_the_same_second(kept, victim, codes):
+    recording = Recording(start_cluster()).step(*create_failed_pod("kept"), *create_failed_pod("victim"))
+    recording.cluster.send(delete_by_name(PODS.path("default", "victim")))
+    for pod in select(recording.step().lines, "pods"):
+        metadata = pod["metadata"]
+        metadata["creationTimestamp"] = metadata["creationTimestamp"][:16] + (kept if metadata["name"] == "kept" else victim)
+    assert list_codes(decide(check_lines(recording.lines))) == codes
+
+
+def test_an_older_terminated_pod_may_stay_for_its_finalizer():
+    recording = Recording(start_cluster())
+    recording.step(*create_failed_pod("old", finalizers=["a.io/keep"])).step(*create_failed_pod("new"))
+    for name in "new", "old":
+        assert recording.cluster.send(delete_by_name(PODS.path("default", name))).code < 300
+    assert decide(check_lines(recording.step().lines)).verdict == "holds"
+
+
+@pytest.mark.parametrize("reason", ["owner", "lost node"])
+def test_a_newer_terminated_pod_may_be_deleted_for_another_reason(reason):
+    recording = Recording(start_cluster()).step(*create_failed_pod("old"))
+    if reason == "owner":
+        recording.step(create_workload(STATEFUL_SETS, 1)).step(fail_pod("web-0"))
+    else:
+        pod = make_pod(name="new")
+        pod["spec"]["nodeName"] = "gone"
+        recording.step(create(PODS.path("default"), pod), fail_pod("new"))
+        recording.cluster.run_for(90)
+    lines = recording.step().lines
+    assert [args["object"]["kind"] for _, args in lines if args.get("type") == "DELETED"] == ["Pod"]
+    decision = decide(check_lines(lines))
+    assert decision.verdict == "holds"
+    assert "deletion" not in decision.not_judged.get(OTHER_WRITES, "")
 
 
 @pytest.mark.parametrize(("release", "verdict"), [("1.32", "holds"), ("1.33", "violated")])
