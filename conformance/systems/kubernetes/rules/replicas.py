@@ -14,7 +14,6 @@ from functools import partial
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
-    condition,
     controller,
     has,
     has_ended,
@@ -31,6 +30,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.quotas import may_reject_revision
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
@@ -456,10 +456,16 @@ def new_pods_wait_as_specified(write: Write, history: History) -> Check:
     return any_of(expect(got == wait_s, f"minReadySeconds {wait_s}", got, version) for wait_s, version in waits)
 
 
+def may_await_replica_set(deployment: Object, replica_sets: list[Object], history: History) -> bool:
+    """Whether a quota or a terminating namespace may have rejected the ReplicaSet of a Deployment's template."""
+    is_full = may_reject_revision(history.get_headroom(deployment), "replicasets")
+    return (is_full or history.is_in_terminating_namespace(deployment)) and not find_new_replica_set(deployment, replica_sets)
+
+
 @converged("deployments", "replicasets", "pods", source=PAGE + "#complete-deployment")
 def rollouts_complete(history: History) -> Check:
     """A Deployment has as many pods as replicas, all with its template, and its status says so, unless it is paused or waits
-    for a pod. Otherwise a rollout is stuck without a cause."""
+    for a pod or a quota. Otherwise a rollout is stuck without a cause."""
 
     def check(deployment: Object) -> Check:
         replica_sets = history.objects.list_controlled("replicasets", uid(deployment))
@@ -476,7 +482,7 @@ def rollouts_complete(history: History) -> Check:
             or deployment["spec"].get("paused")
             or history.is_in_terminating_namespace(deployment)
             or any(has(replica_set, "ReplicaFailure") for replica_set in replica_sets)
-            or (not latest and condition(deployment, "Progressing").get("reason") == "ReplicaSetCreateError")
+            or may_await_replica_set(deployment, replica_sets, history)
         ):
             return None
         active = sum(map(is_active, pods))

@@ -64,14 +64,14 @@ def replica_sets_report_their_pods(history: History) -> Check:
 
 @converged("deployments", "replicasets", needs=CONFORM, source=replicas.PAGE + "#deployment-status")
 def deployments_report_their_pods(history: History) -> Check:
-    """The status of a Deployment has the sums of its ReplicaSets, unless it reports that it cannot create one. Otherwise
+    """The status of a Deployment has the sums of its ReplicaSets, unless it cannot create one. Otherwise
     `kubectl rollout status` hangs, or ends too early."""
 
     def check(deployment: Object, replica_sets: list[Object]) -> Check:
         if condition(deployment, "Progressing").get("reason") == "ReplicaSetCreateError":
             return None
-        if history.is_in_terminating_namespace(deployment) and not replicas.find_new_replica_set(deployment, replica_sets):
-            return None  # This failure ends the sync without a report (getNewReplicaSet).
+        if replicas.may_await_replica_set(deployment, replica_sets, history):
+            return None  # Without a deadline, or in a terminating namespace, the sync ends without a report (getNewReplicaSet).
         fields = "replicas", "readyReplicas", "availableReplicas"
         counts = {field: sum(get_status_count(replica_set, field) for replica_set in replica_sets) for field in fields}
         counts["updatedReplicas"] = get_status_count(replicas.find_new_replica_set(deployment, replica_sets), "replicas")

@@ -13,8 +13,9 @@ from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.systems.kubernetes.host.server import ReportingServer
 from kubeproof.conformance.systems.kubernetes.objects.fields import has_ended
 from kubeproof.impl.client.controller import Failed
-from kubeproof.impl.client.requests import create, delete_by_name, merge
+from kubeproof.impl.client.requests import DEPLOYMENTS, RESOURCE_QUOTAS, create, delete_by_name, merge
 from tests.conformance.conform.whole.recording import Recording, check_lines, start_cluster
+from tests.conformance.conform.whole.test_whole_cluster import create_workload, select
 
 deployment = import_module("kubeproof.impl.controllers.deployment")
 stateful_set = import_module("kubeproof.impl.controllers.stateful_set")
@@ -133,3 +134,20 @@ def test_a_mistake_is_found(monkeypatch, plant):
         plant(patch)
         lines = record(plan)
     assert text in " ".join(finding.message for finding in decide(check_lines(lines)).violations)
+
+
+@pytest.mark.parametrize(("limit", "violated"), [("0", False), ("9", True)])
+def test_only_a_quota_without_room_excuses_a_missing_replica_set(limit, violated):
+    lines = record("reshaped-rollouts-1")
+    for quota in select(lines, "resourcequotas"):
+        for hard in filter(None, (quota["spec"]["hard"], quota.get("status", {}).get("hard"))):
+            hard["count/replicasets.apps"] = limit
+    assert ("rollouts_complete" in {finding.property for finding in decide(check_lines(lines)).violations}) == violated
+
+
+def test_a_deployment_without_a_deadline_need_not_report_the_refusal():
+    web = create_workload(DEPLOYMENTS, 1, progressDeadlineSeconds=2**31 - 1)
+    quota = {"metadata": {"name": "none"}, "spec": {"hard": {"count/replicasets.apps": "0"}}}
+    recording = Recording(start_cluster()).step(create(RESOURCE_QUOTAS.path("default"), quota)).step(web)
+    assert not select(recording.lines, "replicasets")
+    assert decide(check_lines(recording.lines)).verdict == "holds"
