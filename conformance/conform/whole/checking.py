@@ -43,7 +43,8 @@ DELAYS_S = (0.05, 0.5, 2.0, inf)
 UNORDERED = "a write breaks it in the order of delivery, but the cluster's versions do not confirm that order"
 RELISTED = "a watch has missed writes"
 RESTLESS = "the cluster does not stop writing, so only the first of those writes are checked"
-UNCOMPARED = "these writes were not checked, since the reference lacks their sender or the trace cannot decide them: "
+UNWATCHED = "Events, Leases, other kinds that plans cannot use, objects outside the test and all messages were not checked"
+UNCOMPARED = "; nor were these writes, since the reference lacks their sender or the trace cannot decide them: "
 ADVICE = "look for the bug in the component of the cluster whose job this is"
 
 
@@ -137,7 +138,7 @@ def join_plans(accounts: Iterable[Account]) -> Account:
     checked: set[str] = set()
     uncompared: set[str] = set()
     for account in accounts:
-        uncompared.update(filter(None, account.outside.get(OTHER_WRITES, "").removeprefix(UNCOMPARED).split(", ")))
+        uncompared.update(filter(None, account.outside.get(OTHER_WRITES, "").partition(UNCOMPARED)[2].split(", ")))
         joined.extend(replace(account, findings=drop_known_faults(account.findings, joined.findings)))
         checked |= {*account.checked} - account.outside.keys()
     joined.outside = {id_: reason for id_, reason in joined.outside.items() if id_ not in checked}
@@ -146,7 +147,7 @@ def join_plans(accounts: Iterable[Account]) -> Account:
 
 
 def _name_uncompared(effects: Collection[str]) -> dict[str, str]:
-    return {OTHER_WRITES: UNCOMPARED + ", ".join(sorted(effects))} if effects else {}
+    return {OTHER_WRITES: UNWATCHED + (UNCOMPARED + ", ".join(sorted(effects)) if effects else "")}
 
 
 def list_unmet(trace: Trace, now: float, release: Release | None = None, limits: Limits | None = None) -> list[AnyFinding]:

@@ -90,7 +90,6 @@ class ClusterPresenter(Presenter[ClusterDetails]):
             yield f"{format_count(len(details.skipped_steps), 'optional step')} could not be taken"
         if uncompared := list_unchecked(self.result).get(OTHER_WRITES):
             yield uncompared
-        yield "not checked: Events, Leases and other kinds that plans cannot use, objects outside the sandboxes, and messages"
         if details.known_flaws:
             yield f"these flaws do not count, since Kubernetes has them too: {join_names(details.known_flaws)}"
         if details.unrepeated:

@@ -306,7 +306,8 @@ def test_a_step_that_cannot_be_taken_is_named():
     [skipped] = tested.skipped_steps
     assert skipped.endswith("status 409")
     assert "1 optional step could not be taken" in tested.text
-    assert "not checked: Events, Leases and other kinds" in tested.text
+    assert "Events, Leases, other kinds" in tested.text
+    assert tested.not_judged["other_writes_are_explained"].startswith("Events, Leases, other kinds")
     assert "may also behave" not in tested.text
 
 

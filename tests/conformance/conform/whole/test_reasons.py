@@ -111,6 +111,22 @@ def test_the_writes_of_an_extension_are_named_and_are_no_alarm():
     )
 
 
+@pytest.mark.parametrize("lines", [record_start, lambda: Recording(start_cluster()).step().lines], ids=["busy", "idle"])
+def test_the_check_of_a_saved_trace_says_that_events_are_not_checked(tmp_path, lines):
+    checked = kubeproof.check(save_run(tmp_path / "run.ndjson", first=lines(), second=lines()))
+    assert checked.not_judged[OTHER_WRITES].count("Events, Leases") == 1
+
+
+@pytest.mark.parametrize("field", ["labels", "annotations"])
+def test_a_pass_names_the_metadata_that_a_pod_has_beyond_its_template(field):
+    lines = deepcopy(record_start())
+    for pod in select(lines, "pods"):
+        pod["metadata"].setdefault(field, {})["extra"] = "yes"
+    decision = decide(check_lines([("admission", {"added": []}), *lines]))
+    assert decision.verdict == "holds"
+    assert f"field metadata.{field}" in decision.not_judged[OTHER_WRITES]
+
+
 @pytest.mark.parametrize(("added", "codes"), [(None, []), (["spec.subdomain"], []), ([], ["pods spec.subdomain"])])
 def test_only_admission_may_add_to_a_pod(added, codes):
     lines = deepcopy(record_start())
