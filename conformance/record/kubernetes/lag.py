@@ -82,7 +82,7 @@ def find_lags(script: RequestScript, causes: Mapping[Cause, int], recorded: Sequ
 def _find_request(lines: Sequence[Line]) -> Line:
     """Return the last of some lines, or the one that has opened the watch that it closes."""
     watch = lines[-1].step.close
-    return next(line for line in reversed(lines) if not watch or line.step.open_ == watch)
+    return next(line for line in lines[::-1] if not watch or line.step.open_ == watch)
 
 
 def _list_stale_caches(line: Line, earlier: Sequence[Line]) -> list[_Cache]:
