@@ -43,7 +43,7 @@ DELAYS_S = (0.05, 0.5, 2.0, inf)
 UNORDERED = "a write breaks it in the order of delivery, but the cluster's versions do not confirm that order"
 RELISTED = "a watch has missed writes"
 RESTLESS = "the cluster does not stop writing, so only the first of those writes are checked"
-UNWATCHED = "Events, Leases, other kinds that plans cannot use, objects outside the test and all messages were not checked"
+UNWATCHED = "Events, Leases, other kinds that plans cannot use, objects outside the test and messages were not checked"
 UNCOMPARED = "; nor were these writes, since the reference lacks their sender or the trace cannot decide them: "
 ADVICE = "look for the bug in the component of the cluster whose job this is"
 
