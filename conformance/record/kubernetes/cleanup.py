@@ -130,9 +130,10 @@ def delete_events(client: Client, names: Collection[str]) -> None:
 def _delete_byproducts(client: Client, namespace: str) -> list[str]:
     """Delete what controllers have put into a namespace. It outlives one that a script or the cleanup has finalized."""
     left = []
-    for plural in ("serviceaccounts", "configmaps", "events"):
-        for value in at(_send(client, "GET", f"{namespace}/{plural}").body, "items") or ():
-            path = f"{namespace}/{plural}/{at(value, 'metadata', 'name')}"
+    bindings = namespace.replace("/api/v1", "/apis/rbac.authorization.k8s.io/v1", 1) + "/rolebindings"
+    for collection in (*(f"{namespace}/{plural}" for plural in ("serviceaccounts", "configmaps", "secrets", "events")), bindings):
+        for value in at(_send(client, "GET", collection).body, "items") or ():
+            path = f"{collection}/{at(value, 'metadata', 'name')}"
             if _send(client, "DELETE", path).code not in (200, 202, 204, 404):
                 left.append(path)
     return left

@@ -17,6 +17,7 @@ from urllib.parse import quote
 
 from kubeproof.conformance.record.kubernetes.cleanup import POLL_S, Cleanup, Created
 from kubeproof.conformance.record.kubernetes.client import Client, HttpResponse, Watch
+from kubeproof.conformance.record.kubernetes.foreign import OtherWriters, is_own_page
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.record.kubernetes.numbering import Numbering
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript
@@ -83,6 +84,8 @@ class ScriptRunner:
         self._client = Client(access, self._translate_back)
         self.answers: dict[int, HttpResponse] = {}
         self._bodies: dict[int, Any] = {}
+        self._unpaged: dict[int, Any] = {}
+        """The whole collection of each page, which shows the objects of other writers."""
         self.marks: dict[int, dict[str, Any]] = {}
         """The fields that say why a request has no response, or a watch no events."""
         self._failures = 0
@@ -207,6 +210,8 @@ class ScriptRunner:
         finally:
             self._is_reading = False
         self._note_created(method, path, response)
+        if response.code == 200 and is_own_page(line, self._namespace):
+            self._unpaged[line.step.i] = self._client.send("GET", path.partition("?")[0], {"Accept": JSON}).body
         if not {name.lower() for name in headers} & {"authorization", "impersonate-user"}:
             _conceal_extra(response.body)
         self._is_behind |= is_cached and response.code < 300 and "dryRun" not in path
@@ -229,16 +234,19 @@ class ScriptRunner:
     def list_lines(self) -> list[dict[str, Any]]:
         """Return each request with its normalized response."""
         lines = self.script.lines
-        responses = [normalize_entries(self._bodies.get(line.step.i), line.step.entries) for line in lines]
+        others = OtherWriters(self.script, self._bodies)
+        concealed = [others.conceal(line, self._bodies.get(line.step.i), self._unpaged.get(line.step.i)) for line in lines]
+        responses = [normalize_entries(body, line.step.entries) for line, (body, _) in zip(lines, concealed, strict=True)]
         numbering = Numbering(responses, "\n".join(json.dumps(line.shown) for line in lines))
         recorded = []
-        for line, response in zip(lines, responses, strict=True):
+        for line, response, (_, foreign) in zip(lines, responses, concealed, strict=True):
             shown = line.shown | self.marks.get(line.step.i, {})
             if line.step.i in self.answers:
                 code, body, warnings = self.answers[line.step.i]
                 message = body.get("message") if isinstance(body, dict) and body.get("kind") == "Status" else None
                 messages = {name: text for name, text in (("message", message), ("warnings", warnings)) if text}
                 shown |= {"code": code, "answer": numbering.substitute(response)} | messages
+                shown |= {"foreign": numbering.substitute(foreign)} if foreign else {}
             recorded.append(shown)
         return recorded
 

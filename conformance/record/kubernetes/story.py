@@ -21,7 +21,8 @@ namespace that the script creates. Each further line is a request with `i` (its 
 - The reference's calls to webhooks always fail.
 
 The recorder adds some marks. `skipped` is a request that it has not sent, `failure` is a request without a response, and `ended`
-is a watch that the server closed without an event. It also writes into the header how the server is configured (profile.py).
+is a watch that the server closed without an event. `foreign` names what other writers have stored (foreign.py). The recorder also
+writes into the header how the server is configured (profile.py).
 
 A file may have several scripts. Each starts with request 0, which has `"script": {"name": ..., "theme": ..., "namespace": ...}`.
 """
@@ -38,7 +39,7 @@ from kubeproof.conformance.run.ndjson import LineDecoder, explain_validation_err
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import Script
 
-ANSWERS = ("code", "answer", "message", "warnings", "skipped", "failure", "ended", "unconfirmed", "script")
+ANSWERS = ("code", "answer", "message", "warnings", "skipped", "failure", "ended", "foreign", "unconfirmed", "script")
 """The fields of a line that come from the server."""
 
 Part = TypeVar("Part", bound=Struct)

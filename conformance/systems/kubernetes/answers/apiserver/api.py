@@ -35,7 +35,7 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers imp
     SAME_ANSWERS,
     RecordedRequest,
 )
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.tally import Reply, Tally
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.tally import Foreign, Reply, Tally
 from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
 from kubeproof.conformance.systems.kubernetes.host.cluster import BEGIN
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
@@ -116,6 +116,8 @@ class Exchange(Struct):
     """Why it has no response."""
     ended: bool = False
     """Whether the server has ended a watch early, and without an event."""
+    foreign: tuple[str, ...] = ()
+    """The objects of other writers in the response or beside its page, or the namespaces whose metadata they have changed."""
     script: Script | None = None
     unconfirmed: tuple[str, ...] = ()
     """The differences that the script had only when it was first sent, and that no lag of a cache explains."""
@@ -330,14 +332,24 @@ class ApiChecker(ComparingChecker):
         if exchange.open_ and code == exchange.code == 200:
             return  # Only its events show whether a watch works.
         self._watches.pop(exchange.open_, None)
-        self._compare(line, exchange, operation, code, response)
+        is_list = code == exchange.code == 200 and operation.verb in ("list", "table") and operation.plural != "namespaces"
+        may_shift = is_list and self.tally.interference.may_shift_page(exchange.foreign)
+        self._compare(line, exchange, operation, code, response, self._list_unpaged(request, response) if may_shift else None)
 
-    def _compare(self, line: int, exchange: Exchange, operation: Operation, code: int, response: Any) -> None:
+    def _list_unpaged(self, request: Request, page: Any) -> Any:
+        """Return the reference's whole list, in the state of one of its pages."""
+        query = {key: value for key, value in request.query.items() if key not in ("limit", "continue")}
+        query |= {"resourceVersion": str(at(page, "metadata", "resourceVersion")), "resourceVersionMatch": "Exact"}
+        return self._server.handle(request._replace(query=query)).body
+
+    def _compare(
+        self, line: int, exchange: Exchange, operation: Operation, code: int, response: Any, unpaged: Any = None
+    ) -> None:
         seen = Reply(_require_code(exchange), normalize_entries(exchange.answer, exchange.entries))
         if seen.code < 300:
             self.tally.offer.note_success(operation)
         expected = Reply(code, normalize_entries(response, exchange.entries))
-        self.tally.compare(RecordedRequest(line, str(exchange)), operation, expected, seen)
+        self.tally.compare(RecordedRequest(line, str(exchange)), operation, expected, seen, Foreign(exchange.foreign, unpaged))
         self.has_compared = True
 
     def _send_to_reference(self, exchange: Exchange, request: Request, body: Any) -> tuple[int, Any]:

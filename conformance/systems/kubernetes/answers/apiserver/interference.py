@@ -8,9 +8,11 @@ and so is each field of a status that the request itself has just set.
 from __future__ import annotations
 
 import re
+from collections.abc import Collection
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.causes import name_field
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.collection import list_items, name_page, replace_items
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, Difference, name_item
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.operations import Operation
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
@@ -83,11 +85,21 @@ class Interference:
         if (operation.verb, operation.plural) != ("list", "configmaps") or "limit" not in query or path in self._paged:
             return False
         self._paged.add(path)
-        return self.is_active and ROOT_CA in map(name_item, _list_items(recorded))
+        return self.is_active and ROOT_CA in map(name_item, list_items(recorded))
 
     def note_root_ca(self, version: int) -> None:
         """Record that the reference has got the root CA, so that its pages are no longer shifted."""
         self._complete_since[self._request.path] = version
+
+    def note_amended_namespace(self, name: str) -> None:
+        """Record that another writer has changed the metadata of a namespace, and so its version."""
+        self.is_active = True
+        self._expose(("namespaces", name), r"metadata\.resourceVersion")
+
+    def may_shift_page(self, foreign: Collection[str]) -> bool:
+        """Return whether the request is for a page, and the reference lacks some of the objects of other writers."""
+        lacking = {*foreign} - ({ROOT_CA} if self._is_complete() else set())
+        return bool(lacking and self._request.query.keys() & {"limit", "continue"})
 
     def note_response(self, operation: Operation, response: Any) -> None:
         """Take a response of the reference."""
@@ -98,7 +110,7 @@ class Interference:
         if operation.subresource == "binding" or operation.plural == "bindings":
             if not _is_invented(at(self._sent, "target", "name"), self._request.path):
                 self._expose(("pods", operation.name), _RUNNING, may_delete=True)
-        for value in _list_items(response) or [response]:
+        for value in list_items(response) or [response]:
             if name_item(value):
                 self._note_object(operation.plural, value)
 
@@ -136,14 +148,14 @@ class Interference:
 
     def omit_their_objects(self, operation: Operation, body: Any) -> Any:
         """Return a list, table or watch without the objects that controllers have created."""
-        if not self.is_active or not (items := _list_items(body)):
+        if not self.is_active or not (items := list_items(body)):
             return body
-        return _replace_items(body, [item for item in items if not self._is_theirs(operation.plural, item)])
+        return replace_items(body, [item for item in items if not self.is_theirs(operation.plural, name_item(item))])
 
-    def _is_theirs(self, plural: str, item: Any) -> bool:
-        name = name_item(item)
+    def is_theirs(self, plural: str, name: str) -> bool:
+        """Return whether a controller may have created an object."""
         is_made = plural in self._made or _IN_EACH_NAMESPACE.get(plural) == name
-        return bool(name) and is_made and (plural, name) not in self._created
+        return self.is_active and bool(name) and is_made and (plural, name) not in self._created
 
     def blank_their_versions(self, operation: Operation, value: Any) -> Any:
         """Return a response of the reference without the versions that controllers may have replaced.
@@ -152,8 +164,8 @@ class Interference:
         """
         if not self.is_active or (operation.verb == "create" and not operation.subresource):
             return value
-        if items := _list_items(value):
-            return _replace_items(value, [self._blank_version(operation.plural, item) for item in items])
+        if items := list_items(value):
+            return replace_items(value, [self._blank_version(operation.plural, item) for item in items])
         return self._blank_version(operation.plural, value)
 
     def _blank_version(self, plural: str, item: Any) -> Any:
@@ -197,7 +209,7 @@ class Interference:
         plural, name = operation.plural, operation.name
         codes = {expected, seen}
         depends_on_existence = _NOT_FOUND in codes or (_CONFLICT in codes and operation.verb == "create") or codes == {200, 201}
-        if depends_on_existence and (self._may_delete(plural, name) or self._is_theirs(plural, {"metadata": {"name": name}})):
+        if depends_on_existence and (self._may_delete(plural, name) or self.is_theirs(plural, name)):
             return True
         if operation.subresource == "eviction":
             return self._has_created("poddisruptionbudgets") or self._may_change(plural, name)
@@ -231,9 +243,9 @@ class Interference:
         query = self._request.query
         has_their_objects = operation.plural in self._made or (operation.plural in _IN_EACH_NAMESPACE and not self._is_complete())
         if has_their_objects and query.keys() & {"limit", "continue"} and "labelSelector" not in query:  # They shift the pages.
-            return operation.verb != "watch" and _name_page(expected) != _name_page(seen)
-        ours = [*map(name_item, _list_items(expected))]
-        theirs = [*map(name_item, _list_items(seen))]
+            return operation.verb != "watch" and name_page(expected) != name_page(seen)
+        ours = [*map(name_item, list_items(expected))]
+        theirs = [*map(name_item, list_items(seen))]
         uneven = [name for name in {*ours, *theirs} if ours.count(name) != theirs.count(name)]
         return bool(uneven) and all(self._may_change(operation.plural, name) for name in uneven)
 
@@ -273,16 +285,3 @@ def _may_run(pod: Any) -> bool:
 def _is_invented(node: Any, path: str) -> bool:
     """Return whether a node is named after the random namespace in a path, so that no cluster has it."""
     return str(node).startswith(path.partition("/namespaces/")[2].partition("/")[0])
-
-
-def _list_items(body: Any) -> list[Any]:
-    items = body if isinstance(body, list) else at(body, "items") or at(body, "rows")
-    return items if isinstance(items, list) and not at(body, "metadata", "name") else []
-
-
-def _replace_items(body: Any, items: list[Any]) -> Any:
-    return items if isinstance(body, list) else body | {"rows" if "rows" in body else "items": items}
-
-
-def _name_page(body: Any) -> tuple[Any, ...]:
-    return [*map(name_item, _list_items(body))], at(body, "metadata", "continue"), at(body, "metadata", "remainingItemCount")

@@ -6,12 +6,15 @@ Once a write has succeeded on only one side, the two have different objects. Res
 from __future__ import annotations
 
 import re
+from collections.abc import Collection
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.features import NUMERIC_VERSIONS, Consequence, Feature, Support, merge_features
 from kubeproof.conformance.run.format import Conclusion
 from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.causes import NO_VERSION, Cause, classify_field, classify_status
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.collection import is_part, name_page, omit_items
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import VERSION, Comparison, Difference, name_item
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.interference import Interference
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.operations import Offer, Operation
@@ -29,6 +32,13 @@ class Reply(NamedTuple):
     body: Any
 
 
+class Foreign(NamedTuple):
+    """The names of the objects of other writers. If they may shift a page, `unpaged` is the reference's whole list."""
+
+    names: Collection[str]
+    unpaged: Any = None
+
+
 class Tally:
     """What the responses of one script have shown."""
 
@@ -40,6 +50,8 @@ class Tally:
         self._causes: dict[str, set[Cause]] = {}
         """By each feature that was compared."""
         self.skipped: list[Operation] = []
+        self.foreign: set[str] = set()
+        """What other writers than the controllers have stored."""
         self._diverged: set[tuple[str, str]] = set()
         self._gaps: dict[GapKind, Gap] = {}
         self._has_versions = False
@@ -66,14 +78,27 @@ class Tally:
         self._diverged.add((operation.plural, operation.name))
         self.skip(operation)
 
-    def compare(self, request: RecordedRequest, operation: Operation, expected: Reply, seen: Reply) -> None:
+    def compare(self, request: RecordedRequest, operation: Operation, expected: Reply, seen: Reply, foreign: Foreign) -> None:
         """Compare the reference's response with the recorded one."""
+        if operation.plural == "namespaces":
+            for name in foreign.names:
+                self.foreign.add("metadata of namespaces")
+                self.interference.note_amended_namespace(name)
+        else:
+            of_add_ons = [name for name in foreign.names if not self.interference.is_theirs(operation.plural, name)]
+            self.foreign.update(f"{operation.plural}/{name}" for name in of_add_ons)
+            expected, seen = (each._replace(body=omit_items(each.body, foreign.names)) for each in (expected, seen))
         self._has_versions |= bool(VERSION.fullmatch(str(at(seen.body, "metadata", "resourceVersion"))))
         if operation.plural == "configmaps":  # The reference may have got the root CA.
             expected = expected._replace(body=self.interference.omit_their_objects(operation, expected.body))
         self.interference.note_response(operation, expected.body)
         seen = seen._replace(body=self.interference.omit_their_objects(operation, seen.body))
-        if self._is_disturbed(operation, expected, seen):
+        if foreign.unpaged is not None:
+            if name_page(expected.body) != name_page(seen.body) and is_part(seen.body, foreign.unpaged):
+                self.note_disturbance(request.line)
+                self.skip(operation)
+                return
+        elif self._is_disturbed(operation, expected, seen):
             self.note_disturbance(request.line)
             self.doubt(operation)
             return
@@ -114,7 +139,7 @@ class Tally:
         features = [_describe(name, causes & {each.cause for each in ranked}) for name, causes in self._causes.items()]
         features += absent.values()
         features += [Feature(each.feature, Support.UNKNOWN, "skipped") for each in self.skipped if each.resource not in absent]
-        remarks = describe_omissions(len(self.skipped), has_controllers=self.interference.is_active)
+        remarks = describe_omissions(len(self.skipped), self.foreign, has_controllers=self.interference.is_active)
         return Conclusion(ranked, merge_features(features), [*self._gaps.values()], remarks)
 
     def _has_diverged(self, operation: Operation) -> bool:
@@ -145,11 +170,13 @@ class Tally:
         return found
 
 
-def describe_omissions(requests: int, *, has_controllers: bool) -> list[str]:
+def describe_omissions(requests: int, foreign: Collection[str], *, has_controllers: bool) -> list[str]:
     """Return the remarks on what is not compared."""
     remarks = []
     if requests:
         remarks.append(f"not compared: {format_count(requests, 'request')} for what is absent, not sent or already differs")
+    if foreign:
+        remarks.append(f"not compared, because others have written them: {join_names(sorted(foreign))}")
     if has_controllers:
         remarks.append("controllers were active, so the fields that they may have written are not compared")
     return remarks

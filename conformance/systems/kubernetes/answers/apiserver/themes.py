@@ -32,11 +32,12 @@ BODY_MAX = 400
 
 
 class _Checked(NamedTuple):
-    """A script, what it has shown, and how many of its requests were not compared."""
+    """A script, what it has shown, how many of its requests were not compared, and what others have written."""
 
     script: Script | None
     conclusion: Conclusion
     omitted: int
+    foreign: set[str]
 
 
 class ThemesChecker(ComparingChecker):
@@ -75,7 +76,8 @@ class ThemesChecker(ComparingChecker):
         themes = [Feature(theme, Support.UNKNOWN, reason) for theme, reason in self._header.unsent.items()]
         themes += [_describe_theme(each.script.theme, each) for each in whole if each.script]
         themes = _merge_themes(themes)
-        remarks = describe_omissions(sum(each.omitted for each in whole), has_controllers=self._header.controllers)
+        foreign = {name for each in whole for name in each.foreign}
+        remarks = describe_omissions(sum(each.omitted for each in whole), foreign, has_controllers=self._header.controllers)
         if unchecked := [theme.name for theme in themes if theme.support in (Support.ABSENT, Support.UNKNOWN)]:
             remarks.insert(0, f"{len(unchecked)} of {len(themes)} themes are absent or unknown, and nothing is claimed of them")
         features = merge_features(feature for each in whole for feature in _list_features(each))
@@ -89,7 +91,7 @@ class ThemesChecker(ComparingChecker):
         conclusion = self._checker.conclude()
         for mismatch in _list_mismatches(conclusion) if self._script else ():
             mismatch.steps = [_describe_request(each) for line, each in self._lines.items() if line <= mismatch.line]
-        return _Checked(self._script, conclusion, len(self._checker.tally.skipped))
+        return _Checked(self._script, conclusion, len(self._checker.tally.skipped), self._checker.tally.foreign)
 
 
 def _list_features(checked: _Checked) -> list[Feature]:
@@ -105,7 +107,7 @@ def _list_mismatches(conclusion: Conclusion) -> list[RankedMismatch]:
 def _choose_examples(checked: list[_Checked]) -> list[RankedMismatch]:
     """Return the example of each cause that needs the fewest requests, the worst cause first."""
     examples: dict[Cause, RankedMismatch] = {}
-    for script, conclusion, _ in checked:
+    for script, conclusion, *_ in checked:
         for mismatch in _list_mismatches(conclusion):
             known = examples.get(mismatch.cause)
             # A repetition lacks some requests, such as the pauses, so it is no evidence of further causes.
