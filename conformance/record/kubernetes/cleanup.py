@@ -129,6 +129,8 @@ def delete_events(client: Client, names: Collection[str]) -> None:
 
 def _delete_byproducts(client: Client, namespace: str) -> list[str]:
     """Delete what controllers have put into a namespace. It outlives one that a script or the cleanup has finalized."""
+    if _send(client, "GET", namespace).code != 404:  # Another namespace may have the name, and its contents are the user's.
+        return []
     left = []
     bindings = namespace.replace("/api/v1", "/apis/rbac.authorization.k8s.io/v1", 1) + "/rolebindings"
     for collection in (*(f"{namespace}/{plural}" for plural in ("serviceaccounts", "configmaps", "secrets", "events")), bindings):

@@ -118,3 +118,23 @@ def test_an_add_on_excuses_no_wrong_item(check, query, fault):
 def test_a_foreign_object_that_the_script_has_deleted_must_be_gone(check):
     deletion = {"method": "DELETE", "path": MAPS}
     assert check(deletion, get(f"{MAPS}?x=1"), fault=lambda _, stored: [stored["addon"]]).verdict == "violated"
+
+
+@pytest.mark.parametrize("is_own", [True, False], ids=["own", "replaced"])
+def test_the_cleanup_empties_only_a_namespace_that_is_gone(server, monkeypatch, is_own):
+    monkeypatch.setattr(cleanup, "BUSY_CONTROLLER_S", 0)
+    client = Client(read_kubeconfig(str(server.kubeconfig)))
+    name = "own" if is_own else "replaced"
+    namespace = f"{cleanup.NAMESPACES}/{name}"
+    bindings = f"/apis/rbac.authorization.k8s.io/v1/namespaces/{name}/rolebindings"
+    contents = {f"{namespace}/secrets": {}, bindings: {"roleRef": {"kind": "Role", "name": "a"}}}
+    created = [
+        client.send("POST", path, JSON, json.dumps({"metadata": {"name": name}} | fields).encode())
+        for path, fields in ({cleanup.NAMESPACES: {}} | contents).items()
+    ]
+    assert [each.code for each in created] == [201] * 3
+    cleaning = cleanup.Cleanup(client)
+    cleaning.note(namespace, created[0].body["metadata"]["uid"] if is_own else "of-an-earlier-one")
+    assert cleanup.finish_cleanup(client, cleaning.start(), has_controllers=True) == []
+    assert [client.send("GET", f"{path}/{name}", JSON).code for path in contents] == [404 if is_own else 200] * 2
+    client.close()
