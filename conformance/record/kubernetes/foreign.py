@@ -41,6 +41,9 @@ class OtherWriters:
         requests = [*map(_parse, script.lines)]
         self._managers = {RECORDER, *(each.query.get("fieldManager") for each in requests)}
         self._managers |= {each.headers.get("user-agent", RECORDER).partition("/")[0] for each in requests}
+        # A proxy may replace the user agent. A new object has no other manager than its creator.
+        created = [bodies.get(line.step.i) for line in script.lines if line.step.method == "POST"]
+        self._managers.update(*map(_list_managers, created))
         self._written = {at(bodies.get(line.step.i), "metadata", "name") for line in script.lines if line.is_write}
         self._requests = {line.step.i: request for line, request in zip(script.lines, requests, strict=True)}
         self._opened: dict[str, Request] = {}
@@ -69,7 +72,7 @@ class OtherWriters:
 
     def _is_foreign(self, value: Any, request: Request) -> bool:
         namespaces = (_find_namespace(request), str(at(value, "metadata", "namespace")))
-        managers = {at(entry, "manager") for entry in items(value, "metadata", "managedFields")}
+        managers = _list_managers(value)
         is_of_others = bool(managers) and managers.isdisjoint(self._managers) and _name(value) not in self._written
         return is_of_others and any(each.startswith(self._namespace) for each in namespaces)
 
@@ -132,6 +135,10 @@ def _get_object(item: Any) -> Any:
 
 def _name(value: Any) -> str:
     return str(at(value, "metadata", "name"))
+
+
+def _list_managers(value: Any) -> set[str]:
+    return {at(entry, "manager") for entry in items(value, "metadata", "managedFields")}
 
 
 def _list_owned(entries: Iterable[Any], field: str) -> set[str]:
