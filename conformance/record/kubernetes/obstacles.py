@@ -37,7 +37,11 @@ def avoid_obstacles(scripts: Sequence[RequestScript], server: Server) -> tuple[l
 
 
 def _find_obstacle(line: Line, script: RequestScript, server: Server) -> str:
-    if not line.is_write or "skipped" in line.shown:
+    if "skipped" in line.shown:
+        return ""
+    if ignored := [name for name in line.step.headers if name.lower() in server.ignored_headers]:
+        return f"the server or a proxy ignores the header {ignored[0]}, so they would be sent with your own rights"
+    if not line.is_write:
         return ""
     if server.ignores_dry_runs and is_dry_run(line, script) and f"/namespaces/{script.namespace}" not in line.step.path:
         return "the server carries out dry runs, so it would change objects outside the script's namespace"

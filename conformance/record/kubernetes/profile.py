@@ -25,23 +25,29 @@ _OWN = f"{NAMESPACES}/{_NAMESPACE}"
 _PRIVILEGED = {"name": "main", "image": "example.com/none", "securityContext": {"privileged": True}}
 _TEMPLATE = {"metadata": {"name": "privileged"}, "template": {"spec": {"containers": [_PRIVILEGED]}}}
 _SELF = {"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"}
+_SELF_REVIEWS = "/apis/authentication.k8s.io/v1/selfsubjectreviews"
+_READING = {"user": _NAMESPACE, "resourceAttributes": {"namespace": _NAMESPACE, "verb": "list", "resource": "secrets"}}
 _DUAL_STACK = {"metadata": {"name": "both"}, "spec": {"ports": [{"port": 80}], "ipFamilyPolicy": "RequireDualStack"}}
 _STEPS = (
     Step(0, "POST", f"{NAMESPACES}?dryRun=All", body={"metadata": {"name": _NAMESPACE}}),
     _AFTER_DRY_RUN := Step(1, "GET", _OWN),
     Step(2, "POST", NAMESPACES, body={"metadata": {"name": _NAMESPACE}}),
     _PRIVILEGES := Step(3, "POST", f"{_OWN}/podtemplates?dryRun=All", body=_TEMPLATE),
-    _USER := Step(4, "POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", body=_SELF),
+    _USER := Step(4, "POST", _SELF_REVIEWS, body=_SELF),
     _RIGHTS := Step(5, "GET", f"{_OWN}/secrets", {"Impersonate-User": _NAMESPACE}),
     Step(6, "POST", f"{_OWN}/serviceaccounts", body={"metadata": {"name": "robot"}}),
     _TOKEN := Step(7, "POST", f"{_OWN}/serviceaccounts/robot/token", body={"spec": {}}),
-    _FAMILIES := Step(8, "POST", f"{_OWN}/services?dryRun=All", body=_DUAL_STACK),
+    _IMPERSONATED := Step(8, "POST", _SELF_REVIEWS, {"Impersonate-User": _NAMESPACE}, body=_SELF),
+    _WITH_TOKEN := Step(9, "POST", _SELF_REVIEWS, {"Authorization": "Bearer {{7:status/token}}"}, body=_SELF),
+    _REVIEW := Step(10, "POST", "/apis/authorization.k8s.io/v1/subjectaccessreviews", body={"spec": _READING}),
+    _FAMILIES := Step(11, "POST", f"{_OWN}/services?dryRun=All", body=_DUAL_STACK),
 )
+_ABOUT_OTHERS = (_RIGHTS, _IMPERSONATED, _WITH_TOKEN, _REVIEW)
 _NO_RESPONSE = HttpResponse(0)
 
 
 class Server(NamedTuple):
-    """What decides how scripts are sent to a server. Only the questions show the last two fields."""
+    """What decides how scripts are sent to a server. Only the questions show the last three fields."""
 
     version: str
     has_controllers: bool
@@ -52,6 +58,8 @@ class Server(NamedTuple):
     """The node ports and cluster IPs of its Services, as scripts write them."""
     is_dual_stack: bool = False
     ignores_dry_runs: bool = False
+    ignored_headers: frozenset[str] = frozenset()
+    """The headers, in lower case, that fail to choose another user. A proxy that authenticates its clients may drop them."""
 
 
 def inspect_server(access: Access, scripts: Sequence[RequestScript] = ()) -> Server:
@@ -81,7 +89,7 @@ def make_questions(scripts: Sequence[RequestScript]) -> RequestScript:
     headers = {name.lower() for step in steps for name in step.headers}
     needs_rights = headers & {"impersonate-user", "authorization"} or any("reviews" in step.path for step in steps)
     lines = [Line(0, step, {}) for step in _STEPS]
-    lines = [line.omit("no script needs it") if line.step.headers and not needs_rights else line for line in lines]
+    lines = [line.omit("no script needs it") if line.step in _ABOUT_OTHERS and not needs_rights else line for line in lines]
     return RequestScript("", {}, Script("profile", "profile", _NAMESPACE), lines)
 
 
@@ -90,13 +98,25 @@ def add_answers(server: Server, answers: dict[int, HttpResponse]) -> Server:
     return server._replace(
         is_dual_stack=len(items(answers.get(_FAMILIES.i, _NO_RESPONSE).body, "spec", "ipFamilies")) > 1,
         ignores_dry_runs=answers.get(_AFTER_DRY_RUN.i, _NO_RESPONSE).code == 200,
+        ignored_headers=frozenset(
+            name.lower() for step in (_IMPERSONATED, _WITH_TOKEN) for name in step.headers if _keeps_user(step, answers)
+        ),
     )
+
+
+def _keeps_user(step: Step, answers: dict[int, HttpResponse]) -> bool:
+    """Return whether a review of oneself as another user has named the recorder's own user."""
+    own, other = (at(answers.get(each.i, _NO_RESPONSE).body, "status", "userInfo", "username") for each in (_USER, step))
+    return own is not None and own == other
 
 
 def read_settings(answers: dict[int, HttpResponse]) -> dict[str, Any]:
     """Return the fields of a recording's header, from the responses to the questions."""
     template, review, secrets, token = (answers.get(step.i, _NO_RESPONSE) for step in (_PRIVILEGES, _USER, _RIGHTS, _TOKEN))
-    settings: dict[str, Any] = {"authorization": "RBAC" if secrets.code == 403 else "AlwaysAllow"}
+    is_denied = secrets.code == 403
+    if _keeps_user(_IMPERSONATED, answers):
+        is_denied = at(answers.get(_REVIEW.i, _NO_RESPONSE).body, "status", "allowed") is False
+    settings: dict[str, Any] = {"authorization": "RBAC" if is_denied else "AlwaysAllow"}
     if template.code == 422 and "securityContext.privileged" in json.dumps(template.body):
         settings["privileged"] = False
     if isinstance(at(review.body, "status", "userInfo", "username"), str):

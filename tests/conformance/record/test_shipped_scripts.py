@@ -288,6 +288,34 @@ def test_a_server_that_carries_out_dry_runs_gets_none_outside_the_namespace(serv
     assert list_names(server, "/api/v1/namespaces") == before
 
 
+@pytest.mark.parametrize(("dropped", "unknown"), [("", []), ("Impersonate-User", ["impersonated"]), ("Authorization", ["token"])])
+def test_a_proxy_that_drops_an_identity_hides_only_the_requests_that_need_it(server, tmp_path, monkeypatch, dropped, unknown):
+    reading = {"method": "GET", "path": f"{OWN}/secrets"}
+    token = {"method": "POST", "path": f"{OWN}/serviceaccounts/robot/token", "body": {"spec": {}}}
+    question = {"user": "story-reader", "resourceAttributes": {"namespace": "story", "verb": "get", "resource": "pods"}}
+    scripts = [
+        make_script("impersonated", reading | {"headers": {"Impersonate-User": "story-reader"}}),
+        make_script(
+            "token",
+            post(f"{OWN}/serviceaccounts", "robot"),
+            token,
+            reading | {"headers": {"Authorization": "Bearer {{2:status/token}}"}},
+        ),
+        make_script(
+            "review", {"method": "POST", "path": "/apis/authorization.k8s.io/v1/subjectaccessreviews", "body": {"spec": question}}
+        ),
+    ]
+    send = Client.send
+
+    def drop_header(client, method, path, headers, *body):
+        return send(client, method, path, {name: value for name, value in headers.items() if name != dropped}, *body)
+
+    monkeypatch.setattr(Client, "send", drop_header)
+    outcome = kubeproof.check(send_with_fault(server, tmp_path, monkeypatch, scripts, lambda _method, _path, right: right))
+    assert outcome.verdict == "holds", outcome.text
+    assert [theme for theme, result in list_themes(outcome).items() if result != "conforms"] == unknown
+
+
 def post_service(name="a", **spec):
     return post(f"{OWN}/services", name, spec={"type": "NodePort", "ports": [{"port": 80}]} | spec)
 
