@@ -23,6 +23,7 @@ from kubeproof.impl.apiserver.selectors import InvalidSelector, parse_fields, pa
 RECORDER = "kubeproof"
 """The manager of a write that names none. The server derives it from the user agent."""
 _NAMESPACE = re.compile(r"/namespaces/([^/?]+)/")
+_PLURAL = re.compile(r"(?:/api/v1|/apis/[^/]+/[^/]+)(?:/watch)?(?:/namespaces/[^/]+)?/([^/]+)")
 _OF_NAMESPACES = re.compile(r"/api/v1(/watch)?/namespaces(/[^/]+(/status|/finalize)?)?/?")
 
 
@@ -44,7 +45,8 @@ class OtherWriters:
         # A proxy may replace the user agent. A new object has no other manager than its creator.
         created = [bodies.get(line.step.i) for line in script.lines if line.step.method == "POST"]
         self._managers.update(*map(_list_managers, created))
-        self._written = {at(bodies.get(line.step.i), "metadata", "name") for line in script.lines if line.is_write}
+        writes = [line for line in script.lines if line.is_write]
+        self._written = {_identify(bodies.get(line.step.i), _parse(line)) for line in writes}
         self._requests = {line.step.i: request for line, request in zip(script.lines, requests, strict=True)}
         self._opened: dict[str, Request] = {}
         self._deleted: set[str] = set()
@@ -73,7 +75,7 @@ class OtherWriters:
     def _is_foreign(self, value: Any, request: Request) -> bool:
         namespaces = (_find_namespace(request), str(at(value, "metadata", "namespace")))
         managers = _list_managers(value)
-        is_of_others = bool(managers) and managers.isdisjoint(self._managers) and _name(value) not in self._written
+        is_of_others = bool(managers) and managers.isdisjoint(self._managers) and _identify(value, request) not in self._written
         return is_of_others and any(each.startswith(self._namespace) for each in namespaces)
 
     def _find_misplaced(self, found: Sequence[Any], request: Request, *, is_watch: bool) -> set[str]:
@@ -123,6 +125,12 @@ def _parse(line: Line) -> Request:
 def _find_namespace(request: Request) -> str:
     found = _NAMESPACE.search(request.path)
     return found[1] if found else ""
+
+
+def _identify(value: Any, request: Request) -> tuple[str, str]:
+    """Return the resource and the name of an object in a response. An add-on may name its objects after the namespace."""
+    found = _PLURAL.match(request.path)
+    return found[1] if found else "", _name(value)
 
 
 def _get_object(item: Any) -> Any:

@@ -78,6 +78,10 @@ def test_the_objects_of_an_add_on_are_named_and_not_compared(check):
     assert "others have written them: configmaps/addon and configmaps/zaddon" in str(outcome)
 
 
+def test_an_object_of_an_add_on_may_have_the_name_of_another_kind_of_object(check):
+    assert check(post(f"{OWN}/secrets", "addon"), get(MAPS)).verdict == "holds"
+
+
 def test_the_metadata_that_an_add_on_gives_a_namespace_is_not_compared(check):
     label = {"method": "PATCH", "path": OWN, "headers": MERGE, "body": {"metadata": {"labels": {"team": "a"}}}}
     outcome = check(get(OWN), label, get(f"{cleanup.NAMESPACES}?labelSelector=team=a,kubernetes.io/metadata.name=story"))
