@@ -30,6 +30,9 @@ DEFINITION_S = 20.0
 """How long the server may take to delete the objects of a CustomResourceDefinition."""
 EVENTS = f"{NAMESPACES}/default/events"
 POLL_S = 0.2
+UNAVAILABLE = (401, 429, 502, 503, 504)
+"""The statuses that do not tell whether an object exists."""
+_UNREADABLE: dict[str, Any] = {"metadata": {}}
 
 
 class Created(NamedTuple):
@@ -83,6 +86,8 @@ class Cleanup:
             time.sleep(POLL_S)
         if not found:
             return True
+        if found is _UNREADABLE:
+            return False
         _send(self._client, "PATCH", created.path, {"metadata": {"uid": created.uid, "finalizers": None}})
         return not _find(self._client, created)
 
@@ -146,8 +151,10 @@ def _is_terminating(value: dict[str, Any]) -> bool:
 
 
 def _find(client: Client, created: Created) -> dict[str, Any] | None:
-    """Return an object, unless it is deleted or replaced by another."""
+    """Return an object, unless it is deleted or replaced by another. One that cannot be read may still exist."""
     code, body, _ = _send(client, "GET", created.path)
+    if code in UNAVAILABLE:
+        return _UNREADABLE
     return body if code == 200 and isinstance(body, dict) and created.uid in (None, at(body, "metadata", "uid")) else None
 
 

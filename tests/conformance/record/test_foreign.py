@@ -7,7 +7,7 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.record.kubernetes import cleanup, runner
-from kubeproof.conformance.record.kubernetes.client import Client
+from kubeproof.conformance.record.kubernetes.client import Client, HttpResponse
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
 from kubeproof.conformance.record.kubernetes.record import record_scripts
 from tests.conformance.record.test_shipped_scripts import MERGE, OWN, make_script, post
@@ -142,3 +142,13 @@ def test_the_cleanup_empties_only_a_namespace_that_is_gone(server, monkeypatch, 
     assert cleanup.finish_cleanup(client, cleaning.start(), has_controllers=True) == []
     assert [client.send("GET", f"{path}/{name}", JSON).code for path in contents] == [404 if is_own else 200] * 2
     client.close()
+
+
+@pytest.mark.parametrize("code", [401, 429, 503])
+def test_the_cleanup_names_what_it_can_neither_delete_nor_read(server, monkeypatch, code):
+    monkeypatch.setattr(Client, "send", lambda *_: HttpResponse(code))
+    cleaning = cleanup.Cleanup(Client(read_kubeconfig(str(server.kubeconfig))))
+    paths = [f"{MAPS}/a", OWN]
+    for path in paths:
+        cleaning.note(path, "uid")
+    assert cleaning.run() == paths
