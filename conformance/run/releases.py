@@ -73,6 +73,13 @@ class ReleaseChoice(NamedTuple):
         return f"Kubernetes {self.label} is not modelled, so kubeproof uses the behaviour of {self.model}, the nearest release"
 
     @property
+    def controllers_caveat(self) -> str:
+        """The line that tells the user that a whole cluster may differ from the model. It is empty if it may not."""
+        if self.controllers is self.model:
+            return ""
+        return f"the controllers and the scheduler may also behave like those of Kubernetes {self.controllers}"
+
+    @property
     def cluster_release(self) -> str | UnsetType:
         """The value for the field of this name in a result."""
         return UNSET if self.unmodelled_minor is None else self.label

@@ -69,7 +69,7 @@ def check_recording(paths: Sequence[str], release: Release | None, options: LogO
         remarks.append("not checked: the API server's guarantees, since its versions are not from one counter")
     if skipped:
         remarks.append(f"skipped, neither watches nor requests: {join_names(skipped)}")
-    return checked._replace(remarks=remarks)
+    return checked._replace(remarks=[*remarks, *checked.remarks])
 
 
 def _add_server_guarantees(account: Account, parts: Iterable[Part], limits: Limits) -> None:
@@ -122,4 +122,5 @@ def _check_all(traces: Sequence[Trace], release: Release | None, options: LogOpt
     requests = sum(len(trace.requests) for trace in traces)
     rests = sum(len(trace.rests) for trace in traces)
     contents = f"{writes:,} {'write' if writes == 1 else 'writes'} and {rests:,} {'rest' if rests == 1 else 'rests'} of a cluster"
-    return CheckedTrace(writes + requests + rests, account, details=CheckDetails(contents=contents))
+    remarks = [caveat] if (caveat := choose_release(release).controllers_caveat) else []
+    return CheckedTrace(writes + requests + rests, account, remarks=remarks, details=CheckDetails(contents=contents))

@@ -77,9 +77,8 @@ class ClusterPresenter(Presenter[ClusterDetails]):
     def list_scope(self) -> Iterator[str]:
         details = self.details
         yield from super().list_scope()
-        choice = choose_release(details.cluster_release or None)
-        if choice.controllers is not choice.model:
-            yield f"the controllers and the scheduler may also behave like those of Kubernetes {choice.controllers}"
+        if caveat := choose_release(details.cluster_release or None).controllers_caveat:
+            yield caveat
         if details.scheduler != DEFAULTS.scheduler_name:
             yield f"the row kube-scheduler is about the scheduler named {details.scheduler}"
         if details.admitted_fields:

@@ -291,6 +291,18 @@ def test_only_the_slices_of_an_older_release_may_lack_the_port_of_a_sidecar(tmp_
     assert kubeproof.check(save_run(tmp_path / "old.ndjson", plan=lines), release=release).verdict == verdict
 
 
+@pytest.mark.parametrize(
+    ("recorded", "given", "named"), [("1.32", None, ["1.32"]), (None, "1.28", ["1.31"]), ("1.32", "1.34", []), (None, None, [])]
+)
+def test_the_check_of_a_saved_trace_names_the_older_release_whose_behaviours_it_allows(tmp_path, recorded, given, named):
+    run = save_run(tmp_path / "run.ndjson", plan=record_start())
+    if recorded:
+        run.write_text(run.read_text().replace("{", f'{{"options": {{"release": "{recorded}"}}, ', 1))
+    checked = kubeproof.check(run, release=given)
+    assert checked.verdict == "holds"
+    assert re.findall(r"may also behave like those of Kubernetes ([\d.]+)", checked.text) == named
+
+
 def test_the_api_server_may_merge_the_labels_of_a_pod_into_its_selectors():
     template = make_pod()
     term = {"topologyKey": "a", "labelSelector": {"matchLabels": LABELS}, "matchLabelKeys": ["pod-template-hash"]}
