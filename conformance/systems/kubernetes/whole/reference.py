@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.quotas import may_reject_pod
+from kubeproof.conformance.systems.kubernetes.objects.quotas import may_reject_claims, may_reject_pod, may_reject_revision
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Unrecorded, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type, list_rejections
 from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, Write
@@ -123,6 +123,20 @@ def _list_omissions(
         return
 
 
+def _may_back_off(write: Write, owner: Object, history: History) -> bool:
+    """Whether a quota that is gone may have refused a revision or a claim. Its removal ends no backoff, but a new spec does."""
+    headroom = history.get_headroom(owner)
+    is_claim = write.kind == "persistentvolumeclaims"
+    if not (may_reject_claims(headroom, [write.value]) if is_claim else may_reject_revision(headroom, write.kind)):
+        return False
+    for each in reversed(history.writes):
+        if each.kind == "resourcequotas" and namespace(each.value) == namespace(owner):
+            return True
+        if uid(each.value) == uid(owner) and at(each.old, "spec") != at(each.new, "spec"):
+            break
+    return False
+
+
 def _may_be_prevented(write: Write, owner: Object, history: History) -> bool:
     """Whether admission or a backoff may prevent a creation or a deletion.
 
@@ -130,7 +144,7 @@ def _may_be_prevented(write: Write, owner: Object, history: History) -> bool:
     """
     if write.old:
         return has_ended(write.old) or is_deleted(write.old)
-    if may_be_refused(write.value, history):
+    if may_be_refused(write.value, history) or _may_back_off(write, owner, history):
         return True
     is_parallel = at(owner, "spec", "podManagementPolicy") == "Parallel"
     if write.kind == "pods" and (not is_parallel or may_reject_pod(history.get_headroom(owner), owner)):

@@ -13,7 +13,7 @@ from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.systems.kubernetes.host.server import ReportingServer
 from kubeproof.conformance.systems.kubernetes.objects.fields import has_ended
 from kubeproof.impl.client.controller import Failed
-from kubeproof.impl.client.requests import DEPLOYMENTS, RESOURCE_QUOTAS, create, delete_by_name, merge
+from kubeproof.impl.client.requests import DEPLOYMENTS, RESOURCE_QUOTAS, STATEFUL_SETS, create, delete_by_name, merge
 from tests.conformance.conform.whole.recording import Recording, check_lines, start_cluster
 from tests.conformance.conform.whole.test_whole_cluster import create_workload, select
 
@@ -151,3 +151,27 @@ def test_a_deployment_without_a_deadline_need_not_report_the_refusal():
     recording = Recording(start_cluster()).step(create(RESOURCE_QUOTAS.path("default"), quota)).step(web)
     assert not select(recording.lines, "replicasets")
     assert decide(check_lines(recording.lines)).verdict == "holds"
+
+
+CLAIM = {"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}
+
+
+@pytest.mark.parametrize(
+    ("workloads", "spec", "resource"),
+    [
+        (DEPLOYMENTS, {}, "count/replicasets.apps"),
+        (STATEFUL_SETS, {}, "count/controllerrevisions.apps"),
+        (STATEFUL_SETS, {"volumeClaimTemplates": [CLAIM]}, "persistentvolumeclaims"),
+    ],
+    ids=["ReplicaSet", "revision", "claim"],
+)
+def test_a_backoff_outlasts_its_quota_until_the_workload_changes(workloads, spec, resource):
+    quota = {"metadata": {"name": "none"}, "spec": {"hard": {resource: "0"}}}
+    recording = Recording(start_cluster()).step(create(RESOURCE_QUOTAS.path("default"), quota))
+    recording.step(create_workload(workloads, 1, **spec)).cluster.run_for(400)
+    recording.step(delete_by_name(RESOURCE_QUOTAS.path("default", "none")))
+    assert not select(recording.lines, "pods")
+    assert decide(check_lines(recording.lines)).verdict == "holds"
+    recording.send(merge(workloads.path("default", "web"), {"spec": {"replicas": 2}}))
+    recording.note("rest")  # The controller has not reacted.
+    assert decide(check_lines(recording.lines)).verdict == "violated"
