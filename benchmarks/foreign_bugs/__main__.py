@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import signal
 import sys
 from collections import Counter
 from typing import Literal
@@ -51,6 +52,7 @@ def main() -> None:
     names = set(arguments.names or parts)
     if absent := names.difference(parts, *parts.values()):
         parser.error(f"expected names of bugs or of their files, got {', '.join(sorted(absent))}")
+    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))  # Otherwise the server would be left running.
     print_provenance(None)
     for part, bugs in parts.items():
         if chosen := [bug for bug in bugs if bug in names or part in names]:
