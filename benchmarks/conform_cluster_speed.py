@@ -17,6 +17,7 @@ from contextlib import ExitStack, contextmanager, nullcontext
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from benchmarks.exiting import run_and_exit
 from kubeproof.conformance.conform.real.control_plane import Process, start_control_plane
 from kubeproof.conformance.conform.real.waiting import wait_for
 from kubeproof.conformance.run.limits import Limits
@@ -103,4 +104,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    run_and_exit(main)

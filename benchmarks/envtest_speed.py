@@ -16,6 +16,7 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
+from benchmarks.exiting import run_and_exit
 from kubeproof.conformance.envtest.assets import write_assets
 
 SLOW_START = {"KUBEBUILDER_CONTROLPLANE_START_TIMEOUT": "3m"}
@@ -65,4 +66,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    run_and_exit(main)

@@ -1,18 +1,27 @@
-"""Ends a program as kubeproof's commands end: bad input gets one line and the exit code of `invalid`, and no traceback."""
+"""Ends a program as kubeproof's commands end.
+
+Bad input gets one line and the exit code of `invalid`, and no traceback. SIGINT, SIGTERM and SIGHUP leave the `with` blocks
+that stop the program's servers.
+"""
 
 from __future__ import annotations
 
+import signal
 import sys
 from collections.abc import Callable
 from typing import NoReturn
 
+from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.run.verdict import EXIT_CODES, InvalidInput, Verdict
 
 
-def run_and_exit(main: Callable[[], int]) -> NoReturn:
-    """Exit with the code that `main` returns, unless it raises InvalidInput."""
+def run_and_exit(main: Callable[[], int | None]) -> NoReturn:
+    """Exit with the code that `main` returns, unless it raises InvalidInput or is interrupted."""
     try:
-        sys.exit(main())
+        with interrupt_on_signals():
+            sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(128 + signal.SIGINT)
     except InvalidInput as error:
         print(error, file=sys.stderr)
         sys.exit(EXIT_CODES[Verdict.INVALID])

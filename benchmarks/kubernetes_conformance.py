@@ -33,6 +33,7 @@ from tempfile import TemporaryDirectory
 from textwrap import shorten
 from typing import NamedTuple
 
+from benchmarks.exiting import run_and_exit
 from benchmarks.provenance import print_provenance
 from kubeproof.impl.release import DEFAULT_RELEASE
 
@@ -202,4 +203,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    run_and_exit(main)

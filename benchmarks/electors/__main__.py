@@ -8,6 +8,7 @@ import click
 
 from benchmarks.electors import confirm, libraries, survey
 from benchmarks.electors.recipes import RECIPES
+from benchmarks.exiting import run_and_exit
 
 FOLDER = click.argument("folder", type=click.Path(file_okay=False, resolve_path=True, path_type=Path))
 VARIANTS = click.argument("variants", nargs=-1, type=click.Choice([*libraries.VARIANTS]), metavar="[VARIANT...]")
@@ -58,4 +59,4 @@ def run_recipes(folder: Path, cases: tuple[str, ...]) -> None:
 
 
 if __name__ == "__main__":
-    main()
+    run_and_exit(main)

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import argparse
-import signal
 import sys
 from collections import Counter
 from typing import Literal
 
 from benchmarks import foreign_bugs
+from benchmarks.exiting import run_and_exit
 from benchmarks.foreign_bugs.planting import NO_BUG, read_bugs
 from benchmarks.foreign_bugs.runs import TESTS, DefaultTest, Outcome, run_test
 from benchmarks.provenance import print_provenance
@@ -52,7 +52,6 @@ def main() -> None:
     names = set(arguments.names or parts)
     if absent := names.difference(parts, *parts.values()):
         parser.error(f"expected names of bugs or of their files, got {', '.join(sorted(absent))}")
-    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))  # Otherwise the server would be left running.
     print_provenance(None)
     for part, bugs in parts.items():
         if chosen := [bug for bug in bugs if bug in names or part in names]:
@@ -62,4 +61,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    run_and_exit(main)

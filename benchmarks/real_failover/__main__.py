@@ -15,6 +15,7 @@ from functools import partial
 from pathlib import Path
 from threading import Event, Thread
 
+from benchmarks.exiting import run_and_exit
 from benchmarks.provenance import print_provenance
 from benchmarks.real_failover.balancer import Balancer
 from benchmarks.real_failover.bounds import FOLDER, RESTART_S, STORIES, WORKERS, print_comparison, read_runs
@@ -144,4 +145,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    run_and_exit(main)

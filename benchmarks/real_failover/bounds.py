@@ -20,6 +20,7 @@ from tempfile import TemporaryDirectory
 
 import yaml
 
+from benchmarks.exiting import run_and_exit
 from benchmarks.provenance import print_provenance
 from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.inputs.records import KUBELET
@@ -150,4 +151,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    run_and_exit(main)

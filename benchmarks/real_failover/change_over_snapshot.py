@@ -18,6 +18,7 @@ from contextlib import ExitStack, contextmanager
 
 import grpc
 
+from benchmarks.exiting import run_and_exit
 from kubeproof.conformance.record.etcd.server import Cluster, Member, run_etcd_cluster
 from kubeproof.impl.etcd.requests import MemberAddRequest, MemberRemoveRequest
 from kubeproof.impl.store.requests import PutRequest
@@ -95,4 +96,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    run_and_exit(main)

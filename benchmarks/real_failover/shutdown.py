@@ -13,6 +13,7 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
+from benchmarks.exiting import run_and_exit
 from kubeproof.conformance.conform.real.client import API_SERVER
 from tools.incidents.plane import SERVERS, Plane, create_plane
 
@@ -57,4 +58,4 @@ def main(out: str) -> None:
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    run_and_exit(lambda: main(*sys.argv[1:]))

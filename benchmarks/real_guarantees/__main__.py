@@ -1,7 +1,6 @@
 """Runs the experiments on one cluster, and prints a line for each."""
 
 import argparse
-import signal
 import socket
 import tempfile
 import traceback
@@ -13,6 +12,7 @@ from itertools import repeat
 from pathlib import Path
 
 from benchmarks import real_guarantees
+from benchmarks.exiting import run_and_exit
 from benchmarks.real_guarantees import api_server, controllers, nodes
 from benchmarks.real_guarantees.cluster import Cluster, Outcome
 
@@ -58,12 +58,6 @@ def attempt(experiment: Experiment, cluster: Cluster) -> str:
     return verdict
 
 
-def terminate(number: int, _frame: object) -> None:
-    """Leaves the `with` blocks, which stop the servers. A second signal must not interrupt that."""
-    signal.signal(number, signal.SIG_IGN)
-    raise SystemExit(128 + number)
-
-
 def run(chosen: Collection[str]) -> int:
     """Runs the experiments with these names, and returns the exit code."""
     # The cluster is closed first, since the pool waits for its experiments.
@@ -87,10 +81,8 @@ def main() -> int:
     chosen = parser.parse_args().only
     if [name for _, name in socket.if_nameindex()] != ["lo"]:
         parser.error("run this in a network namespace that has only loopback; --help shows how")
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, terminate)
     return run(chosen)
 
 
 if __name__ == "__main__":
-    raise SystemExit(main())
+    run_and_exit(main)

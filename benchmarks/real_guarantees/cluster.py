@@ -15,6 +15,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from kubeproof.conformance.record.interruption import defer_signals
+
 Json = dict[str, Any]
 
 SERVER = "https://127.0.0.1:6443"
@@ -147,7 +149,7 @@ class Cluster:
 
     def close(self) -> None:
         """Stops all programs. An experiment that is still running can start no further one."""
-        with self._lock:
+        with defer_signals(), self._lock:
             self._is_closed = True
             self.stop(*self.processes)
 

@@ -7,6 +7,7 @@ import csv
 import re
 from pathlib import Path
 
+from benchmarks.exiting import run_and_exit
 from benchmarks.provenance import print_provenance
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.failover.result import check_failover
@@ -51,4 +52,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    run_and_exit(main)

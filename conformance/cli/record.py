@@ -110,7 +110,10 @@ def record_etcd(
         raise click.UsageError("--cacert, --cert, --key and --user need --endpoint")
     security = Security(cacert, cert, key, ask_for_user(user))
     try:
-        done = record_running(endpoint, plan, out, security) if endpoint else record(binary, plan, format_, scenario, out)
+        if endpoint:
+            done = record_running(endpoint, plan, out, security, lambda line: click.echo(make_printable(line), err=True))
+        else:
+            done = record(binary, plan, format_, scenario, out)
     except CannotBeRecorded as problem:
         raise click.ClickException(str(problem)) from None
     click.echo(f"{make_printable(out)}: {done.text}", err=is_standard_output(out))

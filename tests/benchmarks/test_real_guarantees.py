@@ -7,6 +7,7 @@ import threading
 
 import pytest
 
+from benchmarks.exiting import run_and_exit
 from benchmarks.real_guarantees import __main__ as program
 from benchmarks.real_guarantees import api_server
 from benchmarks.real_guarantees.cluster import Cluster, Outcome
@@ -26,10 +27,7 @@ def run(monkeypatch):
     monkeypatch.setattr(Cluster, "start", lambda cluster: cluster.spawn("second", "sleep", "600"))
     monkeypatch.setattr(Cluster, "start_manager", lambda *_: None)
     monkeypatch.setattr(Cluster, "call", lambda *_: {})
-    handlers = {number: signal.getsignal(number) for number in (signal.SIGTERM, signal.SIGHUP)}
-    yield run
-    for number, handler in handlers.items():
-        signal.signal(number, handler)
+    return run
 
 
 @pytest.mark.parametrize(("status", "verdict", "code"), [(409, "survived", 0), (200, "BROKEN", 1), (500, "untried", 1)])
@@ -73,7 +71,7 @@ def test_sigterm_stops_the_servers_during_an_experiment(run):
         cluster.spawn("late", "sleep", "600")
         ends.append(cluster.stop("late"))
 
-    with pytest.raises(SystemExit, match="143"):
-        run(experiment)
+    with pytest.raises(SystemExit, match="130"):
+        run_and_exit(lambda: run(experiment))
     threads[0].join()  # The pool does not wait for a thread if the signal comes while it starts that.
     assert ends == [-signal.SIGKILL]

@@ -11,6 +11,7 @@ from queue import Queue
 from threading import Event
 from typing import Any
 
+from benchmarks.exiting import run_and_exit
 from benchmarks.upstream_coverage.cloud.cluster import CloudCluster
 from benchmarks.upstream_coverage.cloud.server import Call
 from kubeproof.impl.cloud.calls import EnsureLoadBalancer
@@ -84,4 +85,4 @@ def _print_state(cluster: CloudCluster, moment: str) -> None:
 
 
 if __name__ == "__main__":
-    main()
+    run_and_exit(main)

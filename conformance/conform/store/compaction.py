@@ -21,7 +21,6 @@ from kubeproof.conformance.conform.store.probe import (
     Undecided,
     Violated,
     expect,
-    run_clients,
 )
 from kubeproof.conformance.conform.store.watch import Compacted, open_watch
 from kubeproof.conformance.conform.store.writes import decode_conflict
@@ -134,7 +133,7 @@ def _compact(probe: Probe, revision: int) -> bool:
         for _ in range(RETAINED // CLIENTS + 1):
             probe.put(f"filler/{client}")
 
-    run_clients(write)
+    probe.run_clients(write)
     return _try_compaction(probe, revision)
 
 

@@ -20,7 +20,6 @@ from kubeproof.conformance.conform.store.probe import (
     expect,
     expect_same,
     get_revision,
-    run_clients,
 )
 from kubeproof.conformance.conform.store.writes import decode_conflict
 from kubeproof.conformance.record.etcd.client import JSON, Failed
@@ -53,7 +52,7 @@ def check_one_winner(probe: Probe) -> None:
 
 def _race(probe: Probe, name: str, expected: int | None) -> int:
     """Let all clients write a key concurrently. Returns the revision of the winner."""
-    responses = run_clients(partial(_compete, probe, name, expected, Barrier(CLIENTS)))
+    responses = probe.run_clients(partial(_compete, probe, name, expected, Barrier(CLIENTS)))
     what = f"{CLIENTS} concurrent {'creations' if expected is None else 'updates'} of {name}"
     winners = [Entry(name, value, get_revision(response)) for value, response in responses if response.succeeded]
     expect(f"successes among {what}", 1, len(winners))
@@ -113,7 +112,7 @@ def _record(probe: Probe, round_: int, succeeded: set[str]) -> list[Event]:
         actor = f"client-{client}"
         requests = Requests(f"{probe.prefix}{round_}/", round_, client)
         for number in range(REQUESTS):
-            probe.limits.check()
+            probe.require_running()
             op, req = requests.generate_request()
             events.append(((client, number), Event(action="invoke", actor=actor, args={"member": MEMBER, "op": op, "req": req})))
             line = probe.client.ask(op, req)
@@ -126,7 +125,7 @@ def _record(probe: Probe, round_: int, succeeded: set[str]) -> list[Event]:
             elif op == "Txn" or line["resp"].get("kvs"):
                 succeeded.add(_classify(op, req))
 
-    run_clients(send)
+    probe.run_clients(send)
     return [event for exchange, event in events if exchange not in omitted]
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from random import Random
 
-from kubeproof.conformance.conform.store.probe import ADDED, COLLECTION, Probe, expect, expect_same, run_clients, show_value
+from kubeproof.conformance.conform.store.probe import ADDED, COLLECTION, Probe, expect, expect_same, show_value
 from kubeproof.conformance.conform.store.reads import NEIGHBOURS
 from kubeproof.conformance.conform.store.watch import Canceled, Watch, WatchStream, open_watch
 from kubeproof.conformance.record.etcd.client import Failed
@@ -102,7 +102,7 @@ def _watch_burst(probe: Probe) -> None:
                     watches.append(first.stream.create(start=revision))
 
         watches = [first]
-        run_clients(write)
+        probe.run_clients(write)
         watches.append(first.stream.create(start=first.start))
         for watch in watches:
             watch.expect_changes()

@@ -1,7 +1,7 @@
 """The test fixture of `kubeproof conform store`: a client that acts like kube-apiserver, and a model of what it has written.
 
 Each check gets a `Probe` with its own key prefix. The probe remembers every acknowledged write, so it can compute what a read
-or a watch must return, and can delete its keys afterwards. A check reports its outcome by the exceptions and `expect` helpers
+or a watch must return, and which keys to delete afterwards. A check reports its outcome by the exceptions and `expect` helpers
 here.
 
 The requests have exactly the form of etcd's client/v3/kubernetes/client.go, since stores such as kine accept no other. Of a
@@ -12,11 +12,12 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from itertools import count, zip_longest
 from typing import Any, NamedTuple, TypeVar
 
 from kubeproof.conformance.record.etcd.client import Client
+from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.store import requests as etcd
 from kubeproof.impl.store.records import KeyValue
@@ -100,10 +101,17 @@ class Probe:
         """All names that may exist, also by a write that was not acknowledged."""
         self._changes: list[Change] = []
         self._revisions: dict[str, int] = {}
+        self._is_interrupted = False
+
+    def require_running(self) -> None:
+        """Raise unless another request may be sent. Only the main thread gets signals, so the others learn of them here."""
+        if self._is_interrupted:
+            raise KeyboardInterrupt
+        self.limits.check()
 
     def call(self, request: Any) -> Any:
         """Send a request, and return its response. Raises Failed."""
-        self.limits.check()
+        self.require_running()
         return self.client.call(request)
 
     def repeat_race(self, attempts: int) -> Iterator[int]:
@@ -194,14 +202,19 @@ class Probe:
             revision = revision or page.revision
         raise Violated(f"the pages of {len(self.names)} keys do not end: the page after {after} announces more")
 
-    def clean_up(self) -> None:
-        """Delete the keys one by one, since kine deletes no ranges. Raises Failed or Violated."""
-        for name in sorted(self.names):
-            for pair in self.client.call(etcd.RangeRequest(self.encode_key(name))).kvs:
-                delete = etcd.DeleteRangeRequest(self.encode_key(name))
-                self.client.call(_make_transaction(delete, pair.mod_revision))
-        if left := self.client.call(etcd.RangeRequest(*self.encode_range(""), limit=1)).kvs:
-            raise Violated(f"{self.decode_entry(left[0]).name} still exists")
+    def run_clients(self, client: Callable[[int], T]) -> list[T]:
+        """Call a function concurrently with the number of each client, and return the results. A signal stops all of them."""
+        with ThreadPoolExecutor(CLIENTS) as threads:
+            try:
+                with defer_signals():  # Clients that wait for each other must all start.
+                    running = [threads.submit(client, number) for number in range(CLIENTS)]
+                wait(running)
+            except KeyboardInterrupt:
+                with defer_signals():  # No write may be in flight when the keys are deleted.
+                    self._is_interrupted = True
+                    threads.shutdown()
+                raise
+        return [each.result() for each in running]
 
     def _send_if(self, expected: int | None, write: etcd.PutRequest | etcd.DeleteRangeRequest) -> etcd.TxnResponse:
         response: etcd.TxnResponse = self.call(_make_transaction(write, expected))
@@ -222,12 +235,6 @@ def get_revision(response: Any) -> int:
     if response.header is None or response.header.revision < 1:
         raise Violated(f"a {type(response).__name__} has no revision in its header")
     return int(response.header.revision)
-
-
-def run_clients(client: Callable[[int], T]) -> list[T]:
-    """Call a function concurrently with the number of each client, and return the results."""
-    with ThreadPoolExecutor(CLIENTS) as threads:
-        return [*threads.map(client, range(CLIENTS))]
 
 
 def show_value(value: bytes) -> str:

@@ -16,7 +16,7 @@ import time
 from random import Random
 from statistics import median
 
-from kubeproof.conformance.conform.store.probe import CLIENTS, Ignored, Probe, Undecided, Violated, run_clients
+from kubeproof.conformance.conform.store.probe import CLIENTS, Ignored, Probe, Undecided, Violated
 from kubeproof.conformance.conform.store.watch import Watch, open_watch
 from kubeproof.conformance.record.etcd.client import PERMISSION_DENIED, Failed
 from kubeproof.conformance.run.findings import AnyFinding, Excuse, Releases
@@ -97,7 +97,7 @@ def _race_progress(probe: Probe) -> None:
                 probe.put(f"pods/{client}")
                 live.stream.request_progress()
 
-        run_clients(write)
+        probe.run_clients(write)
         _expect_order(probe, live)
     with open_watch(probe, start=live.start) as resumed:
         resumed.stream.request_progress()

@@ -19,9 +19,12 @@ from msgspec import UNSET
 from kubeproof.conformance.conform.store.needs import COMPACTION_NEEDS, EXTRAS, NEEDS, Need
 from kubeproof.conformance.conform.store.probe import COMPACTED, Ignored, Probe, Undecided, Violated
 from kubeproof.conformance.conform.store.progress import EXCUSES
+from kubeproof.conformance.record.etcd.cleanup import remove_keys
 from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSION_DENIED, UNAUTHENTICATED, Client, Failed
 from kubeproof.conformance.record.etcd.endpoint import NotReachable, Security, connect
+from kubeproof.conformance.record.etcd.leftovers import describe_leftover
 from kubeproof.conformance.record.etcd.shared import PREFIX
+from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.acceptance import omit_accepted
 from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.details.store import IgnoredDifference, StoreDetails, StoreNeed
@@ -59,8 +62,17 @@ class Row(NamedTuple):
     attempts: int = 0
 
 
-def check_store(url: str, options: Options, limits: Limits, announce: Callable[[str], None] | None = None) -> Result:
-    """Check a store. `announce` is called with the id of each row before its check."""
+def check_store(
+    url: str,
+    options: Options,
+    limits: Limits,
+    announce: Callable[[str], None] | None = None,
+    tell: Callable[[str], object] | None = None,
+) -> Result:
+    """Check a store. `announce` is called with the id of each row before its check.
+
+    `tell` is called if keys may remain, since an interrupted test has no result that would say so.
+    """
     started = time.monotonic()
     prefix = f"{PREFIX}{token_hex(8)}/"
     probes: list[Probe] = []
@@ -82,7 +94,10 @@ def check_store(url: str, options: Options, limits: Limits, announce: Callable[[
                         omit_accepted(account)
                     rows.append(Row(need, account, probe.attempts))
             finally:
-                leftover = _clean_up(probes)
+                with defer_signals():
+                    leftover = remove_keys(client, {probe.prefix: probe.names for probe in probes})
+                    if leftover and tell:
+                        tell(describe_leftover(url, prefix, leftover))
     except NotReachable as problem:
         # The URL may contain a password, which `connect` has rejected.
         return Result(re.sub(r"(?<![^/])[^/]*@", "", url), KIND, Verdict.INVALID, message=shortened(str(problem)))
@@ -143,19 +158,6 @@ def _check(need: Need, probe: Probe, release: Version | None) -> Account:
 
 def _report_gap(need: Need, kind: GapKind, reason: str) -> Account:
     return Account(gaps=[Gap(kind, shortened(reason), (need.id,))])
-
-
-def _clean_up(probes: Sequence[Probe]) -> str:
-    """Delete the keys of all checks. Returns the first problem, if there is one."""
-    problems = []
-    for probe in probes:
-        try:
-            probe.clean_up()
-        except (Failed, Violated) as problem:
-            problems.append(shortened(str(problem)))
-            if isinstance(problem, Failed) and problem.is_transient:
-                break  # Each further request would wait for the timeout.
-    return problems[0] if problems else ""
 
 
 def _combine(rows: Sequence[Row]) -> Account:

@@ -7,8 +7,9 @@ or the output file all become CannotBeRecorded, which the command line prints as
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import BinaryIO, NamedTuple
+from warnings import warn
 
 from kubeproof.conformance.record.etcd.endpoint import NotReachable, Security
 from kubeproof.conformance.record.etcd.record import FAULTS, Plan, record_answers, record_run
@@ -46,11 +47,13 @@ def record(binary: str | None, plan: Plan, format_: str, scenario: str | None, o
         raise CannotBeRecorded(str(problem)) from problem
 
 
-def record_running(url: str, plan: Plan, out: str, security: Security | None = None) -> RecordingSummary:
-    """Write a Run of a store that is already running. Raises CannotBeRecorded."""
+def record_running(
+    url: str, plan: Plan, out: str, security: Security | None = None, tell: Callable[[str], object] = warn
+) -> RecordingSummary:
+    """Write a Run of a store that is already running, and `tell` the user if keys may remain. Raises CannotBeRecorded."""
     try:
         with interrupt_on_signals(), open_output(out) as file:
-            counts = record_endpoint(url, plan, file, security or Security())
+            counts = record_endpoint(url, plan, file, security or Security(), tell)
     except (NotReachable, CannotBeWritten) as problem:
         raise CannotBeRecorded(str(problem)) from problem
     return RecordingSummary(_summarize(url, counts))

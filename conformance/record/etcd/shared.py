@@ -10,18 +10,22 @@ store that can back Kubernetes supports these, even if it implements only part o
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable, Mapping
+from concurrent.futures import FIRST_EXCEPTION, ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import asdict
+from functools import partial
 from random import Random
 from secrets import token_hex
 from threading import Event as Flag
 from typing import BinaryIO
 
+from kubeproof.conformance.record.etcd.cleanup import remove_keys
 from kubeproof.conformance.record.etcd.client import JSON, PERMISSION_DENIED, Client, Failed, Stream
 from kubeproof.conformance.record.etcd.endpoint import NotReachable, Security, connect
+from kubeproof.conformance.record.etcd.leftovers import describe_leftover
 from kubeproof.conformance.record.etcd.record import CATCH_UP_S, CLIENT_TIMEOUT_S, IDLE_S, RETRY_S, Log, Plan
+from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.run import Header, RunWriter
 from kubeproof.conformance.systems.etcd.recording import classify_outcome
 
@@ -85,8 +89,8 @@ def make_prefix_range(prefix: str) -> JSON:
     return {"key": prefix, "range_end": f"{prefix[:-1]}0"}
 
 
-def record_endpoint(url: str, plan: Plan, file: BinaryIO, security: Security) -> Mapping[str, int]:
-    """Write a Run. Returns the number of events of each action. Raises NotReachable."""
+def record_endpoint(url: str, plan: Plan, file: BinaryIO, security: Security, tell: Callable[[str], object]) -> Mapping[str, int]:
+    """Write a Run, and `tell` the user if keys may remain. Returns the number of events of each action. Raises NotReachable."""
     with connect(url, security, CLIENT_TIMEOUT_S) as endpoint:
         prefix = f"{PREFIX}{token_hex(8)}/"
         first = endpoint.ask("Range", make_prefix_range(prefix))
@@ -95,28 +99,36 @@ def record_endpoint(url: str, plan: Plan, file: BinaryIO, security: Security) ->
         revision = first["resp"]["header"]["revision"]
         options = asdict(plan) | {"endpoint": url, "prefix": prefix, "revision": revision}
         log = Log(RunWriter(file, Header(system="etcd", source="kubeproof record etcd", options=options)))
-        watcher = Watcher(endpoint, log, prefix, revision + 1)
-        with ThreadPoolExecutor(plan.clients + 1) as threads:
-            watching = threads.submit(watcher.run)
-            try:
-                clients = [threads.submit(_run_client, endpoint, plan, prefix, number, log) for number in range(plan.clients)]
-                for client in clients:
-                    client.result()
-                watcher.catch_up()
-            finally:
-                watcher.stop()
-                _remove(endpoint, prefix)
-            watching.result()
+        stop = Flag()
+        watcher = Watcher(endpoint, log, prefix, revision + 1, stop)
+        threads = ThreadPoolExecutor(plan.clients + 1)
+        try:
+            with defer_signals():  # The pool would not wait for a thread that it was just starting.
+                watching = threads.submit(watcher.run)
+                run_client = partial(_run_client, endpoint, plan, prefix, log, stop)
+                clients = [threads.submit(run_client, number) for number in range(plan.clients)]
+            for client in wait(clients, return_when=FIRST_EXCEPTION).done:
+                client.result()
+            watcher.catch_up()
+        finally:
+            with defer_signals():
+                stop.set()
+                threads.shutdown()
+                if reason := remove_keys(endpoint, {prefix: map(str, range(KEYS))}):
+                    tell(describe_leftover(url, prefix, reason))
+        watching.result()
         return log.counts
 
 
-def _run_client(endpoint: Client, plan: Plan, prefix: str, number: int, log: Log) -> None:
+def _run_client(endpoint: Client, plan: Plan, prefix: str, log: Log, stop: Flag, number: int) -> None:
     actor = f"client-{number}"
     requests = Requests(prefix, plan.seed, number)
     count, remainder = divmod(plan.operations, plan.clients)
     if number < remainder:
         count += 1
     for _ in range(count):
+        if stop.is_set():
+            return
         op, req = requests.generate_request()
         log.write("invoke", actor, member=MEMBER, op=op, req=req)
         result = classify_outcome(endpoint.ask(op, req))
@@ -130,15 +142,15 @@ def _run_client(endpoint: Client, plan: Plan, prefix: str, number: int, log: Log
 class Watcher:
     """Watches the prefix. When the watch breaks, it resumes after the last event received."""
 
-    def __init__(self, endpoint: Client, log: Log, prefix: str, revision: int) -> None:
+    def __init__(self, endpoint: Client, log: Log, prefix: str, revision: int, stop: Flag) -> None:
         self._endpoint = endpoint
         self._log = log
         self._prefix = prefix
         self._next = revision
-        self._stopped = Flag()
+        self._stopped = stop
 
     def run(self) -> None:
-        """Watch until `stop` is called."""
+        """Watch until `stop` is set."""
         while not self._stopped.is_set():
             with suppress(Failed), self._endpoint.watch() as stream:
                 self._watch(stream)
@@ -150,7 +162,7 @@ class Watcher:
         stream.send(req)
         while True:
             resp = stream.receive(IDLE_S)
-            if self._stopped.is_set():  # the keys are being removed, which is not recorded
+            if self._stopped.is_set():
                 return
             if resp is None:
                 continue
@@ -168,15 +180,3 @@ class Watcher:
         deadline = time.monotonic() + CATCH_UP_S
         while self._next <= last and time.monotonic() < deadline:
             time.sleep(RETRY_S)
-
-    def stop(self) -> None:
-        """End the watch."""
-        self._stopped.set()
-
-
-def _remove(endpoint: Client, prefix: str) -> None:
-    """Delete all keys with the prefix."""
-    for kv in endpoint.ask("Range", make_prefix_range(prefix)).get("resp", {}).get("kvs", ()):
-        compare = {"target": "MOD", "key": kv["key"], "mod_revision": kv["mod_revision"]}
-        delete = {"request_delete_range": {"key": kv["key"]}}
-        endpoint.ask("Txn", {"compare": [compare], "success": [delete], "failure": [{"request_range": {"key": kv["key"]}}]})

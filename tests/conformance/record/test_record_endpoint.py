@@ -47,7 +47,7 @@ def test_a_store_that_others_use(url: str, tmp_path: Path) -> None:
 
     def recorded(path: str) -> int:
         with open(path, "wb") as file:
-            return record_endpoint(url, Plan(clients=3, operations=120), file, Security())["invoke"]
+            return record_endpoint(url, Plan(clients=3, operations=120), file, Security(), pytest.fail)["invoke"]
 
     with ThreadPoolExecutor() as threads:
         assert [*threads.map(recorded, paths)] == [120, 120]

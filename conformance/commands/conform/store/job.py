@@ -17,7 +17,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.impl.release import parse_version
 
 
-def make_jobs(options: StoreOptions, _execution: Execution, user: User | None = None) -> list[Job]:
+def make_jobs(options: StoreOptions, execution: Execution, user: User | None = None) -> list[Job]:
     """Return the job that tests a running store. Raises InvalidInput."""
     try:
         release = None if options.release is None else parse_version(options.release)
@@ -28,6 +28,6 @@ def make_jobs(options: StoreOptions, _execution: Execution, user: User | None = 
 
     def check(url: str, limits: Limits) -> Result:
         with interrupt_on_signals():
-            return check_store(url, plan, limits, show_progress)
+            return check_store(url, plan, limits, show_progress, execution.tell)
 
     return add_acceptance([Job(KIND, options.endpoint, check)], options.accepted, updates=options.update_accepted)

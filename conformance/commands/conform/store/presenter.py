@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.conformance.record.etcd.leftovers import describe_removal
 from kubeproof.conformance.report.diagnosis import Note, Problem, make_table
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
@@ -30,7 +31,8 @@ class StorePresenter(Presenter[StoreDetails]):
         yield from problems or super().list_problems()
         if self.details.leftover:
             sentence = f"keys may be left under {self.details.prefix}"
-            yield Problem(Heading.WARNING, sentence, why=(self.details.leftover,), fixes=make_fixes("delete them"))
+            fixes = make_fixes(f"delete them with `{describe_removal(self.result.subject, self.details.prefix)}`")
+            yield Problem(Heading.WARNING, sentence, why=(self.details.leftover,), fixes=fixes)
 
     def _describe_undecided(self) -> Iterator[Problem]:
         causes: dict[str, list[str]] = {}
