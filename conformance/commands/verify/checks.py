@@ -19,6 +19,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.check.coverage.checking import check_coverage
 from kubeproof.conformance.check.coverage.claims import list_recorded
 from kubeproof.conformance.commands.verify.simulations import Simulation, check_pinned, list_pinned_seeds, list_pinned_systems
+from kubeproof.conformance.explore.compiled.compiling import expect_states
 from kubeproof.conformance.nodes.recorded_steps import replay_steps
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
@@ -128,7 +129,8 @@ def explore_smallest(name: str, limits: Limits) -> Result:
 
 def explore_with_refinements(name: str, scenario: Scenario, limits: Limits, guards: Sequence[str] = ()) -> Result:
     """Explore a scenario, check the specifications that it refines, and look for these guards in them."""
-    return explore_scenario(name, scenario, limits, How(refines=tuple(scenario.refines), guards=tuple(guards)))
+    with expect_states(scenario.get_pinned_count() or 0):
+        return explore_scenario(name, scenario, limits, How(refines=tuple(scenario.refines), guards=tuple(guards)))
 
 
 def _verify_scenario(name: str, load: Callable[[str], Scenario], guards: Sequence[str], limits: Limits) -> Result:

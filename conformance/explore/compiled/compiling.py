@@ -14,7 +14,7 @@ from __future__ import annotations
 import inspect
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass, field
 from functools import cache, cached_property, partial
 from pathlib import Path
@@ -86,6 +86,8 @@ class Interpreter:
 
     patience: float = 1.0
     """A factor for all times after which machine code takes over: with 0 it always runs, with infinity never."""
+    postponement: float = 1.0
+    """A further factor for the times after which a loop is compiled."""
     spent_s: float = 0.0
     has_compiled_kernel: bool = False
     lock: Lock = field(default_factory=Lock)
@@ -104,9 +106,21 @@ def force_machine_code() -> Iterator[None]:
 
 @contextmanager
 def postpone_machine_code() -> Iterator[None]:
-    """Wait longer before compiling: for many searches that are known to be small, whose times would add up."""
-    with _set_patience(100):
+    """Wait longer before compiling: for many searches that are known to be small, whose times would add up.
+
+    Machine code that is cached is loaded as early as ever.
+    """
+    before = interpreter.postponement
+    interpreter.postponement = 100
+    try:
         yield
+    finally:
+        interpreter.postponement = before
+
+
+def expect_states(count: int) -> AbstractContextManager[None]:
+    """Run a search of known size: a large one would only lose time in the interpreter, whatever is postponed."""
+    return force_machine_code() if count * ROW_S >= KERNEL_AFTER_S else nullcontext()
 
 
 @contextmanager
@@ -146,10 +160,11 @@ class Loop:
         load_after_s = LOAD_AFTER_S * interpreter.patience
         if interpreter.spent_s + expected_s < load_after_s:
             return False
-        compile_after_s = (KERNEL_AFTER_S if self._is_kernel else LOOP_AFTER_S) * interpreter.patience
+        compile_after_s = (KERNEL_AFTER_S if self._is_kernel else LOOP_AFTER_S) * interpreter.patience * interpreter.postponement
         if self._spent_s + expected_s >= compile_after_s:
             self._spent_s = max(self._spent_s, compile_after_s)
             interpreter.has_compiled_kernel |= self._is_kernel and not self._is_cached
+            self._is_cached = True  # So later searches use the machine code, even if they postpone compiling.
         elif not self._is_cached and (self._is_kernel or not interpreter.has_compiled_kernel):
             return False  # After a kernel, the small loops add little to the wait.
         interpreter.spent_s = max(interpreter.spent_s, load_after_s)

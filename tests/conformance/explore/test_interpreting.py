@@ -181,6 +181,17 @@ def test_cached_machine_code_is_loaded_early_and_nothing_else_is_compiled(worksh
     assert small(0, FEW) == "interpreter"
 
 
+def test_only_compiling_is_postponed_and_not_for_a_large_search(workshop: Workshop) -> None:
+    workshop.cached = {"a"}
+    cached, kernel = workshop.make("a", is_kernel=True), workshop.make("b", is_kernel=True)
+    with compiling.postpone_machine_code():
+        with compiling.expect_states(1000):
+            assert [kernel(5, FEW), kernel(5, FEW), cached(0, FEW)] == ["interpreter", "interpreter", "machine code"]
+        with compiling.expect_states(1_000_000):
+            assert kernel(0, FEW) == "machine code"
+        assert kernel(0, FEW) == "machine code"
+
+
 def test_a_long_call_is_not_interpreted(workshop: Workshop) -> None:
     """Nor is any later one, which another thread might make at the same time."""
     small = workshop.make("c")
