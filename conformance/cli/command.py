@@ -6,9 +6,11 @@ former name, keep working for scripts. Only `kubeproof help --all COMMAND` lists
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Iterator, Sequence
 from copy import copy
+from os import PathLike
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -17,26 +19,41 @@ from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.options import InvalidOptions
 from kubeproof.conformance.compatibility.spellings import FORMER_OPTIONS
 from kubeproof.conformance.report.lines import make_printable
+from kubeproof.conformance.run.replacing import Input, Output, list_mentioned, require_replaceable
 from kubeproof.conformance.run.verdict import InvalidInput
 
 if TYPE_CHECKING:
     from kubeproof.conformance.cli.wrong_files import Misfit
+    from kubeproof.conformance.run.output_kinds import OutputKind
 
 EXPLAINED_FILES = "kubeproof.explained_files"
+PATH_METAVARS = r"FILE|DIR|POD|DUMP|OLD|SPEC|BINARY|PROGRAM|NODE|COMMAND"
+"""An option may name a file to read if its help calls the value one of these."""
 WHOLE_HELP = object()
 """As the `obj` of click's context, it asks for the help that `help --all` prints."""
 
 
 class Option(click.Option):
-    """An option that may have `aliases`, or be itself an alias for what `stands_for` says. Commands share the common ones."""
+    """An option that may have `aliases`, or be itself an alias for what `stands_for` says. Commands share the common ones.
+
+    If its value is a file to write, `writes` has the kind of that file.
+    """
 
     aliases: Sequence[str] = ()
 
-    def __init__(self, *declarations: Any, stands_for: str = "", is_common: bool = False, **attributes: Any) -> None:
+    def __init__(
+        self,
+        *declarations: Any,
+        stands_for: str = "",
+        is_common: bool = False,
+        writes: OutputKind | None = None,
+        **attributes: Any,
+    ) -> None:
         super().__init__(*declarations, **attributes)
         self.hidden = self.hidden or bool(stands_for)
         self.stands_for = stands_for
         self.is_common = is_common
+        self.writes = writes
 
     def add_to_parser(self, parser: Any, ctx: click.Context) -> None:
         """Let only the parser know the aliases, so that help, messages and completion have one spelling."""
@@ -87,6 +104,7 @@ class Command(click.Command):
 
     def invoke(self, ctx: click.Context) -> Any:
         """Run the command. If it has rejected an input, name the commands that read its files."""
+        require_replaceable(list_outputs(ctx), list_inputs(ctx))
         try:
             return super().invoke(ctx)
         except InvalidOptions as error:
@@ -175,6 +193,28 @@ class Group(click.Group):
         if args[0] not in self.commands and not ctx.resilient_parsing and (hints := _list_hints(ctx, args[:1])):
             ctx.fail("; ".join(["expected a command", *hints]))
         return super().resolve_command(ctx, args)
+
+
+def list_outputs(context: click.Context) -> list[Output]:
+    """Return the files that the options of a command line write."""
+    return [
+        Output(option.opts[0], str(path), option.writes)
+        for option in context.command.params
+        if isinstance(option, Option) and option.writes and (path := context.params.get(str(option.name)))
+    ]
+
+
+def list_inputs(context: click.Context) -> Iterator[Input]:
+    """Yield all that the arguments and the other options may name."""
+    for parameter in context.command.params:
+        is_argument = isinstance(parameter, click.Argument)
+        is_output = parameter.opts[0] == "--out" or (isinstance(parameter, Option) and parameter.writes)
+        if is_output or not (is_argument or re.search(PATH_METAVARS, parameter.metavar or "")):
+            continue
+        given = context.params.get(str(parameter.name))
+        for value in given if isinstance(given, tuple) else [given]:
+            if isinstance(value, str | PathLike):
+                yield from list_mentioned(str(value), "" if is_argument else parameter.opts[0])
 
 
 def shows_all(context: click.Context) -> bool:

@@ -12,7 +12,6 @@ import glob
 import json
 import os
 import re
-import shutil
 import textwrap
 import tomllib
 from collections.abc import Iterator, Sequence
@@ -253,8 +252,8 @@ def _write_examples(folder: Path) -> int:
             if "__pycache__" in target.parts:
                 continue
             if not os.path.lexists(target):
-                target.parent.mkdir(exist_ok=True)
-                shutil.copyfile(source, target)  # without the mode: an installation may be read-only
+                with write_atomically(str(target), "init") as file:  # A fragment would later pass for the user's version.
+                    file.write(source.read_bytes())
             elif not (target.is_file() and filecmp.cmp(source, target, shallow=False)):
                 edited.append(str(target))
     except OSError as error:
@@ -266,9 +265,10 @@ def _write_examples(folder: Path) -> int:
 
 
 def _append(path: Path, text: str) -> None:
-    """Append text to a file after a blank line, or create the file."""
-    before = path.read_text("utf-8") if path.exists() else ""
+    """Append text to a file after a blank line, with the line ends of that file, or create the file."""
+    before = path.read_bytes() if path.exists() else b""
+    newline = "\r\n" if before.partition(b"\n")[0].endswith(b"\r") else "\n"
     if before:
-        before = before.removesuffix("\n") + "\n\n"
+        text = ("\n" if before.endswith(b"\n") else "\n\n") + text
     with write_atomically(str(path), "init") as file:
-        file.write((before + text).encode())
+        file.write(before + text.replace("\n", newline).encode())

@@ -32,6 +32,7 @@ from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.report import require_extra, write_report
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.output_kinds import ACCEPTED, JUNIT, PAGE, SARIF
 from kubeproof.conformance.run.releases import check_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED
@@ -104,9 +105,9 @@ def add_common_options(command: Callable[..., int]) -> Callable[..., int]:
         "--memory-limit", type=Mebibytes(), help="Stop with `unknown` if a process exceeds this resident size, such as 2Gi."
     )
     @json_option
-    @_file_option("--junit", help="Also write the results to FILE, as JUnit XML.")
-    @_file_option("--sarif", help="Also write what does not hold to FILE, as SARIF.")
-    @_file_option("--report", "page", help="Also write the results to FILE, as an HTML page.")
+    @_file_option("--junit", writes=JUNIT, help="Also write the results to FILE, as JUnit XML.")
+    @_file_option("--sarif", writes=SARIF, help="Also write what does not hold to FILE, as SARIF.")
+    @_file_option("--report", "page", writes=PAGE, help="Also write the results to FILE, as an HTML page.")
     @_common_option("--verbose", "-v", is_flag=True, help="Print all findings and figures, and why properties were not checked.")
     @wraps(command)
     def reporting(
@@ -154,7 +155,9 @@ def add_engine_options(command: Callable[..., int]) -> Callable[..., int]:
 
 def add_acceptance_options(command: Callable[..., int]) -> Callable[..., int]:
     """Add `--accepted` and `--update-accepted`."""
-    accepted = click.option("--accepted", metavar="FILE", help="Fail only for differences that FILE does not list.")
+    accepted = click.option(
+        "--accepted", cls=Option, writes=ACCEPTED, metavar="FILE", help="Fail only for differences that FILE does not list."
+    )
     update = click.option("--update-accepted", is_flag=True, help="Afterwards, write this run's differences to that file.")
     return accepted(update(command))
 

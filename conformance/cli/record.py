@@ -21,6 +21,7 @@ from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import make_list_option
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.lines import make_printable
+from kubeproof.conformance.run.output_kinds import ETCD_TRACE, RESPONSES
 from kubeproof.conformance.run.progress import hide_progress
 
 if TYPE_CHECKING:
@@ -46,7 +47,9 @@ def record() -> None:
 
 
 @record.command("etcd", cls=Command, manual="client-histories.md")
-@click.option("--out", metavar="FILE", required=True, help="The file to write, or - for standard output.")
+@click.option(
+    "--out", cls=Option, writes=ETCD_TRACE, metavar="FILE", required=True, help="The file to write, or - for standard output."
+)
 @click.option("--etcd", "binary", metavar="BINARY", help="The etcd to start. Default: the installed one.")
 @click.option("--endpoint", metavar="URL", help="Record this running store instead, under a key prefix of its own.")
 @click.option("--cacert", metavar="FILE", help="With --endpoint: the authority of the server's certificate.")
@@ -164,7 +167,9 @@ def record_control_plane(
 @click.option("--context", metavar="NAME", help="The context to use. Default: the current one.")
 @click.option("--story", metavar="FILE", help="The request script, or a trace, to send. Default: the scripts that ship.")
 @click.option("--allow-workloads", is_flag=True, help="Create cluster-wide objects although the cluster has workloads.")
-@click.option("--out", metavar="FILE", default="-", help="The file to write. Default: standard output.")
+@click.option(
+    "--out", cls=Option, writes=RESPONSES, metavar="FILE", default="-", help="The file to write. Default: standard output."
+)
 def record_kubernetes(kubeconfig: str, context: str | None, story: str | None, out: str, *, allow_workloads: bool) -> int:
     """Send scripts of requests to a Kubernetes API server, and record its responses.
 

@@ -16,6 +16,7 @@ from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.recorders import RECORDERS
 from kubeproof.conformance.report.lines import make_printable
+from kubeproof.conformance.run.files import write_atomically
 
 
 @click.command(cls=Command, manual="checking-traces.md")
@@ -38,8 +39,9 @@ def recorder(library: str, folder: Path) -> int:
             if path.exists() and path.read_bytes() != source:
                 raise click.ClickException(make_printable(f"{path} exists already: remove it, or name another folder"))
         for path, source in sources.items():
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_bytes(source)
+            if not path.exists():
+                with write_atomically(str(path), "FOLDER") as file:
+                    file.write(source)
     except OSError as error:
         raise click.ClickException(make_printable(f"cannot write to {error.filename or folder}: {error.strerror}")) from None
     print_text([f"Copied {', '.join(chosen.files)}."])

@@ -27,7 +27,7 @@ import click
 from click.core import ParameterSource
 
 from kubeproof.conformance.cli import manual
-from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.options import make_list_option, release_option
 from kubeproof.conformance.cli.table import print_text
@@ -39,6 +39,7 @@ from kubeproof.conformance.report.together import diagnose_all
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.output_kinds import KUBECONFIG, RUN
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.verdict import Verdict, exit_code
 from kubeproof.conformance.serve import NODES_MAX
@@ -161,13 +162,19 @@ class _Serve(Command):
     metavar="CIDR",
     help="Call webhooks in this network, too. Default: only on loopback. Repeatable.",
 )
-@click.option("--kubeconfig", metavar="FILE", help="Where to write the kubeconfig. Default: a temporary file.")
+@click.option(
+    "--kubeconfig",
+    cls=Option,
+    writes=KUBECONFIG,
+    metavar="FILE",
+    help="Where to write the kubeconfig. Default: a temporary file.",
+)
 @click.option(
     "--address", default="127.0.0.1", show_default=True, metavar="IP", callback=_parse_address, help="The address to listen on."
 )
 @click.option("--port", type=click.IntRange(0, 65535), default=0, metavar="N", help="The port to listen on. Default: a free one.")
 @click.option("--data", metavar="DIR", help="Keep the objects in this folder. Default: in memory.")
-@click.option("--out", metavar="RUN", help="Record all requests and responses in this file, for `check`.")
+@click.option("--out", cls=Option, writes=RUN, metavar="RUN", help="Record all requests and responses in this file, for `check`.")
 @click.option("--keep-values", is_flag=True, help="With --out: do not hide the values of env, arguments and Secrets.")
 @click.option("--scheduler-config", "config", metavar="FILE", help="A KubeSchedulerConfiguration. Default: that of Kubernetes.")
 @click.option("--scheduler-plugins", "plugins", metavar="FILE.py", help="Custom plugins.")

@@ -8,11 +8,12 @@ from pathlib import Path
 import click
 import msgspec
 
-from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.options import OneOf, json_option
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.output_kinds import EXPORT
 
 
 @click.command(cls=Command, manual="run-format.md")
@@ -53,7 +54,14 @@ def _list_export_formats() -> list[str]:
 @click.option(
     "--format", "format_", type=OneOf(_list_export_formats), required=True, help="Apalache's and Quint's traces, or ShiViz' logs."
 )
-@click.option("--out", type=click.Path(dir_okay=False, path_type=Path), metavar="FILE", help="Default: standard output.")
+@click.option(
+    "--out",
+    cls=Option,
+    writes=EXPORT,
+    type=click.Path(dir_okay=False, path_type=Path),
+    metavar="FILE",
+    help="Default: standard output.",
+)
 def export(run: str, format_: str, out: Path | None) -> int:
     """Convert a saved trace for another viewer.
 

@@ -7,7 +7,6 @@ A run is always judged by the file as it was before, so an update that is left i
 
 from __future__ import annotations
 
-import json
 import tomllib
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -16,10 +15,11 @@ from pathlib import Path
 
 from msgspec import structs
 
-from kubeproof.conformance.commands.configuration import read_source
+from kubeproof.conformance.commands.accepted_text import update_text
+from kubeproof.conformance.commands.configuration import OWN_FILE, read_source
 from kubeproof.conformance.commands.job import CheckInput, Job
 from kubeproof.conformance.commands.options import reject_option
-from kubeproof.conformance.commands.toml_lines import find_line
+from kubeproof.conformance.commands.toml_lines import find_line, reject_syntax
 from kubeproof.conformance.run.acceptance import NO_NEW_DIFFERENCE, accept_keys, read_property
 from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.features import AcceptedDifferences, Feature, Support
@@ -27,10 +27,11 @@ from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.output_kinds import ACCEPTED
 from kubeproof.conformance.run.properties import list_checked, restore_account
+from kubeproof.conformance.run.replacing import Input, Output, list_mentioned, require_replaceable
 from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict, shortened
 
-HEADING = "# The differences that kubeproof accepts. Replace a text by your reason: --update-accepted keeps it.\n"
 MESSAGE_MAX = 200
 ABSENT = "absent"
 ABSENT_IN_THEMES = "absent_in_themes"
@@ -42,6 +43,9 @@ def add_acceptance(jobs: Sequence[Job], path: str | None, *, updates: bool) -> l
         if updates:
             raise reject_option("--update-accepted", "expected --accepted FILE with --update-accepted")
         return [*jobs]
+    if updates:
+        inputs = [Input(OWN_FILE), *[each for job in jobs for each in list_mentioned(job.subject)]]
+        require_replaceable([Output("--accepted", path, ACCEPTED)], inputs)
     file = _AcceptedFile(path, len(jobs), updates=updates)
     return [job._replace(judge=partial(file.judge, job.judge), is_local=True, fingerprint=lambda: None) for job in jobs]
 
@@ -72,9 +76,7 @@ class _AcceptedFile:
         if len(self._results) == self._jobs:
             comparison = structs.replace(comparison, gone=self._list_gone(), is_updated=self._updates)
         if comparison.is_updated:
-            messages = {key: shortened(message, MESSAGE_MAX) for key, message in self._found.items()}
-            kept = {key: why for key, why in self._reasons.items() if key not in comparison.gone}
-            _write_file(self._path, messages | kept, _list_absent(self._results) or self._absent)
+            _update_file(self._path, self._found, comparison.gone, _list_absent(self._results))
         result = self._require_features(result)
         details = result.details | Details(accepted_differences=comparison)
         if result.verdict is Verdict.VIOLATED and details.properties:  # What is violated is a new difference.
@@ -127,6 +129,8 @@ def _read_file(path: str) -> tuple[dict[str, str], dict[str, list[str]]]:
     try:
         text = read_source(Path(path))
         reasons = tomllib.loads(text)
+    except tomllib.TOMLDecodeError as error:
+        raise reject_syntax(path, text, error) from None
     except (ValueError, RecursionError) as error:
         raise InvalidInput(path, None, f"not valid TOML: {error}") from None
     absent = {key: reasons.pop(key) for key in (ABSENT, ABSENT_IN_THEMES) if key in reasons}
@@ -139,14 +143,16 @@ def _read_file(path: str) -> tuple[dict[str, str], dict[str, list[str]]]:
     return reasons, absent
 
 
-def _write_file(path: str, reasons: Mapping[str, str], absent: Mapping[str, Sequence[str]]) -> None:
-    lines = [f"{_quote(key)} = {_quote(reasons[key])}\n" for key in sorted(reasons)]
-    for key, names in absent.items():
-        lines += [f"{key} = [\n", *[f"    {_quote(name)},\n" for name in names], "]\n"]
+def _update_file(path: str, found: Mapping[str, str], gone: Sequence[str], absent: Mapping[str, Sequence[str]]) -> None:
+    """Add and remove differences. The file is read again, since the user may have edited it during a long run."""
+    text = ""
+    reasons: dict[str, str] = {}
+    lists: dict[str, list[str]] = {}
+    if Path(path).exists():
+        reasons, lists = _read_file(path)
+        text = Path(path).read_bytes().decode()
+    added = {key: shortened(message, MESSAGE_MAX) for key, message in found.items() if key not in reasons}
+    absent = absent or lists
+    updated = update_text(text, added, {*gone, *(lists.keys() - absent.keys())}, absent)
     with write_atomically(path, "--accepted") as file:
-        file.write("".join([HEADING, *lines]).encode(errors="replace"))
-
-
-def _quote(text: str) -> str:
-    """Return a string of TOML, which is that of JSON with one more escape."""
-    return json.dumps(text, ensure_ascii=False).replace("\x7f", "\\u007f")
+        file.write(updated.encode(errors="replace"))

@@ -25,6 +25,8 @@ from kubeproof.conformance.interactive.screen import Choice, Frame, Goal, PastSt
 from kubeproof.conformance.interactive.search import STATES_MAX, Search, SearchResult, choose_budgets
 from kubeproof.conformance.interactive.views.parts import View, mark_changes
 from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.output_kinds import RUN
+from kubeproof.conformance.run.replacing import Output, require_replaceable
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.scenarios import recorded
@@ -358,6 +360,7 @@ class Position:
 
         If it ends in hazards or violations, the Run is a counterexample of the `goal`, or else of the one that was reached last.
         """
+        require_replaceable([Output("path", os.fspath(path), RUN)])
         with write_atomically(os.fspath(path)) as file:
             self.write(file, goal)
 

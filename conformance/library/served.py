@@ -17,7 +17,9 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.library.functions import check
+from kubeproof.conformance.run.output_kinds import RUN
 from kubeproof.conformance.run.releases import GivenRelease, choose_release
+from kubeproof.conformance.run.replacing import Input, Output, require_replaceable
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.serve import NODES_MAX
 from kubeproof.conformance.serve.feature_gates import has_coordinated_election
@@ -60,6 +62,8 @@ def serve(
         rules = [*map(Rule.parse, [images] if isinstance(images, str) else images)]
     except ValueError as error:
         raise InvalidInput("images", None, str(error)) from None
+    if out is not None:
+        require_replaceable([Output("out", os.fspath(out), RUN)], [Input(os.fspath(each)) for each in apply])
     choice = choose_release(release)
     if choice.caveat:
         warnings.warn(choice.caveat, stacklevel=3)

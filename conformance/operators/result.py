@@ -56,7 +56,7 @@ from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.outputs import MARK
+from kubeproof.conformance.run.output_kinds import MARK
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.terminal import escape
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened

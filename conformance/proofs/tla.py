@@ -14,6 +14,9 @@ from pathlib import Path
 
 from kubeproof.conformance.proofs.custom_file import import_specification, is_file_name
 from kubeproof.conformance.proofs.work import load_specification
+from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.output_kinds import TLA
+from kubeproof.conformance.run.replacing import Output, require_replaceable
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.models.logic.formulas import LanguageError
 from kubeproof.models.logic.specification import Property, Specification
@@ -32,10 +35,13 @@ def export(name: str, folder: Path) -> list[Path]:
                 raise InvalidInput(*file.locate(""), str(error)) from None
     else:
         texts = _translate(load_specification(name), vars(import_module(f"kubeproof.models.{name}")))
+    for file_name in texts:
+        require_replaceable([Output("--tla", str(folder / file_name), TLA)])
     try:
         folder.mkdir(parents=True, exist_ok=True)
         for file_name, text in texts.items():
-            (folder / file_name).write_text(text, encoding="utf-8")
+            with write_atomically(str(folder / file_name), "--tla") as target:
+                target.write(text.encode())
     except OSError as error:
         raise InvalidInput(str(error.filename or folder), None, f"cannot be written: {error.strerror}") from None
     return [folder / file_name for file_name in texts]

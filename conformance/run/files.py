@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 from kubeproof.conformance.run.outputs import announce_output
+from kubeproof.conformance.run.replacing import names_descriptor
 from kubeproof.conformance.run.verdict import InvalidInput
 
 OPEN_FILES = Path("/proc/self/fd")
@@ -31,7 +32,7 @@ def write_atomically(path: str, option: str = "--out") -> Iterator[BinaryIO]:
     """
     with _report_errors(path, option):
         target = Path(path).resolve()  # a symbolic link stays one
-        is_device = Path(path).exists() and not Path(path).is_file()
+        is_device = Path(path).exists() and (not Path(path).is_file() or _is_shared_log(path))
         file, temporary = _open_device(path) if is_device else _open_temporary(target)
     try:
         with file, announce_output(target):
@@ -57,6 +58,22 @@ def read_small(path: str | Path, bytes_max: int) -> bytes:
     return content
 
 
+def overwrite(target: Path, source: BinaryIO) -> None:
+    """Copy content into a file that cannot be renamed over. The file grows first, so that a full disk leaves it as it was."""
+    size = target.stat().st_size
+    try:
+        with target.open("ab") as file:
+            source.seek(size)
+            shutil.copyfileobj(source, file)
+    except OSError:
+        os.truncate(target, size)
+        raise
+    with target.open("r+b") as file:
+        source.seek(0)
+        shutil.copyfileobj(source, file)
+        file.truncate()
+
+
 @contextmanager
 def _report_errors(path: str, option: str) -> Iterator[None]:
     try:
@@ -65,8 +82,16 @@ def _report_errors(path: str, option: str) -> Iterator[None]:
         raise InvalidInput(option, None, f"cannot write {path}: {error.strerror or error}") from error
 
 
+def _is_shared_log(path: str) -> bool:
+    """Whether a path such as /dev/stdout leads to a file that has the output of earlier commands, as after `>> build.log`."""
+    return names_descriptor(path) and os.path.getsize(path) > 0
+
+
 def _open_device(path: str) -> tuple[BinaryIO, None]:
-    return open(path, "wb"), None
+    if not os.path.isfile(path):
+        return open(path, "wb"), None
+    name = os.path.basename(path)
+    return open(os.dup(int({"stdout": 1, "stderr": 2}.get(name, name))), "wb"), None  # It shares the position of the shell.
 
 
 def _open_temporary(target: Path) -> tuple[BinaryIO, Path | None]:
@@ -124,7 +149,8 @@ def _move_into_place(new: Path, target: Path) -> None:
     try:
         new.replace(target)
     except OSError:
-        shutil.copyfile(new, target)
+        with new.open("rb") as source:
+            overwrite(target, source)
 
 
 def _read_umask() -> int:

@@ -17,24 +17,21 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from kubeproof.conformance.run.output_kinds import LOG, MARK, PAGE, SUMMARY
 from kubeproof.conformance.run.tracked import may_be_tracked
 
-MARK = "# Written by kubeproof.\n"
-"""The first line of plans, timelines and logs, which nothing else identifies."""
 SCRATCH_PREFIX = ".kubeproof-scratch-"
 CACHES = ("kubeproof", "pip")
 """A job that moves XDG_CACHE_HOME also moves the cache of pip, which installs kubeproof."""
 _START_BYTES = 512
 _RUN_START = b'{"kubeproof":"run"'
-_TITLE = rb"kubeproof( FAILED| passed|: )"
-"""The last form is that of files which an earlier version has left."""
 _REPORT_STARTS = (
     rb'<\?xml [^>]*>\s*<testsuite name="kubeproof"',
     rb'\{\s*"\$schema": "[^"]*sarif[^{]*\{\s*"tool": \{\s*"driver": \{\s*"name": "kubeproof"',
-    rb"<!doctype html>(\s*<[^>]*>)*?\s*<title>" + _TITLE,
-    rb"### " + _TITLE,
+    PAGE.start,
+    SUMMARY.start,
     rb"# (.* violates `.*`|Leader election: .*)\n\n## What happen",
-    re.escape(MARK.encode()),
+    LOG.start,
 )
 _PLAN_NAME = r".+-[0-9a-f]{6}\.yaml"
 _INCIDENT_NAME = r".+-[0-9a-f]{8}\.ndjson"

@@ -20,6 +20,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.output_kinds import KUBECONFIG, KUBECONFIG_MARK
+from kubeproof.conformance.run.replacing import Output, require_replaceable
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.private_files import make_private
 
@@ -27,8 +29,6 @@ VALID = timedelta(days=365)
 SKEW = timedelta(hours=1)
 """Clocks of clients may be behind."""
 NAME = "kubeproof"
-MARK = "# Written by kubeproof serve\n"
-"""The first line of a kubeconfig that may be replaced."""
 _DUMPER = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
 
 
@@ -99,13 +99,12 @@ def write_kubeconfig(path: Path, urls: Mapping[str, str], authority: bytes, toke
         "contexts": [{"name": name, "context": {"cluster": name, **context}} for name in urls],
         "current-context": next(iter(urls)),
     }
+    require_replaceable([Output("--kubeconfig", str(path), KUBECONFIG)])
     try:
         path.touch(mode=0o600)  # it has a secret
-        present = path.read_bytes()
+        path.open("rb").close()  # otherwise its content is unknown
     except OSError as error:
         raise InvalidInput("--kubeconfig", None, f"cannot write {path}: {error.strerror}") from None
-    if present.strip() and not present.startswith(MARK.encode()):
-        raise InvalidInput("--kubeconfig", None, f"{path} exists, and was not written by kubeproof serve")
     make_private(path, "--kubeconfig")
     with write_atomically(str(path), "--kubeconfig") as file:
-        file.write((MARK + yaml.dump(content, Dumper=_DUMPER, sort_keys=False)).encode())
+        file.write((KUBECONFIG_MARK + yaml.dump(content, Dumper=_DUMPER, sort_keys=False)).encode())

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from kubeproof.conformance.catalogue import FORMAT_NAMES
-from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.command import Command, Option, list_inputs, list_outputs
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import (
     OneOf,
@@ -28,9 +28,13 @@ from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.check.job import make_jobs
 from kubeproof.conformance.commands.check.options import CheckOptions
 from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.output_kinds import PAGE
+from kubeproof.conformance.run.replacing import Output, require_replaceable
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
+
+DEFAULT_PAGE = "report.html"
 
 
 _OPTIONS = (
@@ -144,7 +148,7 @@ def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: A
 
 
 @click.command(cls=Command, manual="checking-kubernetes.md")
-@click.option("--out", cls=Option, stands_for="--report", metavar="FILE")
+@click.option("--out", cls=Option, stands_for="--report", writes=PAGE, metavar="FILE")
 @add_check_options
 def report(out: str | None, jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
     """This is a former spelling of `kubeproof check --report report.html`.
@@ -160,10 +164,13 @@ def report(out: str | None, jobs: int | None, cluster: Cluster | None, report: R
     from kubeproof.conformance.report import require_extra, write_report
 
     require_extra("kubeproof report")
-    page = click.get_current_context().params["page"]
+    context = click.get_current_context()
+    page = context.params["page"]
+    if not (out or page):
+        require_replaceable([*list_outputs(context), Output("--report", DEFAULT_PAGE, PAGE)], list_inputs(context))
     with ExitStack() as stack:
         if out or not page:
-            page = out or "report.html"
+            page = out or DEFAULT_PAGE
             report = replace(report, files=(*report.files, (write_report, stack.enter_context(write_atomically(page)))))
         execution = report.make_execution(jobs, cluster)
         code = report.run_all(*make_jobs(fill_options(CheckOptions, values), execution, is_complete=True, announces=True))

@@ -27,6 +27,7 @@ from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.configuration import read_configured_release
 from kubeproof.conformance.commands.simulate.job import make_jobs
 from kubeproof.conformance.commands.simulate.options import DEFAULTS, SimulateOptions
+from kubeproof.conformance.run.output_kinds import SIMULATION
 from kubeproof.impl.release import DEFAULT_RELEASE
 
 if TYPE_CHECKING:
@@ -89,6 +90,8 @@ def _complete_setting(_context: click.Context, _parameter: click.Parameter, inco
 @click.option("--liveness", is_flag=True, help="Finally stop all faults and check that `raft` recovers. The others always do.")
 @click.option(
     "--out",
+    cls=Option,
+    writes=SIMULATION,
     type=click.Path(dir_okay=False),
     metavar="FILE",
     help="Write the trace to FILE. With --spec, {seed} stands for the seed, and a name that ends in .itf.json selects ITF.",

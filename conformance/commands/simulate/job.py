@@ -19,6 +19,7 @@ from kubeproof.conformance.commands.simulate.presenter import SimulationPresente
 from kubeproof.conformance.commands.table import prefer
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.replacing import list_mentioned, require_replaceable
 from kubeproof.conformance.run.verdict import Result
 
 SimulateSeed = Callable[[int, Limits], Result]
@@ -27,6 +28,8 @@ SimulateSeed = Callable[[int, Limits], Result]
 def make_jobs(options: SimulateOptions, execution: Execution) -> list[Job]:
     """Return the jobs, which run in parallel. Raises InvalidInput."""
     options.require_valid(has_cluster=execution.cluster is not None)
+    for output in options.list_outputs():
+        require_replaceable([output], list_mentioned(options.spec or "", "--spec"))
     name = options.system or options.spec or ""
     simulate = _prepare_system(name, options) if options.system else _prepare_specification(name, options)
     seeds = {f"{name} seed {seed}": seed for seed in range(options.seed, options.seed + options.seeds)}

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 import msgspec
 
 from kubeproof.conformance.commands.options import (
@@ -13,7 +15,9 @@ from kubeproof.conformance.commands.options import (
     require_distinct_settings,
 )
 from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.output_kinds import SIMULATION
 from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.replacing import Output
 
 
 class SimulateOptions(Options):
@@ -41,6 +45,14 @@ class SimulateOptions(Options):
     def takes_default_release(self) -> bool:
         """Whether the release of the configuration applies. Documented bugs need the mix."""
         return self.system == "cluster" and self.release is None and not self.bugs
+
+    def list_outputs(self) -> Iterator[Output]:
+        """Yield the file of each seed, if the traces are saved."""
+        if self.out is not None and self.spec is not None and "{seed}" in self.out:
+            for seed in range(self.seed, self.seed + self.seeds):
+                yield Output("--out", self.out.replace("{seed}", str(seed)), SIMULATION)
+        elif self.out is not None:
+            yield Output("--out", self.out, SIMULATION)
 
     def require_valid(self, *, has_cluster: bool) -> None:
         """Raise InvalidInput for options that exclude each other."""

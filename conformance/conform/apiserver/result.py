@@ -15,6 +15,7 @@ from kubeproof.conformance.conform.apiserver.campaign import Plan, Record, run_c
 from kubeproof.conformance.conform.apiserver.guarantees import HAZARD, assess, list_features
 from kubeproof.conformance.conform.apiserver.hazards import HAZARDS
 from kubeproof.conformance.conform.apiserver.journal import REQUEST, Entry, encode_run
+from kubeproof.conformance.conform.apiserver.resources import BUILT_IN, CUSTOM
 from kubeproof.conformance.conform.apiserver.shrinking import JournalFinding, shrink
 from kubeproof.conformance.conform.apiserver.steps import list_steps
 from kubeproof.conformance.run.acceptance import get_accepted_keys, make_key
@@ -22,6 +23,8 @@ from kubeproof.conformance.run.decision import Decision, decide
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails, Guarantee, ShrunkViolation
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.output_kinds import RUN
+from kubeproof.conformance.run.replacing import Output, require_replaceable
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 KIND = "conform"
@@ -32,6 +35,9 @@ def check_api_servers(
 ) -> Result:
     """Test the servers. The hazards that are `forbidden` count as violations. Raises InvalidInput."""
     started = time.monotonic()
+    if out is not None:  # A file that may not be replaced is reported before the tests.
+        for resource in plan.resources or (BUILT_IN, CUSTOM):
+            _choose_path(out, resource)
     record = run_campaign(plan, limits, announce)
     announce("checking")
     runs = record.journal.split_by_resource()
@@ -149,8 +155,14 @@ def _save_all(folder: Path, runs: Mapping[str, Sequence[Entry]]) -> list[str]:
     return [_save(folder, resource, entries) for resource, entries in runs.items()]
 
 
-def _save(folder: Path, name: str, entries: Sequence[Entry]) -> str:
+def _choose_path(folder: Path, name: str) -> str:
     path = str(folder / f"{name}.ndjson")
+    require_replaceable([Output("--out", path, RUN)])
+    return path
+
+
+def _save(folder: Path, name: str, entries: Sequence[Entry]) -> str:
+    path = _choose_path(folder, name)
     with write_atomically(path) as file:
         file.write(encode_run(entries))
     return path

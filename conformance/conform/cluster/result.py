@@ -39,7 +39,9 @@ from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.output_kinds import RUN
 from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.replacing import Output, require_replaceable
 from kubeproof.conformance.run.run import Header
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace
@@ -48,6 +50,7 @@ from kubeproof.impl.release import Release
 
 KIND = "conform"
 SOURCE = "kubeproof conform cluster"
+RUN_NAME = "cluster.ndjson"
 
 
 class Target(NamedTuple):
@@ -66,6 +69,8 @@ def check_cluster(
 ) -> Result:
     """Test a cluster, and remove all that the test has created. Raises InvalidInput."""
     started = time.monotonic()
+    if out is not None:
+        require_replaceable([Output("--out", str(out / RUN_NAME), RUN)])
     account = Account()
     with closing(Api(target.access)) as api:
         served = api.discover()
@@ -147,7 +152,7 @@ def check_cluster(
         skipped_plans=dict(sorted(campaign.skipped.items())),
         skipped_steps=[f"{run.case.name}: {step}" for run in played for step in run.skipped],
         outages=[run.outage for run in campaign.played if run.outage],
-        run=_save_run(folder / "cluster.ndjson", played, release) if played else None,
+        run=_save_run(folder / RUN_NAME, played, release) if played else None,
         leftovers=leftovers,
         scheduler=campaign.environment.scheduler,
         admitted_fields=campaign.environment.admitted_fields,

@@ -20,8 +20,9 @@ from msgspec.structs import asdict
 from kubeproof.conformance.conform.elector.campaign import Campaign, Machine, Plan
 from kubeproof.conformance.conform.elector.findings import Occurrence, choose_example, group_by_cause, summarize_group
 from kubeproof.conformance.conform.elector.pings import observe_pings
+from kubeproof.conformance.conform.elector.points import list_possible_names
 from kubeproof.conformance.conform.elector.process import Launcher
-from kubeproof.conformance.conform.elector.scripts import RELEASE
+from kubeproof.conformance.conform.elector.scripts import FIRST, RELEASE, SURVEYS, TESTS
 from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.inputs import LOOPBACK
 from kubeproof.conformance.run.acceptance import make_key, try_accept
@@ -29,7 +30,8 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.elector import ElectorDetails, ElectorFinding, ElectorTest
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.outputs import MARK
+from kubeproof.conformance.run.output_kinds import LOG, MARK, RUN
+from kubeproof.conformance.run.replacing import Output, require_replaceable
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.conformance.systems.election.trace.checking import list_hazardous
@@ -45,6 +47,8 @@ SPARE_BYTES = 1 << 30
 def check_elector(subject: str, plan: Plan, out: Path | None, limits: Limits, announce: Callable[[str], None]) -> Result:
     """Test the driver that a command starts. Raises InvalidInput."""
     started = time.monotonic()
+    if out is not None:
+        _require_free_names(out)
     loop = EventLoop()
     identity = generate_certificate(LOOPBACK, datetime.now(UTC))
     with closing(Launcher(plan.command, plan.timers, identity)) as launcher, asyncio.Runner(loop_factory=lambda: loop) as runner:
@@ -55,6 +59,14 @@ def check_elector(subject: str, plan: Plan, out: Path | None, limits: Limits, an
     if loop.first_crash:
         raise loop.first_crash
     return build_result(subject, campaign, out, time.monotonic() - started)
+
+
+def _require_free_names(folder: Path) -> None:
+    """Raise InvalidInput if a test could replace a user's file, such as crash.log."""
+    names = [name for survey in (FIRST, *SURVEYS) for name in list_possible_names(survey.name)]
+    for name in [*names, *[test.name for test in TESTS]]:
+        outputs = [Output("--out", str(folder / f"{name}.ndjson"), RUN), Output("--out", str(folder / f"{name}.log"), LOG)]
+        require_replaceable(outputs)
 
 
 def _can_start(processors: int, starting: int) -> bool:

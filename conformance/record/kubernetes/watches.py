@@ -27,6 +27,8 @@ from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access, read_kubeconfig
 from kubeproof.conformance.record.kubernetes.stream import ACCEPT, FORBIDDEN, Rejected, Stream, format_now, require_success
 from kubeproof.conformance.record.output import CannotBeWritten, open_output_option
+from kubeproof.conformance.run.output_kinds import WATCHES
+from kubeproof.conformance.run.replacing import Output, require_replaceable
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import decode_document
 
@@ -215,7 +217,9 @@ class _Log:
     def __init__(self, server: str, folder: str) -> None:
         self.lines = 0
         self._server = server
-        self._file: FileIO = open_output_option("--out", str(Path(folder) / f"watch-{server}.ndjson"))
+        path = str(Path(folder) / f"watch-{server}.ndjson")
+        require_replaceable([Output("--out", path, WATCHES)])
+        self._file: FileIO = open_output_option("--out", path)
         self._lock = Lock()
         with suppress(OSError):  # not all file systems have modes
             os.fchmod(self._file.fileno(), 0o600)

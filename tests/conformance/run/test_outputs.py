@@ -13,7 +13,8 @@ from kubeproof.conformance.commands.configuration import expand_patterns
 from kubeproof.conformance.failover.inputs.discovery import open_texts
 from kubeproof.conformance.run.folders import list_files
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.outputs import MARK, is_output, make_scratch_folder, redirect_evidence
+from kubeproof.conformance.run.output_kinds import MARK
+from kubeproof.conformance.run.outputs import is_output, make_scratch_folder, redirect_evidence
 from kubeproof.conformance.systems.kubernetes.inputs.applications import read_tree
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests

@@ -66,7 +66,7 @@ def test_a_kubeconfig_of_somebody_else_is_kept(tmp_path: Path) -> None:
     path.write_text("apiVersion: v1\n")
     code, errors = run("--kubeconfig", str(path))
     assert (code, path.read_text()) == (3, "apiVersion: v1\n")
-    assert "was not written by kubeproof serve" in errors
+    assert "and not a kubeconfig that kubeproof serve has written" in errors
 
 
 @pytest.mark.parametrize("module", ["cryptography", "httptools", "uvicorn"])
