@@ -52,6 +52,7 @@ TLA = OutputKind(
 MARK = "# Written by kubeproof.\n"
 """The first line of plans, timelines and logs, which nothing else identifies."""
 LOG = OutputKind("a log that kubeproof has saved", re.escape(MARK.encode()))
+PLAN = OutputKind("a generated plan", rb"replaces:.*\n(- .*\n)*nodes: \d+\nsetup:")
 ACCEPTED = OutputKind("accepted differences", b"")
 """Its reader rejects any other content."""
 KUBECONFIG_MARK = "# Written by kubeproof serve\n"

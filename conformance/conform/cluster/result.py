@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import tempfile
 import threading
 import time
@@ -16,10 +17,10 @@ import yaml
 
 from kubeproof.conformance.conform.cluster.api import Api
 from kubeproof.conformance.conform.cluster.campaign import Agenda, Campaign
-from kubeproof.conformance.conform.cluster.cleanup import remove_all
 from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.conform.cluster.features import list_features
 from kubeproof.conformance.conform.cluster.foreign import list_user_workloads
+from kubeproof.conformance.conform.cluster.inventory import remove_all
 from kubeproof.conformance.conform.cluster.lease import RunLease
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.cluster.player import RECOVERS, Played
@@ -31,6 +32,7 @@ from kubeproof.conformance.conform.reference import choose_twin
 from kubeproof.conformance.conform.whole.checking import join_plans
 from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
+from kubeproof.conformance.record.kubernetes.leftovers import print_leftovers
 from kubeproof.conformance.run.acceptance import omit_accepted, try_accept
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.cluster import ClusterDetails, ClusterDifference
@@ -39,9 +41,9 @@ from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.output_kinds import RUN
+from kubeproof.conformance.run.output_kinds import PLAN, RUN
 from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.replacing import Output, require_replaceable
+from kubeproof.conformance.run.replacing import Input, Output, require_replaceable
 from kubeproof.conformance.run.run import Header
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace
@@ -70,7 +72,7 @@ def check_cluster(
     """Test a cluster, and remove all that the test has created. Raises InvalidInput."""
     started = time.monotonic()
     if out is not None:
-        require_replaceable([Output("--out", str(out / RUN_NAME), RUN)])
+        _require_free_names(out, agenda)
     account = Account()
     with closing(Api(target.access)) as api:
         served = api.discover()
@@ -92,8 +94,10 @@ def check_cluster(
                 Environment(target.scheduler),
             )
             campaign = Campaign(bed, agenda, limits, tell)
-            lease = RunLease(api, watches.prefix)
+            lease = None
             try:
+                with defer_signals():
+                    lease = RunLease(api, watches.prefix)
                 _remove_earlier_runs(lease, bed, tell)
                 campaign.run()
             except LimitReached as reached:
@@ -106,9 +110,11 @@ def check_cluster(
             finally:
                 with defer_signals():
                     show_progress("removing the objects of the test")
-                    lease.close()
-                    if leftovers := remove_all(api, watches.prefix, served, target.patience_s):
-                        tell(f"objects under {watches.prefix}-* could not be removed")
+                    bed.stopped.set()
+                    if lease:
+                        lease.close()
+                    leftovers = remove_all(api, watches.prefix, served, target.patience_s, ownership=watches.ownership)
+                    print_leftovers(api.access, leftovers)
                     if stranded := join_names(sorted(watches.stranded.copy())):
                         tell(f"these pods of others were bound to simulated nodes, where they could not start: {stranded}")
 
@@ -153,7 +159,7 @@ def check_cluster(
         skipped_steps=[f"{run.case.name}: {step}" for run in played for step in run.skipped],
         outages=[run.outage for run in campaign.played if run.outage],
         run=_save_run(folder / RUN_NAME, played, release) if played else None,
-        leftovers=leftovers,
+        leftovers=[leftover.path for leftover in leftovers],
         scheduler=campaign.environment.scheduler,
         admitted_fields=campaign.environment.admitted_fields,
         stray_pods=sorted({*campaign.strays}),
@@ -182,8 +188,8 @@ def _remove_earlier_runs(lease: RunLease, bed: Testbed, tell: Callable[[str], ob
         tell(f"this run has no Lease, so no later one removes its objects if it is killed: {lease.failure}")
     for prefix in filter(lease.has_ended, lease.list_expired()):
         tell(f"removing the objects under {prefix}-*, since the Lease of their run has expired")
-        if left := remove_all(bed.api, prefix, bed.kinds, bed.patience_s, partial(lease.has_ended, prefix)):
-            tell(f"these could not be removed: {join_names(left)}")
+        left = remove_all(bed.api, prefix, bed.kinds, bed.patience_s, partial(lease.has_ended, prefix))
+        print_leftovers(bed.api.access, left)
 
 
 def _is_wanted(component: str, agenda: Agenda) -> bool:
@@ -232,6 +238,15 @@ def _explain_absence(component: str, bed: Testbed) -> str:
     if unserved := list_unserved(component, bed.kinds):
         return f"{join_names(unserved)} are not served"
     return f"no reaction within {bed.patience_s:g} s"
+
+
+def _require_free_names(folder: Path, agenda: Agenda) -> None:
+    """Raise InvalidInput if the evidence could replace a user's file, or a plan of an earlier run that is now an input."""
+    kinds = {"ndjson": RUN, "yaml": PLAN} if agenda.generate else {"ndjson": RUN}
+    for path in sorted(folder.glob("*")):
+        if path.name == RUN_NAME or re.fullmatch(rf"(difference|unrepeated)-\d+\.({'|'.join(kinds)})", path.name):
+            output = Output("--out", str(path), kinds[path.suffix[1:]])
+            require_replaceable([output], [Input(case.name) for case in agenda.cases])
 
 
 def _describe(
