@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import subprocess
 import sys
@@ -10,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
+from kubeproof.conformance.run.outputs import is_by_product
 
 pytestmark = pytest.mark.fast
 
@@ -24,7 +26,27 @@ def test_an_earlier_recording_stays_until_the_first_line(tmp_path: Path) -> None
         file.write(b"one\n")
         assert out.read_text() == "one\n"
         file.write(b"two\n")
-    assert out.read_text() == "one\ntwo\n"
+    assert (out.read_text(), [*tmp_path.iterdir()]) == ("one\ntwo\n", [out])
+
+
+@pytest.mark.parametrize("can_rename", [True, False])
+def test_a_failed_write_leaves_the_earlier_recording(can_rename: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse(*_: object) -> None:
+        raise OSError(errno.EBUSY, "Device or resource busy")
+
+    if not can_rename:
+        monkeypatch.setattr(Path, "replace", refuse)
+    out = tmp_path / "out"
+    out.write_text("an earlier recording\n")
+    out.chmod(0o600)
+    with open_output(str(out)) as file, open("/dev/full", "wb") as full:
+        file.write(b"one\n")
+        assert (out.read_text(), out.stat().st_mode & 0o777) == ("one\n", 0o600)
+        assert all(is_by_product(path) for path in tmp_path.iterdir() if path != out)
+        os.dup2(full.fileno(), file.fileno())
+        with pytest.raises(OSError, match="No space"):
+            file.write(b"two\n")
+    assert (out.read_text(), [*tmp_path.iterdir()]) == ("an earlier recording\n", [out])
 
 
 def test_a_new_file_that_stays_empty_is_removed(tmp_path: Path) -> None:

@@ -9,11 +9,13 @@ import stat
 import subprocess
 import sys
 from contextlib import suppress
+from io import BytesIO
 from pathlib import Path
+from typing import BinaryIO
 
 import pytest
 
-from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.files import overwrite, write_atomically
 from kubeproof.conformance.run.verdict import InvalidInput
 
 pytestmark = pytest.mark.fast
@@ -92,6 +94,29 @@ def test_a_file_in_another_file_system_is_copied(tmp_path: Path, monkeypatch: py
     with write_atomically(str(path)) as file:
         file.write(b"new")
     assert path.read_text() == "new"
+
+
+def test_a_full_disk_leaves_a_file_that_is_overwritten_in_place(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    path = tmp_path / "out"
+    path.write_text("older")
+    overwrite(path, BytesIO(b"old"))
+
+    def fill(source: BinaryIO, file: BinaryIO) -> None:
+        file.write(source.read(2))
+        raise OSError(28, "No space left on device")
+
+    monkeypatch.setattr(shutil, "copyfileobj", fill)
+    with pytest.raises(OSError, match="No space"):
+        overwrite(path, BytesIO(b"new and longer"))
+    assert path.read_text() == "old"
+
+
+def test_a_log_to_which_the_shell_appends_keeps_its_lines(tmp_path: Path) -> None:
+    path = tmp_path / "build.log"
+    path.write_text("old ")
+    with path.open("ab") as log, write_atomically(f"/dev/fd/{log.fileno()}") as file:
+        file.write(b"new")
+    assert path.read_text() == "old new"
 
 
 def test_a_file_that_gets_no_name_is_copied(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
