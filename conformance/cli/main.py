@@ -31,7 +31,7 @@ from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.collector import postpone_collector
 from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.limits import LimitReached
-from kubeproof.conformance.run.machine import explain_exception
+from kubeproof.conformance.run.machine import explain_exception, reject_long_names
 from kubeproof.conformance.run.terminal import escape_standard_streams
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -132,7 +132,8 @@ def main() -> None:
 def _run() -> int | None:
     code: int | None
     try:
-        code = cli.main(standalone_mode=False)
+        with reject_long_names():
+            code = cli.main(standalone_mode=False)
     except click.ClickException as error:
         usage = io.StringIO()
         error.show(usage)

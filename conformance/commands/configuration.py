@@ -13,7 +13,7 @@ from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from kubeproof.conformance.commands.toml_lines import find_line
+from kubeproof.conformance.commands.toml_lines import find_line, reject_syntax
 from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.outputs import has_only_by_products, is_by_product, list_below
@@ -103,7 +103,9 @@ def name_configuration(folder: Path) -> str:
 def _read_toml(path: Path) -> dict[str, Any] | None:
     try:
         return tomllib.loads(read_source(path)) if path.is_file() else None
-    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
+    except tomllib.TOMLDecodeError as error:
+        raise reject_syntax(str(path), read_source(path), error) from None
+    except ValueError as error:  # It is no UTF-8, or a number has too many digits.
         raise InvalidInput(str(path), None, f"not valid TOML: {error}") from None
     except RecursionError:
         raise InvalidInput(str(path), None, "not valid TOML: its values are nested too deeply") from None

@@ -15,6 +15,7 @@ from kubeproof.conformance.report.presenter import Present
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.internal_errors import explain_crash
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.machine import reject_long_names
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.interruptions import make_gap
@@ -42,7 +43,8 @@ class Job(NamedTuple):
         """
         begun = time.perf_counter()
         try:
-            return self.judge(self.subject, limits)
+            with reject_long_names():
+                return self.judge(self.subject, limits)
         except InvalidInput as error:
             return error.make_result(self.subject, self.kind, seconds=time.perf_counter() - begun)
         except WorkerLost as loss:

@@ -6,15 +6,27 @@ the shortest start of the file in which tomllib finds the key.
 
 from __future__ import annotations
 
+import re
 import tomllib
 from bisect import bisect_left
 from contextlib import suppress
 from typing import Any
 
 from kubeproof.conformance.run.configuration import Keys
+from kubeproof.conformance.run.invisible import REPLACE_IT
+from kubeproof.conformance.run.verdict import InvalidInput
 
 CLOSINGS = [text + brackets for text in ("", '"""', "'''") for brackets in ("", "]", "}", "]}", "}]", "]}]")]
 """Each completes a file that was cut inside a text or a list of several lines."""
+
+
+def reject_syntax(path: str, text: str, error: ValueError) -> InvalidInput:
+    """Return the error for a text that tomllib cannot parse. Before Python 3.14, only its message has the position."""
+    if position := re.search(r"\(at line (\d+), column (\d+)\)$", str(error)):
+        line, column = map(int, position.groups())
+        if text.split("\n")[line - 1][column - 1 : column] == "\xa0":
+            return InvalidInput(path, line, f"not valid TOML: {REPLACE_IT}")
+    return InvalidInput(path, None, f"not valid TOML: {error}")
 
 
 def find_line(text: str, keys: Keys) -> int | None:

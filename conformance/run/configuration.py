@@ -6,7 +6,9 @@ compared with its declared type here. A key that takes a list also takes one val
 
 from __future__ import annotations
 
+import operator
 import re
+import sys
 from collections.abc import Callable, Mapping
 from functools import cache
 from typing import Any, TypeVar
@@ -37,6 +39,12 @@ TYPES: Mapping[type[inspect.Type], tuple[tuple[type, ...], str]] = {
     inspect.NoneType: ((type(None),), "nothing"),
 }
 """The Python values that each declared type takes, and its name in messages."""
+BOUNDS: Mapping[str, tuple[str, Callable[[float, float], bool]]] = {
+    "ge": ("at least", operator.ge),
+    "gt": ("more than", operator.gt),
+    "le": ("at most", operator.le),
+    "lt": ("less than", operator.lt),
+}
 
 
 class InvalidKey(InvalidInput):
@@ -109,11 +117,13 @@ def _normalize_content(value: Any, type_: inspect.Type, keys: Keys) -> Any:
     match type_:
         case inspect.EnumType(cls=members) if value not in (names := [member.value for member in members]):
             raise reject_key(keys, explain_unknown_value(value, names))
-        case inspect.IntType() | inspect.FloatType() if type_.ge is not None and not value >= type_.ge:
-            raise reject_key(keys, f"expected at least {type_.ge}, got {value}")
+        case inspect.IntType() | inspect.FloatType():
+            _check_range(value, type_, keys)
         case inspect.Metadata(type=inspect.StrType(pattern=str(pattern)), extra_json_schema={"description": description}):
             if not re.search(pattern, value):
                 raise reject_key(keys, f"expected {description}, got {_format_value(value)}")
+        case inspect.ListType(max_length=int(most)) if len(value) > most:
+            raise reject_key(keys, f"expected at most {most} entries, got {len(value)}")
         case inspect.ListType():
             return [_normalize(item, type_.item_type, (*keys, position)) for position, item in enumerate(value)]
         case inspect.DictType():
@@ -123,6 +133,14 @@ def _normalize_content(value: Any, type_: inspect.Type, keys: Keys) -> Any:
         case inspect.StructType():
             return _normalize_table(value, type_, keys)
     return value
+
+
+def _check_range(value: float, type_: inspect.IntType | inspect.FloatType, keys: Keys) -> None:
+    for field, (words, is_within) in BOUNDS.items():
+        if (bound := getattr(type_, field)) is not None and not is_within(value, bound):
+            raise reject_key(keys, f"expected {words} {bound}, got {_format_value(value)}")
+    if isinstance(type_, inspect.FloatType) and isinstance(value, int) and abs(value) > sys.float_info.max:
+        raise reject_key(keys, f"expected a smaller number, got {_format_value(value)}")
 
 
 def _normalize_table(table: Mapping[str, Any], type_: inspect.StructType, keys: Keys) -> dict[str, Any]:

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
+from kubeproof.conformance.run.verdict import InvalidInput, shortened
 
 WORKER_MB = 512
 """The memory that is set aside for each worker that searches or proves."""
@@ -90,6 +91,17 @@ def explain_exception(error: Exception) -> MachineFault | None:
     if isinstance(error, OSError) and error.errno in FIXES:
         return MachineFault(f"{error.filename or 'a system call has failed'}: {error.strerror}", FIXES[error.errno])
     return None
+
+
+@contextmanager
+def reject_long_names() -> Iterator[None]:
+    """Raise InvalidInput for a path that is too long. Even `Path.exists` raises for one, and only a user's input can give it."""
+    try:
+        yield
+    except OSError as error:
+        if error.errno != errno.ENAMETOOLONG:
+            raise
+        raise InvalidInput(shortened(str(error.filename), 80), None, f"expected a path: {error.strerror}") from None
 
 
 def find_system_fix(complaint: str) -> str | None:

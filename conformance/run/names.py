@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from difflib import SequenceMatcher, get_close_matches
 
+from kubeproof.conformance.run.invisible import REPLACE_IT, has_no_break_space
 from kubeproof.conformance.run.verdict import InvalidInput
 
 LISTED = 12
@@ -35,6 +36,8 @@ def require_known(where: str, names: Iterable[str], known: Collection[str]) -> N
 
 def explain_unknown_key(key: str, known: Iterable[str]) -> str:
     """Return the message for an unknown key. The caller names the key itself."""
+    if has_no_break_space(key):
+        return REPLACE_IT
     known = list(known)
     return f"{_describe_expected(key, known)}{suggest_similar(key, known)}"
 
@@ -50,6 +53,17 @@ def suggest_similar(name: str, known: Iterable[str]) -> str:
     known = list(known)
     close = get_close_matches(name, known, n=3) or get_close_matches(name.lower(), known, n=3)
     return f", did you mean {' or '.join(close)}?" if close else ""
+
+
+def is_misspelling(name: str, known: str) -> bool:
+    """Whether a name differs from a known one only in case, in one character, or in the order of two neighbours."""
+    if name == known or abs(len(name) - len(known)) > 1:
+        return False
+    longer, shorter = sorted((name.lower(), known.lower()), key=len, reverse=True)
+    at = next((at for at, character in enumerate(shorter) if character != longer[at]), len(shorter))
+    if len(longer) > len(shorter):
+        return longer[at + 1 :] == shorter[at:]
+    return shorter[at:] in (shorter[at : at + 1] + longer[at + 1 :], longer[at : at + 2][::-1] + longer[at + 2 :])
 
 
 def join_names(names: Iterable[str]) -> str:

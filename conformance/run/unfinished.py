@@ -137,7 +137,7 @@ class UnfinishedResults:
 
 def hash_input(path: Path) -> str | None:
     """Return a digest of a file or a folder, or None if it is neither. Modification times would differ in each checkout of CI."""
-    if not path.is_dir() and not path.is_file():
+    if not os.path.isdir(path) and not os.path.isfile(path):  # Those of Path raise for a name that is too long.
         return None
     digest = sha256()
     try:

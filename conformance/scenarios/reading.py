@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 import yaml
 
+from kubeproof.conformance.run.invisible import REPLACE_IT, find_control_character, find_no_break_space
 from kubeproof.conformance.run.verdict import InvalidInput
 
 NOT_DECIMAL = re.compile(r"[-+]?0[0-7_]+|[^:]*:.*")
@@ -63,11 +64,14 @@ def _parse_once(name: str, text: bytes) -> Document:
         return Document(loader.construct_document(node), lines)
     except yaml.MarkedYAMLError as error:
         line = None if error.problem_mark is None else error.problem_mark.line + 1
+        if line_with_space := find_no_break_space(text, line):
+            raise InvalidInput(name, line_with_space, REPLACE_IT) from error
         raise InvalidInput(name, line, _explain_syntax(error.problem or "")) from error
     except RecursionError as error:
         raise InvalidInput(name, None, "expected YAML, got too deeply nested values") from error
     except (yaml.YAMLError, ValueError, OverflowError) as error:
-        raise InvalidInput(name, None, f"expected YAML: {' '.join(str(error).split())[:200]}") from error
+        line, problem = find_control_character(text) or (None, " ".join(str(error).split())[:200])
+        raise InvalidInput(name, line, f"expected YAML: {problem}") from error
 
 
 def _explain_syntax(problem: str) -> str:
@@ -91,6 +95,8 @@ class _Loader(yaml.SafeLoader):
 
 def _check(name: str, node: yaml.Node, path: str, lines: dict[str, int]) -> None:
     """Record the lines of this field and of all fields inside it, and reject values that YAML would silently change."""
+    if isinstance(node, yaml.ScalarNode) and node.style is None and re.match(r"(?:[\w./-]+:|-)?\xa0", node.value):
+        raise InvalidInput(name, node.start_mark.line + 1, REPLACE_IT)
     if isinstance(node, yaml.MappingNode):
         for key, value in node.value:
             field = _join_path(path, str(key.value))

@@ -15,6 +15,7 @@ from kubeproof.conformance.commands.options import list_assignments
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.internal_errors import explain_crash
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.machine import reject_long_names
 from kubeproof.conformance.run.progress import is_progress_shown, show_progress
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
@@ -99,7 +100,8 @@ def collect_results(subject: str, check: Callable[[Limits], Sequence[T]], limits
     """Return what a check gives, or a result for its exception."""
     started = time.perf_counter()
     try:
-        return check(limits)
+        with reject_long_names():
+            return check(limits)
     except InvalidInput as error:
         return [error.make_result(subject, "manifests", seconds=time.perf_counter() - started)]
     except Exception as error:

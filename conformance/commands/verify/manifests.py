@@ -23,7 +23,7 @@ from kubeproof.conformance.commands.verify.repairs import Repairer
 from kubeproof.conformance.run.configuration import Keys
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.internal_errors import explain_crash
-from kubeproof.conformance.run.machine import MachineFault, collect_faults
+from kubeproof.conformance.run.machine import MachineFault, collect_faults, reject_long_names
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ def check_entries(project: Project, given: VerifyOptions, execution: Execution, 
     from kubeproof.conformance.systems.kubernetes.inputs.confirming import BrokenMachine
 
     try:
-        with collect_faults() as faults:
+        with collect_faults() as faults, reject_long_names():
             return _check_project(project, given, execution, faults, run_others)
     except BrokenMachine as error:
         gap = error.fault.make_gap()

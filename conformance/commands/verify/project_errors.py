@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -29,7 +30,9 @@ def point_at_key(error: InputError, folder: Path, entry: Keys) -> InvalidInput |
         if len(keys) > 1 and keys in values:
             return locate_error(folder, reject_key(keys, error.problem))
     for keys, value in values.items():
-        if value == culprit and not (folder / culprit).exists():
+        if value == culprit == "":
+            return locate_error(folder, reject_key(keys, "expected a path, got an empty text"))
+        if value == culprit and not os.path.exists(folder / culprit):  # Path.exists raises for a name that is too long.
             is_unmatched = "command" not in keys and matches_nothing(culprit, folder)
             return locate_error(folder, reject_key(keys, f"{culprit}: {UNMATCHED if is_unmatched else error.problem}"))
     return None

@@ -20,6 +20,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.invisible import NO_BREAK_SPACE, REPLACE_IT, find_no_break_space
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import measure_nesting, read_text
 from kubeproof.conformance.run.verdict import LONGEST_TEXT, InvalidInput, shortened
@@ -42,6 +43,8 @@ SOURCE = re.compile(rb"^# Source: *(\S.*?)\r?$", re.MULTILINE)
 JSON = re.compile(rb'\s*(?:\{\s*["}]|\[)')
 TEMPLATE = re.compile(rb"^[^#\n]*\{\{")
 TAB = re.compile(rb" *\t")
+KEY_WITH_NO_BREAK_SPACE = re.compile(r'"(?:[\w./-]{1,320}:|-)?\\u00a0|\\u00a0":')
+"""In JSON, what YAML has made of a key with a no-break space before it, after it or after its colon."""
 DEPTH_MAX = 200
 REMEMBERED_BYTES_MAX = 1 << 20
 LARGE_DOCUMENT_BYTES = 1 << 14
@@ -113,7 +116,12 @@ class Origin:
         """Return an error at the line of a field."""
         if self.owner:
             problem = f"{self.owner}, read as {problem}"
-        return InvalidInput(self.file, self.find_line(*keys), self.format_problem(problem), source=self.foreign_source)
+        advice = ""
+        if found := "\\u00a0" in self.text and KEY_WITH_NO_BREAK_SPACE.search(self.text):
+            line = self.first_line + self.text.count("\n", 0, found.start())
+            advice = f"{'it' if self.is_rendered else f'at or after line {line}, the file'} has {NO_BREAK_SPACE}"
+        problem = self.format_problem(problem)
+        return InvalidInput(self.file, self.find_line(*keys), problem, source=self.foreign_source, advice=advice)
 
     def format_problem(self, problem: str, length_max: int = LONGEST_TEXT) -> str:
         """Return a problem in one line, with the template in which it is."""
@@ -253,6 +261,8 @@ def _parse_yaml_part(path: str, first_line: int, part: bytes) -> Iterator[Docume
             raise InvalidInput(path, first_line + template - 1, UNRENDERED) from None
         if error.line and any(map(TAB.match, part.splitlines()[error.line - 1 : error.line])):
             raise InvalidInput(path, first_line + error.line - 1, TABBED) from None
+        if line_with_space := find_no_break_space(part, error.line):
+            raise InvalidInput(path, first_line + line_with_space - 1, REPLACE_IT) from None
         # The name of an unknown anchor may be a password that starts with *.
         problem = "unknown anchor; a text that starts with * needs quotes" if "unknown anchor" in error.problem else error.problem
         raise InvalidInput(path, error.line and first_line + error.line - 1, f"expected JSON or YAML: {problem}") from None

@@ -15,6 +15,8 @@ from typing import Any
 
 import yaml
 
+from kubeproof.conformance.run.invisible import find_control_character
+
 ALIASED_MAX = 10_000_000
 """Characters of JSON that aliases may stand for. By aliases of aliases, a few hundred bytes can stand for any amount."""
 
@@ -60,7 +62,8 @@ def convert_documents(text: bytes) -> Iterator[str]:
     except RecursionError:
         raise NotYaml("nested too deeply") from None
     except yaml.YAMLError as error:
-        raise NotYaml(" ".join(str(error).split())) from None
+        line, problem = find_control_character(text) or (None, " ".join(str(error).split()))
+        raise NotYaml(problem, line, is_syntax=True) from None
     except ValueError as error:
         raise NotYaml(" ".join(str(error).split()), converter.line + 1) from None
 
