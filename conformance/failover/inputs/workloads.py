@@ -255,7 +255,8 @@ def _build_profile(cluster: Cluster, workload: Workload) -> Profile:
         waits_for_kubelet=not is_replaced_on_dead_node(value["kind"], spec)
         or (needs_end and not is_removed_without_kubelet(spec)),
         grace_s=spec.get("terminationGracePeriodSeconds", 30),
-        probe_s=max(map(_sum_probes, spec["containers"])) + sum(map(_sum_probes, spec.get("initContainers") or ())),
+        probe_s=max(map(_sum_probes, spec.get("containers") or ()), default=0.0)  # A dump may be trimmed.
+        + sum(map(_sum_probes, spec.get("initContainers") or ())),
         is_ordered=value["spec"].get("podManagementPolicy") == "OrderedReady",
         has_attached_volume=is_attached,
         doubt=next(_list_doubts(cluster, workload, spec), ""),

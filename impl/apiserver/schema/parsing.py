@@ -61,7 +61,7 @@ def merged(value: Any) -> Any:
     found: dict[str, Any] = {}
     for name, each in members(value):
         found[name] = _union(found.get(name), merged(each))
-    return value | found
+    return {name: found.get(name, each) if isinstance(each, dict | list) else each for name, each in value.items()}
 
 
 def _union(value: Any, later: Any) -> Any:

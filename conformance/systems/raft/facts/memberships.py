@@ -40,7 +40,8 @@ def list_for_election(cluster: FactCluster, node: FactServer) -> list[Membership
     if Config in cluster.hooks:
         options.append(node.get_membership())
     segment = node.log.segment
-    if node.vote == node.id and segment.term == node.term:  # Its role is printed late, and it may have changed the voters since.
+    # Its role is printed late, and it may have changed the voters since. Nothing precedes the first segment, whose term is 0.
+    if node.vote == node.id and segment.term == node.term and segment.start:
         options.append(cluster.find_declared_membership(node.log.take_prefix(segment.start - 1)) or node.campaign_members)
     return _keep_known(cluster, options, node.log)
 

@@ -174,7 +174,7 @@ def _locate_end(log: Log) -> Position:
 def _cut_before(log: Log, term: int) -> Log:
     """Return the part of a log that was written before a term."""
     while (log.segment.term or 0) >= term and log.last:
-        log = log.take_prefix(log.segment.start - 1)
+        log = log.take_prefix(max(0, log.segment.start - 1))
     return log
 
 

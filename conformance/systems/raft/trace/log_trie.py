@@ -137,6 +137,7 @@ class Log(NamedTuple):
         """Return the first `index` entries of this log, which must have at least that many."""
         segment = self.segment
         while index < segment.start:
+            assert index >= 0, "no log has fewer than no entries"  # The root is its own parent, so the loop would never end.
             segment = segment.jump if index < segment.jump.start else segment.parent
         return new_tuple(Log, (segment, index))
 
