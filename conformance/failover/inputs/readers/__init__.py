@@ -1,6 +1,7 @@
 """Reads the files in which users have their control planes. Each reader adds to the same `Facts`.
 
     facts  texts  addresses                        what readers collect, and values that know their lines
+    shapes  keywords                               what readers accept, so that a slip is not taken for an absent value
     dumps  kubeadm  cluster_api  k3s  talos        machines, processes and flags
     registration                                   the taints and labels that these installers give to nodes
     members                                        etcdctl's member list

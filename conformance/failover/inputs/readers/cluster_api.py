@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 
-from kubeproof.conformance.failover.inputs.readers import kubeadm
+from kubeproof.conformance.failover.inputs.readers import kubeadm, shapes
 from kubeproof.conformance.failover.inputs.readers.facts import MACHINE_ZONES, PROVIDED, Facts, Value
+from kubeproof.conformance.failover.inputs.readers.shapes import ANY, SCALAR, Shape
 from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable
 from kubeproof.conformance.failover.inputs.records import Source
 
@@ -13,6 +14,50 @@ ONE_REPLICA = Value(1, Source("spec.replicas", default_of="Cluster API"))
 ONE_SURGE = Value(1, Source("maxSurge", default_of="Cluster API"))
 DECISIVE_FILE = re.compile(r"/manifests/|kube-vip.*\.ya?ml|haproxy\.cfg|keepalived\.conf|scheduler.*\.ya?ml")
 DECISIVE_COMMAND = re.compile(r"manifest (pod|daemonset)|haproxy|keepalived|manifests/(etcd|kube-(apiserver|controller|sched))")
+_STRATEGY: Shape = {"rollingUpdate": {"maxSurge": SCALAR}}
+_PLANE: Shape = {
+    "replicas": SCALAR,
+    "version": SCALAR,
+    "rolloutStrategy": _STRATEGY,
+    "rollout": {"strategy": _STRATEGY},
+    "kubeadmConfigSpec": {
+        "clusterConfiguration": kubeadm.CLUSTER_SHAPE,
+        "initConfiguration": kubeadm.NODE_SHAPE,
+        "joinConfiguration": kubeadm.NODE_SHAPE,
+        "files": [{"path": SCALAR, "content": SCALAR, "encoding": SCALAR}],
+        # Commands are only searched for words, and YAML reads one with a colon as a mapping.
+        "preKubeadmCommands": ANY,
+        "postKubeadmCommands": ANY,
+    },
+}
+_WORKERS: Shape = {"replicas": SCALAR, "failureDomains": [SCALAR], "template": {"spec": {"failureDomain": SCALAR}}}
+_GROUPS: Shape = [{"replicas": SCALAR}]
+_REFERENCE: Shape = {"kind": SCALAR, "name": SCALAR}
+_OPERATION: Shape = {"path": SCALAR, "value": ANY, "valueFrom": {"template": SCALAR}}
+SPECS: dict[str, Shape] = {
+    "KubeadmControlPlane": _PLANE,
+    "KubeadmControlPlaneTemplate": {"template": {"spec": _PLANE}},
+    "KubeadmConfigTemplate": {"template": {"spec": {"joinConfiguration": kubeadm.NODE_SHAPE}}},
+    "MachineDeployment": _WORKERS,
+    "MachinePool": _WORKERS,
+    "Cluster": {
+        "controlPlaneEndpoint": {"host": SCALAR},
+        "controlPlaneRef": {},
+        "topology": {
+            "class": SCALAR,
+            "classRef": {"name": SCALAR},
+            "version": SCALAR,
+            "controlPlane": {"replicas": SCALAR},
+            "workers": {"machineDeployments": _GROUPS, "machinePools": _GROUPS},
+        },
+    },
+    "ClusterClass": {
+        "infrastructure": {},
+        "controlPlane": {"ref": _REFERENCE, "templateRef": _REFERENCE},
+        "patches": [{"external": ANY, "definitions": [{"selector": {"kind": SCALAR}, "jsonPatches": [_OPERATION]}]}],
+    },
+}
+"""The shape of `spec` for each kind. That of an infrastructure provider's cluster is any mapping."""
 
 
 def read(facts: Facts, document: Field) -> bool:
@@ -41,9 +86,11 @@ def read(facts: Facts, document: Field) -> bool:
                 facts.add_api_address(infrastructure.rewrite(PROVIDED))
         case kind if kind.endswith("Cluster") and group == "infrastructure.cluster.x-k8s.io":
             facts.add_api_address(spec.get("controlPlaneEndpoint", "host") or document.rewrite(PROVIDED))
+            shapes.check(facts, spec.get("controlPlaneEndpoint"), {"host": SCALAR})
             _note_zones(facts, spec.get("failureDomains"))
         case _:
             return False
+    shapes.check(facts, document, {"spec": SPECS.get(document.get("kind").text, {})})
     return True
 
 

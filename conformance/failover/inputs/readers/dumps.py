@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from kubeproof.conformance.failover.inputs.flags import LIVENESS
 from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD
-from kubeproof.conformance.failover.inputs.readers import k3s, kube_vip
+from kubeproof.conformance.failover.inputs.readers import k3s, kube_vip, shapes
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, parse_host, parse_hosts
 from kubeproof.conformance.failover.inputs.readers.facts import (
     Extent,
@@ -174,6 +174,7 @@ def _place_processes(facts: Facts, hosts: dict[str, set[str]]) -> None:
 
 
 def _read_container(facts: Facts, component: str, container: Field, spec: Field) -> None:
+    shapes.check(facts, spec, shapes.POD_SPEC)
     node = spec.get("nodeName").text
     flags = convert_variables(component, container.get("env").read_entries()) | read_command(container)
     extent = Extent.WHOLE if flags else Extent.PART

@@ -22,6 +22,8 @@ ENDPOINT_TIMERS = "endpoint-timers"
 """The name of the gaps that matter only for a limit on API writes."""
 TRACK_SCRIPT = "track-script"
 """The name of the gaps that matter only if a process fails on a machine that stays up."""
+MALFORMED = "malformed"
+"""The name of the gaps for values of a wrong shape, unknown keywords and lost braces."""
 TAINTS = "taints"
 LABELS = "labels"
 OF_PLACEMENT = (TAINTS, LABELS)

@@ -11,13 +11,14 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import pairwise
 
+from kubeproof.conformance.failover.inputs.readers import keywords
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, parse_host
-from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS, Facts, Machine, Provider, Tree, Value
-from kubeproof.conformance.failover.inputs.readers.texts import LOOP, Text, reject
+from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS, MALFORMED, Facts, Machine, Provider, Tree, Value
+from kubeproof.conformance.failover.inputs.readers.texts import LOOP, Text, has_variable, reject
 from kubeproof.conformance.failover.inputs.records import Setting, Source
+from kubeproof.conformance.run.names import is_misspelling
 
 PROXY = re.compile(r"^[ \t]*(frontend|backend|listen)[ \t]+[^\s=:][^;\n]*$", re.MULTILINE)
-SECTIONS = ("global", "defaults", "frontend", "backend", "listen", "resolvers", "peers", "userlist", "ring", "cache", "program")
 MANUAL = Source("doc/configuration.txt", default_of="HAProxy")
 UNITS = {"us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600, "d": 86400}
 API_PORT = "6443"
@@ -28,6 +29,7 @@ CHECKS = ("option httpchk", "option ssl-hello-chk", "option tcp-check", "option 
 MAX_CHARACTERS = 4_000_000
 MAX_INHERITED = 500
 """The most settings that a section takes from its defaults, or a server from `default-server`. They are copied for each."""
+WORDS_BEFORE_OPTIONS = {"default-server": 1, "server": 3, "server-template": 4}
 Options = dict[str, Setting]
 
 
@@ -87,7 +89,7 @@ def read(facts: Facts, text: Text) -> bool:
         return False
     if len(text.content) > MAX_CHARACTERS:
         raise reject(text.locate(), f"expected a haproxy.cfg of at most {MAX_CHARACTERS:,} characters")
-    backends = _pair_backends(_parse(text))
+    backends = _pair_backends(_parse(facts, text))
     ranks = [_rank(backend, frontends) for backend, frontends in backends]
     best = max(ranks, default=0)
     if not best:
@@ -105,7 +107,7 @@ def read(facts: Facts, text: Text) -> bool:
     return True
 
 
-def _parse(text: Text) -> list[_Section]:
+def _parse(facts: Facts, text: Text) -> list[_Section]:
     sections = [_Section("defaults", "", text.locate())]
     defaults: dict[str | None, _Section] = {None: sections[0]}  # The latest has the key None, too.
     statements = text.list_statements()
@@ -116,7 +118,12 @@ def _parse(text: Text) -> list[_Section]:
             sections[-1].statements.append(Setting(statements.get(number, ""), source))
         if not words[0]:
             continue
-        if words[0] not in SECTIONS:
+        if words[0] in keywords.TOP_LEVEL:  # The file of keepalived follows in the same text.
+            sections.append(_Section("keepalived", "", source))
+            continue
+        if _is_misplaced(words, sections):
+            facts.add_gap(MALFORMED, f"the line at {source}, which is no keyword that HAProxy has there")
+        if words[0] not in keywords.SECTIONS:
             sections[-1].lines.append(Setting(" ".join(words), source))
             continue
         section = _Section(words[0], "".join(words[1:2]), source)
@@ -132,6 +139,49 @@ def _parse(text: Text) -> list[_Section]:
             section.lines.append(Setting(f"bind {words[2]}", source))
         sections.append(section)
     return sections
+
+
+def _is_misplaced(words: list[str], sections: list[_Section]) -> bool:
+    """Whether a line does not belong to the last section. It may be a damaged heading, which changes all that follows."""
+    keyword = words[1] if words[0] in ("no", "default") and len(words) > 1 else words[0]
+    if keyword.startswith(("$", ".")):
+        return False
+    if words[0] in keywords.PROXY_SECTIONS:
+        names = words[1:-2] if words[-2:-1] == ["from"] else words[1:]
+        return len(names) > (2 if words[0] in ("listen", "frontend") else 1)
+    if words[0] in keywords.SECTIONS:
+        return False
+    if len(sections) > 1 and sections[-1].kind in keywords.PROXY_SECTIONS:
+        return keyword not in keywords.OF_PROXIES
+    if sections[-1].kind == "global" and keyword in keywords.ONLY_OF_PROXIES:
+        return True
+    return any(is_misspelling(words[0], section) for section in keywords.PROXY_SECTIONS)
+
+
+def _is_well_formed(words: list[str]) -> bool:
+    """Whether a line of a proxy has known words where they can decide a time, and no parts of the next line."""
+    if words[0] in ("no", "default"):
+        words = words[1:]
+    if not words or any(map(has_variable, words[:2])):
+        return True
+    keyword, *rest = words
+    if keyword in keywords.SECOND_WORDS and "".join(rest[:1]).partition("(")[0] not in keywords.SECOND_WORDS[keyword]:
+        return False
+    if keyword in WORDS_BEFORE_OPTIONS:
+        return len(words) >= WORDS_BEFORE_OPTIONS[keyword] and _are_options(words[WORDS_BEFORE_OPTIONS[keyword] :])
+    return len(words) == keywords.WORDS_OF_LINES.get(keyword, len(words)) and not {"default-server", "http-check"} & {*rest}
+
+
+def _are_options(words: list[str]) -> bool:
+    rest = iter(words)
+    for word in rest:
+        if word.startswith("$"):  # It may stand for several words.
+            return True
+        if word.partition("(")[0] in keywords.SERVER_OPTIONS:
+            next(rest, None)
+        elif keywords.SERVER_SWITCHES.isdisjoint((word, word.removeprefix("no-"))):
+            return False
+    return True
 
 
 def _pair_backends(sections: list[_Section]) -> list[tuple[_Section, list[_Section]]]:
@@ -196,6 +246,9 @@ def _list_active(servers: list[_Server]) -> list[_Server]:
 
 
 def _read_backend(facts: Facts, backend: _Section, frontends: list[_Section]) -> Provider:
+    for text, source in (line for section in (backend, *frontends) for line in section.lines):
+        if not _is_well_formed(text.split()):
+            facts.add_gap(MALFORMED, f"the line at {source}, which lacks a word or has one that HAProxy does not know")
     servers = _list_active(_list_servers(backend))
     binds = {bind for frontend in frontends for bind in frontend.binds}
     hosts = {host for host, _ in binds}

@@ -9,9 +9,10 @@ import json
 import re
 from itertools import pairwise
 
-from kubeproof.conformance.failover.inputs.readers import registration
+from kubeproof.conformance.failover.inputs.readers import registration, shapes
 from kubeproof.conformance.failover.inputs.readers.addresses import parse_host, parse_hosts
 from kubeproof.conformance.failover.inputs.readers.facts import Extent, Facts, Machine, Value, convert_variables
+from kubeproof.conformance.failover.inputs.readers.shapes import SCALAR, SWITCH, Shape
 from kubeproof.conformance.failover.inputs.readers.texts import Field
 from kubeproof.conformance.failover.inputs.records import ETCD, KUBELET, SERVING, Setting
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -33,6 +34,16 @@ SIGNS = {
 }
 """What tells the two apart, in the file or else in its path."""
 UNMODELLED = ("cluster-reset", "control-plane-probe-configuration", "disable-apiserver-lb")
+_LISTS = (
+    *(f"{component}-{suffix}" for component in (ETCD, *SERVING, KUBELET) for suffix in ("arg", "extra-env")),
+    *("kube-controller-arg", "node-ip", "node-label", "node-taint"),
+)
+_SWITCHES = ("cluster-init", "disable-agent", *(f"disable-{component.removeprefix('kube-')}" for component in (ETCD, *SERVING)))
+SHAPE: Shape = {
+    **{f"{key}{suffix}": (SCALAR, [SCALAR]) for key in _LISTS for suffix in ("", "+")},
+    **dict.fromkeys(_SWITCHES, SWITCH),
+    **dict.fromkeys(("server", "node-name", "datastore-endpoint"), SCALAR),
+}
 
 
 def read(facts: Facts, document: Field) -> bool:
@@ -45,6 +56,7 @@ def read(facts: Facts, document: Field) -> bool:
     for key in document.list_keys():
         if FOREIGN_KEY.search(key) or document.get(key).list_keys():
             facts.add_gap("options", f"the key at {document.get(key).source}, which is no option of k3s or RKE2")
+    shapes.check(facts, document, SHAPE)
     distribution = _find_distribution(document)
     if distribution:
         facts.keys["distribution"] = Value(distribution, document.source)

@@ -11,9 +11,11 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from kubeproof.conformance.failover.inputs.readers import keywords
 from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
 from kubeproof.conformance.failover.inputs.readers.facts import (
     ENDPOINT_TIMERS,
+    MALFORMED,
     TRACK_SCRIPT,
     Facts,
     Machine,
@@ -24,6 +26,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
 )
 from kubeproof.conformance.failover.inputs.readers.texts import LOOP, Text, has_variable
 from kubeproof.conformance.failover.inputs.records import Setting, Source
+from kubeproof.conformance.run.names import is_misspelling
 
 SIGN = re.compile(r"^[ \t]*(vrrp_instance|virtual_server)[ \t]+[^\s=:]", re.MULTILINE)
 TOKEN = re.compile(r""""[^"]*"|'[^']*'|[#!].*|[{}]|[^\s{}#]+""")
@@ -68,7 +71,9 @@ def read_all(facts: Facts, texts: Sequence[Text], scripts: Mapping[str, Text]) -
     """Read the files of one cluster. `scripts` has the other files of the input by their names. Raises InvalidInput."""
     instances = []
     for text in texts:
-        root = _parse(text)
+        root = _parse(facts, text)
+        for block in _list_unknown(root):
+            facts.add_gap(MALFORMED, f"the line at {block.source}, which is no keyword that keepalived has there")
         servers = [server for server in root.find_all("virtual_server") if _serves_api(server)]
         has_loop = any(map(LOOP.search, text.list_statements().values()))
         facts.balancers += [_read_virtual_server(facts, server, has_loop) for server in servers]
@@ -76,7 +81,7 @@ def read_all(facts: Facts, texts: Sequence[Text], scripts: Mapping[str, Text]) -
         instances += [(root, instance) for instance in own]
         if not servers and not own:
             facts.add_gap("keepalived", f"keepalived at {root.source}, which has no vrrp_instance and no server on port 6443")
-        for line in root.find_all("include"):
+        for line in root.find_all(*keywords.INCLUDES):
             facts.add_gap("include", f"the files that {line.source} includes")
         for number in [*text.list_statements()][:1]:
             facts.add_gap("template", f"what the template generates at {text.locate(number)} (give the rendered file)")
@@ -102,7 +107,7 @@ def read_all(facts: Facts, texts: Sequence[Text], scripts: Mapping[str, Text]) -
         facts.routers.append(router)
 
 
-def _parse(text: Text) -> _Block:
+def _parse(facts: Facts, text: Text) -> _Block:
     stack = [_Block([], text.locate())]
     for number, line in enumerate(text.mask().lines, 1):
         current = None
@@ -113,6 +118,8 @@ def _parse(text: Text) -> _Block:
                 stack += stack[-1].children[-1:]
                 current = None
             elif token == "}":
+                if len(stack) == 1:
+                    facts.add_gap(MALFORMED, f"the brace at {text.locate(number)}, which closes no block")
                 stack = stack[:-1] or stack
                 current = None
             elif current is None:
@@ -120,7 +127,34 @@ def _parse(text: Text) -> _Block:
                 stack[-1].children.append(current)
             else:
                 current.words.append(token.strip("\"';"))
+    for block in stack[1:2]:
+        facts.add_gap(MALFORMED, f"the block at {block.source}, which lacks a closing brace")
     return stack[0]
+
+
+def _list_unknown(root: _Block) -> Iterator[_Block]:
+    """Yield the lines with unknown keywords. keepalived skips them, and so its defaults apply in place of what was meant."""
+    is_foreign = False
+    for block in root.children:
+        keyword = block.words[0]
+        # The file of HAProxy may follow in the same text.
+        is_foreign = keyword in keywords.SECTIONS or (is_foreign and keyword not in keywords.TOP_LEVEL)
+        if not (is_foreign or keyword in keywords.INCLUDES):
+            yield from _list_unknown_within(block, keywords.TOP_LEVEL)
+    for line in root.list_entries("global_defs"):
+        if line.words[0] in keywords.BLOCKS or any(is_misspelling(line.words[0], known) for known in keywords.READ_GLOBALS):
+            yield line
+
+
+def _list_unknown_within(block: _Block, known: frozenset[str]) -> Iterator[_Block]:
+    keyword, *rest = block.words
+    if keyword.startswith("@") and rest:  # The line applies only on some machines.
+        keyword = rest[0]
+    if keyword not in known and not keyword.startswith("$"):
+        yield block
+    elif keyword in keywords.BLOCKS:
+        for child in block.children:
+            yield from _list_unknown_within(child, keywords.BLOCKS[keyword])
 
 
 def _list_addresses(instance: _Block, keyword: str) -> list[str]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
+from kubeproof.conformance.failover.inputs.readers import shapes
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, parse_host
 from kubeproof.conformance.failover.inputs.readers.facts import (
     ENDPOINT_TIMERS,
@@ -20,8 +21,10 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     name_program,
     read_command,
 )
+from kubeproof.conformance.failover.inputs.readers.shapes import SCALAR, Shape
 from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable
 from kubeproof.conformance.failover.inputs.records import Setting, Source
+from kubeproof.conformance.run.names import is_misspelling
 
 NAME = "kube-vip"
 VARIABLES = {
@@ -54,6 +57,7 @@ UNMODELLED = {
 }
 VERSION = re.compile(r":v?(\d{1,4})\.(\d{1,4})\.")
 OFF = ("", "false", "f", "0")
+VALUES_SHAPE: Shape = {"config": {"address": SCALAR}, "image": {"tag": SCALAR}, "env": {}}
 
 
 def find_container(pod_spec: Field) -> Field | None:
@@ -68,6 +72,7 @@ def read(facts: Facts, document: Field) -> bool:
     """Read a document if it is one of these. Raises InvalidInput."""
     kind = document.get("kind").text
     if not kind and {"cp_enable", "vip_arp", "vip_leaderelection"}.intersection(document.get("env").list_keys()):
+        shapes.check(facts, document, VALUES_SHAPE)
         settings = {"address": document.get("config", "address").setting} | document.get("env").read_entries()
         _read_settings(facts, document, settings, f":{document.get('image', 'tag').text}", document)
         return True
@@ -75,6 +80,7 @@ def read(facts: Facts, document: Field) -> bool:
     container = find_container(spec)
     if container is None:
         return False
+    shapes.check(facts, spec, shapes.POD_SPEC)
     settings = {VARIABLES.get(name, name): flag for name, flag in read_command(container).items()}
     settings |= {name: variable for name, variable in container.get("env").read_entries().items() if variable.text}
     if "start" in container.get("args").text.split(","):  # Before `manager`, it served only the control plane.
@@ -99,8 +105,8 @@ def _read_settings(facts: Facts, container: Field, settings: Mapping[str, Settin
     server = settings.get("kubernetes_addr") or settings.get("KUBERNETES_SERVICE_HOST")
     enabled = {name for name, setting in settings.items() if setting.text.lower() not in OFF}
     for name, setting in settings.items():
-        if name != name.lower() and name.lower() in VARIABLES.values():
-            facts.assumptions.append(f"{name} at {setting.source} has no effect, since kube-vip reads only {name.lower()}")
+        if meant := next((known for known in VARIABLES.values() if is_misspelling(name, known)), None):
+            facts.assumptions.append(f"{name} at {setting.source} has no effect, since kube-vip reads only {meant}")
     if "svc_enable" in enabled and enabled & {"vip_arp", "svc_election"}:  # pkg/manager/manager_arp.go
         host = parse_host(server.text) if server else ""
         is_selected = re.search("control-plane|master", pod.get("nodeSelector").text + pod.get("affinity").text)

@@ -5,9 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from kubeproof.conformance.failover.inputs.readers import registration
+from kubeproof.conformance.failover.inputs.readers import registration, shapes
 from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
 from kubeproof.conformance.failover.inputs.readers.facts import Extent, Facts, Machine, convert_variables
+from kubeproof.conformance.failover.inputs.readers.shapes import ANY, ENTRIES, SCALAR, SWITCH, TAINTS, Shape
 from kubeproof.conformance.failover.inputs.readers.texts import Field
 from kubeproof.conformance.failover.inputs.records import ETCD, KUBELET, SERVING, Setting
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -36,22 +37,49 @@ SETS_UP_COMPONENT = re.compile(r"control-plane(/.*)?|etcd(/local|-join)?|control
 USUAL_TAINT = "node-role.kubernetes.io/control-plane:NoSchedule"
 ASSUMED_GATES = ("EtcdLearnerMode", "ControlPlaneKubeletLocalMode")
 """The procedures and the check of versions rely on these feature gates of kubeadm, in the releases that turn them on."""
+_COMPONENT: Shape = {"extraArgs": ENTRIES, "extraEnvs": ENTRIES}
+_LOCAL_ENDPOINT: Shape = {"advertiseAddress": SCALAR}
+CLUSTER_SHAPE: Shape = {
+    "kubernetesVersion": SCALAR,
+    "controlPlaneEndpoint": SCALAR,
+    "featureGates": dict.fromkeys(ASSUMED_GATES, SWITCH),
+    "etcd": {"local": _COMPONENT, "external": {"endpoints": [SCALAR]}},
+    **dict.fromkeys(("apiServer", "controllerManager", "scheduler"), _COMPONENT),
+}
+NODE_SHAPE: Shape = {
+    "patches": {},
+    "nodeRegistration": {"name": SCALAR, "kubeletExtraArgs": ENTRIES, "taints": TAINTS},
+    "localAPIEndpoint": _LOCAL_ENDPOINT,
+    "controlPlane": {"localAPIEndpoint": _LOCAL_ENDPOINT},
+    "skipPhases": [SCALAR],
+}
+KUBELET_SHAPE: Shape = {"nodeLeaseDurationSeconds": SCALAR, "featureGates": {}, "registerWithTaints": TAINTS}
+SCHEDULER_SHAPE: Shape = {
+    "leaderElection": {keys[1]: SCALAR for keys in SCHEDULER_FIELDS.values() if keys[0] == "leaderElection"},
+    "clientConnection": {"qps": SCALAR},
+    "profiles": ANY,
+    "extenders": ANY,
+}
 
 
 def read(facts: Facts, document: Field) -> bool:
     """Read a document if it is one of these. Raises InvalidInput."""
     match kind := document.get("kind").text:
         case "ClusterConfiguration" if document.get("apiVersion").text.partition("/")[0] in ("kubeadm.k8s.io", ""):
+            shapes.check(facts, document, CLUSTER_SHAPE)
             read_cluster(facts, document)
             if not document.get("controlPlaneEndpoint"):
                 facts.api_addresses.append(Setting("", document.source))
         case "InitConfiguration" | "JoinConfiguration":
+            shapes.check(facts, document, NODE_SHAPE)
             read_node(facts, document, is_server=kind == "InitConfiguration" or "controlPlane" in document.list_keys())
         case "KubeletConfiguration":
+            shapes.check(facts, document, KUBELET_SHAPE)
             read_kubelet(facts, document)
             if taints := registration.list_taints(document.get("registerWithTaints")):
                 registration.register(facts, Machine("", document.source), taints)
         case "KubeSchedulerConfiguration":
+            shapes.check(facts, document, SCHEDULER_SHAPE)
             read_scheduler(facts, document)
         case _:
             return False

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from kubeproof.conformance.failover.inputs.flags import LIVENESS
-from kubeproof.conformance.failover.inputs.readers import kubeadm, registration
+from kubeproof.conformance.failover.inputs.readers import kubeadm, registration, shapes
 from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
 from kubeproof.conformance.failover.inputs.readers.facts import (
     Extent,
@@ -16,6 +16,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     add_source,
     convert_variables,
 )
+from kubeproof.conformance.failover.inputs.readers.shapes import ANY, ENTRIES, SCALAR, SWITCH, Shape
 from kubeproof.conformance.failover.inputs.readers.texts import Field, nest
 from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, KUBELET, SERVING, Setting, Source, Timers
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -37,6 +38,39 @@ TELLING_KEY = re.compile(
 PATCH_PATH = re.compile(r"/(machine|cluster)(/[^/]+){0,20}")
 DECISIVE_PATH = re.compile(r"kubePrism|interfaces|extraArgs|extraConfig|nodeTaints|(^|features|network|kubelet|etcd|apiServer)$")
 """A patch that deletes such a part, or a whole document, could change a failover."""
+_COMPONENT: dict[str, Shape] = {"image": SCALAR, "enabled": SWITCH, "env": ENTRIES, "extraArgs": ENTRIES}
+_SCHEDULER: Shape = _COMPONENT | {"config": kubeadm.SCHEDULER_SHAPE}
+_LINK: dict[str, Shape] = {"addresses": [SCALAR], "vip": {"ip": SCALAR}}
+_INTERFACES: Shape = [_LINK | {"vlans": [_LINK]}]
+_NODE: dict[str, Shape] = {"nodeLabels": {}, "nodeTaints": {}}
+_SCHEDULING: dict[str, Shape] = {"allowSchedulingOnControlPlanes": SWITCH, "allowSchedulingOnMasters": SWITCH}
+CONFIGURATION_SHAPE: Shape = {
+    "machine": _NODE
+    | {
+        "type": SCALAR,
+        "network": {"hostname": SCALAR, "interfaces": _INTERFACES},
+        "controlPlane": {"controllerManager": {"disabled": SWITCH}, "scheduler": {"disabled": SWITCH}},
+        "kubelet": {"image": SCALAR, "extraArgs": ENTRIES, "extraConfig": kubeadm.KUBELET_SHAPE},
+        "env": ENTRIES,
+        "features": {"kubePrism": {"enabled": SWITCH}},
+        "pods": [ANY],
+    },
+    "cluster": _SCHEDULING
+    | dict.fromkeys(SECTIONS.values(), _COMPONENT)
+    | {"scheduler": _SCHEDULER, "controlPlane": {"endpoint": SCALAR}, "inlineManifests": ANY},
+}
+_OPERATIONS: Shape = [{"op": SCALAR, "path": SCALAR, "value": ANY}]
+_PATCHES: dict[str, Shape] = {"inlinePatch": CONFIGURATION_SHAPE, "configPatches": _OPERATIONS, "patches": [SCALAR]}
+_GROUP: dict[str, Shape] = _NODE | _PATCHES | {"networkInterfaces": _INTERFACES}
+TALHELPER_SHAPE: Shape = {
+    **_SCHEDULING,
+    **_PATCHES,
+    "kubernetesVersion": SCALAR,
+    "endpoint": SCALAR,
+    "nodes": [_GROUP | {"hostname": SCALAR, "ipAddress": SCALAR, "controlPlane": SWITCH}],
+    "controlPlane": _GROUP,
+    "worker": _GROUP,
+}
 
 
 def read(facts: Facts, document: Field) -> bool:
@@ -47,15 +81,19 @@ def read(facts: Facts, document: Field) -> bool:
     if keys <= {"version", "debug", "persist", "machine", "cluster", "sops"} and any(map(TELLING_KEY.fullmatch, inner)):
         _read_configuration(facts, document)
     elif {"clusterName", "nodes", "endpoint"} <= keys:
+        shapes.check(facts, document, TALHELPER_SHAPE)
         _read_talhelper(facts, document)
     elif any(PATCH_PATH.fullmatch(operation.get("path").text) for operation in document.list_items()):
+        shapes.check(facts, document, _OPERATIONS)
         for operation in document.list_items():
             _read_operation(facts, operation)
     elif kind in ("Layer2VIPConfig", "HCloudVIPConfig"):
+        shapes.check(facts, document, {"name": SCALAR})
         _read_vip(facts, document.get("name"))
     elif kind == "KubePrismConfig":
         facts.keys["node-endpoint"] = KUBE_PRISM
     elif kind in KINDS:
+        shapes.check(facts, document, _COMPONENT | {"config": kubeadm.SCHEDULER_SHAPE, "startupProbes": SWITCH})
         _read_component(facts, KINDS[kind], document, Extent.PATCH, "")
         if KINDS[kind] == API_SERVER:
             _read_probes(facts, document)
@@ -71,6 +109,7 @@ def read(facts: Facts, document: Field) -> bool:
 
 
 def _read_configuration(facts: Facts, document: Field) -> None:
+    shapes.check(facts, document, CONFIGURATION_SHAPE)
     own = document.get("machine")
     cluster = document.get("cluster")
     is_whole = bool(own.get("type") and cluster.get("controlPlane"))

@@ -1,0 +1,129 @@
+"""Compares a document with the shapes that its reader accepts, so that a value of another shape is not taken for an absent one.
+
+A shape names only the keys that are read. Others are not examined, except for those that look like a slip of the hand: a
+misspelling of a key that is read, or such a key one level too high or too low. Each finding is a gap, since an installer either
+rejects the file or silently ignores that part. No message quotes the document, which has tokens and keys.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from enum import Enum
+from typing import TypeAlias
+
+from kubeproof.conformance.failover.inputs.readers.facts import MALFORMED, Facts
+from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable
+from kubeproof.conformance.run.invisible import NO_BREAK_SPACE
+from kubeproof.conformance.run.names import is_misspelling
+
+
+class Leaf(Enum):
+    """A shape without parts, with its name in messages."""
+
+    SCALAR = "a single value"
+    SWITCH = "true or false"
+    ANY = "any value"
+
+
+Shape: TypeAlias = "Leaf | Mapping[str, Shape] | list[Shape] | tuple[Shape, ...]"
+"""A mapping has the shapes of its keys, a list that of its elements, and a tuple has alternatives."""
+
+SCALAR, SWITCH, ANY = Leaf.SCALAR, Leaf.SWITCH, Leaf.ANY
+ENTRIES: Shape = ({}, [{"name": SCALAR, "value": SCALAR, "valueFrom": {}}], SCALAR)
+"""What `Field.read_entries` takes. It rejects a single value itself, unless that is a variable."""
+TAINTS: Shape = [{"key": SCALAR, "value": SCALAR, "effect": SCALAR}]
+POD_SPEC: Shape = {
+    "nodeName": SCALAR,
+    "nodeSelector": {},
+    "affinity": {},
+    "terminationGracePeriodSeconds": SCALAR,
+    "containers": [
+        {
+            "name": SCALAR,
+            "image": SCALAR,
+            "command": [SCALAR],
+            "args": [SCALAR],
+            "env": ENTRIES,
+            "envFrom": [{}],
+            "livenessProbe": {
+                "httpGet": {"path": SCALAR},
+                "exec": {"command": [SCALAR]},
+                "failureThreshold": SCALAR,
+                "periodSeconds": SCALAR,
+            },
+        }
+    ],
+}
+"""A static pod passes no API server, which would reject a wrong shape."""
+_SWITCHES = ("true", "false")
+
+
+def check(facts: Facts, field: Field, shape: Shape) -> None:
+    """Note each part of a field that does not fit its shape."""
+    for name, problem in _list_problems(field, shape, {}):
+        facts.add_gap(name, problem)
+
+
+def _list_problems(field: Field, shape: Shape, outer: Mapping[str, Shape]) -> Iterator[tuple[str, str]]:
+    """`outer` is the shape of the enclosing mapping."""
+    if not field or "$patch" in field.list_keys():  # A directive of a patch may stand for a list, too.
+        return
+    alternatives = shape if isinstance(shape, tuple) else (shape,)
+    fitting = next((alternative for alternative in alternatives if _fits(field, alternative)), None)
+    if isinstance(fitting, list):
+        for item in field.list_items():
+            yield from _list_problems(item, fitting[0], outer)
+    elif isinstance(fitting, Mapping):
+        for key in field.list_keys():
+            if key in fitting:
+                yield from _list_problems(field.get(key), fitting[key], fitting)
+            elif slip := _explain_slip(key, fitting, outer):
+                yield MALFORMED, f"the key at {field.get(key).source}, which {slip}"
+    elif fitting is None:
+        place = f"{_name(field)} at {field.source}"
+        if isinstance(field.value, str) and has_variable(field.value):
+            yield "template", f"{place}, which is a variable (give the rendered file)"
+        else:
+            expected = " or ".join(map(_describe, alternatives))
+            cause = f", with {NO_BREAK_SPACE}" if isinstance(field.value, str) and "\xa0" in field.value else ""
+            yield MALFORMED, f"{place}, which must be {expected}, but is {_describe(field.value)}{cause}"
+
+
+def _fits(field: Field, shape: Shape) -> bool:
+    if isinstance(shape, Mapping | list):
+        return isinstance(field.value, dict if isinstance(shape, Mapping) else list)
+    if shape is ANY:
+        return True
+    is_scalar = not isinstance(field.value, dict | list)
+    return is_scalar and (shape is SCALAR or field.text in _SWITCHES or has_variable(field.text))
+
+
+def _explain_slip(key: str, shape: Mapping[str, Shape], outer: Mapping[str, Shape]) -> str:
+    """Return why a key that is not read may be meant as one that is, or "" if nothing suggests that."""
+    if "\xa0" in key:
+        return f"has {NO_BREAK_SPACE}"
+    for known, inner in shape.items():
+        if is_misspelling(key, known):
+            return f"may be a misspelling of `{known}`"
+        if key in _list_keys(inner):
+            return f"may belong inside `{known}`"
+    return "may be indented too far" if _list_keys(outer.get(key, ANY)) else ""
+
+
+def _list_keys(shape: Shape) -> list[str]:
+    if isinstance(shape, list | tuple):
+        return [key for inner in shape for key in _list_keys(inner)]
+    return [*shape] if isinstance(shape, Mapping) else []
+
+
+def _name(field: Field) -> str:
+    key = next((key for key in reversed(field.keys) if isinstance(key, str)), None)
+    if key is None:
+        return "the value"
+    return f"`{key}`" if key == field.keys[-1] else f"an element of `{key}`"
+
+
+def _describe(shape_or_value: object) -> str:
+    if isinstance(shape_or_value, Mapping | list):
+        return "a list" if isinstance(shape_or_value, list) else "a mapping"
+    return str(shape_or_value.value) if isinstance(shape_or_value, Leaf) else "another value"
