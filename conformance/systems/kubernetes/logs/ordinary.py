@@ -46,6 +46,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components import raf
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.damage import check_reports
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.last_words import describe_unattributed, list_unrecovered
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import check_lease, collect_beliefs
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.lost_lines import doubt_lost_lines
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import find_clusters, name_entries
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import LOSES_EVENTS, Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import (
@@ -139,6 +140,7 @@ def add_ordinary_logs(
         audited_span = (audited[0].first.time, audited[-1].last.time) if audited and ONE_LEADER in account.checked else None
         check_lease(beliefs, outcomes, audited_span)
         leases.draw_beliefs(beliefs, timeline, {entry for entry, _ in outcomes.violations}, is_coordinated=lease in elections)
+    doubt_lost_lines(logs, clusters, outcomes)
     campaigns.draw_lease_errors(logs, of_starts, timeline)
     if not needs and not found.events and not outcomes.checked:
         kinds = {entry.kind for log in logs for entry in log.entries}

@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.fields imp
     find_layout,
     flatten,
 )
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.joined_lines import split_records
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import match_header
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind, MessageMatch, find_message
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.origins import (
@@ -74,15 +75,24 @@ def read_line(line: str, depth: int = 0) -> list[Message]:
     json_start = _OBJECT.search(line)
     record = decode_object(line[json_start.start() : line.rfind("}") + 1]) if json_start and depth < MAX_ENVELOPES else None
     if json_start is None or record is None:
-        return [_read_text(line)]
+        records = split_records(line, None if json_start else range(0))
+        return _read_records(records, depth) if len(records) > 1 else [_read_text(line)]
     prefix = line[: json_start.start()]
     fields = flatten(record)
     if not prefix:
         return read_record(fields, depth)
+    if len(records := split_records(line, range(len(prefix), line.rfind("}")))) > 1:
+        return _read_records(records, depth)
     if find_layout(tuple(fields)).texts and not KLOG.search(prefix) and find_message(prefix) is None:
         outer = _read_text(prefix, is_envelope=True)
         return [message.add_envelope(outer) for message in read_record(fields, depth)]
     return [_read_text(_append_fields(prefix.rstrip(), fields, "") + line[line.rfind("}") + 1 :])]  # zap's console
+
+
+def _read_records(records: list[str], depth: int) -> list[Message]:
+    if depth >= MAX_ENVELOPES:
+        return [_read_text(record) for record in records]
+    return [message for record in records for message in read_line(record, depth + 1)]
 
 
 def read_record(fields: Fields, depth: int = 0) -> list[Message]:

@@ -52,7 +52,7 @@ class Belief:
 def collect_beliefs(logs: Sequence[Log]) -> dict[str, list[Belief]]:
     """Return the beliefs by Lease, the earliest first, without duplicates from a log that was saved twice."""
     by_lease: dict[str, list[Belief]] = defaultdict(list)
-    beliefs = [belief for entries in _join_rotated(logs) for belief in _track_beliefs(entries)]
+    beliefs = [belief for entries in join_rotated(logs) for belief in _track_beliefs(entries)]
     mixed = {(log, pid) for log in logs for pid in _find_shared_pids(log)}
     for belief in sorted(beliefs, key=lambda other: other.first.time):
         belief.is_mixed = (belief.last.log, belief.last.pid) in mixed
@@ -79,7 +79,7 @@ def _find_shared_pids(log: Log) -> Iterator[str]:
             yield pid
 
 
-def _join_rotated(logs: Iterable[Log]) -> Iterator[list[Entry]]:
+def join_rotated(logs: Iterable[Log]) -> Iterator[list[Entry]]:
     """Yield the entries of each log, with rotated files joined: a process may acquire a Lease in one, and lose it in the next."""
     by_name: dict[str, list[Log]] = defaultdict(list)
     for log in sorted(logs, key=lambda other: other.entries[0].time):

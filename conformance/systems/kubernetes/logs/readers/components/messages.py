@@ -59,7 +59,7 @@ class Kind(Enum):
     EXPIRED = auto()  # other: the Lease of a coordinated election, as for the next two
     GRANTS = auto()
     PREFERS = auto()
-    WORKS = auto()  # only the holder of a Lease does this
+    WORKS = auto()  # only the holder of a Lease does this, whose component is the hint
     BEGINS = auto()  # one of the first lines of a process, whose component is the hint
     READY = auto()  # a process has started successfully; other: the cache, if that serves only authentication
     PRINTS = auto()  # other: an error without the header of a logger (last_words.py)
@@ -281,11 +281,11 @@ PATTERNS = (
     _pattern(Kind.HEARTBEAT, "ailed to update ", r'ailed to update (?:node )?lease(?=[",\t]| [\w@.-]{1,64}=)', _NO_HEARTBEAT),
     _pattern(Kind.HEARTBEAT, "lease exists, will retry", "ailed to ensure (?:node )?lease exists", _NO_HEARTBEAT),
     _pattern(Kind.LEASE_ERROR, "rror initially creating ", rf"creating (?:leader election record|lease lock)(?:{_LEASE})?"),
-    _pattern(Kind.WORKS, "uccessfully ", "Successfully bound pod"),
-    _pattern(Kind.WORKS, "ttempting to ", "Attempting to (?:bind|schedule) pod"),
-    _pattern(Kind.WORKS, "Event occurred", f"Event occurred{_GAP}(?:SuccessfulCreate|SuccessfulDelete|ScalingReplicaSet)"),
-    _pattern(Kind.WORKS, "Too few replicas"),
-    _pattern(Kind.WORKS, "Too many replicas"),
+    _pattern(Kind.WORKS, "uccessfully ", "Successfully bound pod", SCHEDULER),
+    _pattern(Kind.WORKS, "ttempting to ", "Attempting to (?:bind|schedule) pod", SCHEDULER),
+    _pattern(Kind.WORKS, "Event occurred", f"Event occurred{_GAP}(?:Successful(?:Create|Delete)|ScalingReplicaSet)", MANAGER),
+    _pattern(Kind.WORKS, "Too few replicas", "", MANAGER),
+    _pattern(Kind.WORKS, "Too many replicas", "", MANAGER),
     _pattern(Kind.EXITS, "election lost", "[Ll]eader ?election lost"),
     _pattern(Kind.STOPS, "Requested to terminate"),
     _pattern(Kind.STOPS, "finished without leader elect", "", SCHEDULER),  # It reports each shutdown as this error.

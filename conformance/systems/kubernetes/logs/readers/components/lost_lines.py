@@ -1,0 +1,120 @@
+"""Finds the lines that a log must have lost, since a later one presupposes them, and doubts the properties that need them.
+
+Only a holder renews a Lease, and only a candidate wins an election. A log that merely starts late lacks such lines too. So a
+line counts as lost only if the log has an earlier state of the same process, which the later line contradicts.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.run.names import is_misspelling
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import join_rotated
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import Cluster, Process
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import MANAGER, SCHEDULER, Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import ELECTION_SAFETY, ONE_VOTE, Outcomes
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.raft import find_leader_witnesses
+
+_OF_A_LEASE = (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS)
+_BUILT_IN = (f"kube-system/{MANAGER}", f"kube-system/{SCHEDULER}")
+"""These programs have one Lease, and do nothing without it. Others also say that they have lost it when a standby is stopped."""
+
+
+def doubt_lost_lines(logs: Sequence[Log], clusters: Sequence[Cluster], outcomes: Outcomes) -> None:
+    """Put each property in doubt that a lost line could violate."""
+    lost = [(ONE_LEADER, *found) for entries in join_rotated(logs) for found in _find_lost_of_leases(entries)]
+    for cluster in clusters:
+        led: dict[str, set[int]] = defaultdict(set)
+        for witness in find_leader_witnesses(cluster):
+            led[witness.leader].add(witness.term)
+        for process in (process for processes in cluster.members.values() for process in processes):
+            lost += _find_lost_of_etcd(process, led) if process.is_etcd else _find_lost_of_hashicorp(process)
+    for id_, entry, what in lost:
+        why = f"{entry.log.path} has a gap: before line {entry.line}, {what} is lost or damaged; save the log again"
+        outcomes.doubts.setdefault(id_, why)
+
+
+def _find_lost_of_leases(entries: Sequence[Entry]) -> Iterator[tuple[Entry, str]]:
+    """Yield the lines that only a holder writes, of processes that were last known not to be one."""
+    mentions = Counter(entry.other for entry in entries if entry.kind in _OF_A_LEASE)
+    if not mentions:
+        return
+    ends = {entry.pid: entry for entry in entries}
+    states: dict[str, dict[str, Entry]] = defaultdict(dict)
+    stopped = set()
+    for entry in entries:
+        own = states[entry.pid]
+        lease = entry.other
+        if entry.kind is Kind.STOPS:
+            stopped.add(entry.pid)
+        elif entry.kind in (Kind.WORKS, Kind.EXITS) and len(own) == 1 and entry.pid not in stopped:
+            [(lease, last)] = own.items()
+            is_its_work = entry.kind is Kind.EXITS or lease.endswith(entry.hint)
+            # A request of the previous process with this pid may be logged a moment after the start of the next.
+            if lease in _BUILT_IN and is_its_work and last.kind is Kind.ATTEMPTS and entry.time > last.time + CLOCKS_DIFFER_S:
+                yield entry, f"the acquisition of Lease {lease}"
+        elif entry.kind in _OF_A_LEASE:
+            if entry.kind is Kind.ATTEMPTS:
+                stopped.discard(entry.pid)
+            elif mentions[lease] == 1 and (meant := next((name for name in own if _is_garbled(lease, name)), None)):
+                yield entry, f"the name of Lease {meant}"
+            elif entry.kind is not Kind.ACQUIRES and _has_not_held(entry, states, ends):
+                yield entry, f"the acquisition of Lease {lease}"
+            own[lease] = entry
+
+
+def _has_not_held(entry: Entry, states: dict[str, dict[str, Entry]], ends: dict[str, Entry]) -> bool:
+    """Whether a log says that a process was no holder, or reaches back to before its start."""
+    if last := states[entry.pid].get(entry.other):
+        # A line that is not later belongs to a second copy of the log.
+        return last.kind in (Kind.ATTEMPTS, Kind.FAILS) and entry.time > last.time
+    former = [(own[entry.other], ends[pid]) for pid, own in states.items() if entry.other in own]
+    return any(last.kind is not Kind.ATTEMPTS and end.log is entry.log and _precedes(end, entry) for last, end in former)
+
+
+def _precedes(one: Entry, other: Entry) -> bool:
+    return one.line < other.line and one.time < other.time
+
+
+def _is_garbled(name: str, known: str) -> bool:
+    """Whether a name is a known one that is cut off, that runs into the next line, or that has one wrong character."""
+    return name != known and (known.startswith(name) or name.startswith(known) or is_misspelling(name, known))
+
+
+def _find_lost_of_etcd(process: Process, led: dict[str, set[int]]) -> Iterator[tuple[str, Entry, str]]:
+    """`led` has the terms in which some log names each member as leader. Any such line makes up for a lost one."""
+    role: Entry | None = None
+    leader: Entry | None = None
+    for entry in process.entries:
+        if entry.kind is Kind.NO_QUORUM and role and role.other != "leader":
+            if not any(term >= (role.term or 0) for term in led[process.member]):
+                yield ELECTION_SAFETY, entry, f"the election that {process.name} has won"
+        elif entry.kind is Kind.LOSES and leader:
+            if not any((leader.term or 0) <= term <= (entry.term or 0) for term in led[entry.other]):
+                yield ELECTION_SAFETY, entry, f"the election of the leader that {process.name} loses"
+        elif entry.kind is Kind.REQUESTS and role and (role.term or 0) < (entry.term or 0):
+            yield ONE_VOTE, entry, f"the vote of {process.name} for itself in term {entry.term}"
+        elif entry.kind is Kind.ROLE and entry.other == "leader" and role and role.term == entry.term:
+            if role.other == "follower":
+                yield ONE_VOTE, entry, f"the vote of {process.name} for itself in term {entry.term}"
+        if entry.kind is Kind.ROLE:
+            role = entry
+        elif entry.kind in (Kind.START, Kind.KNOWS, Kind.LOSES):
+            leader = entry
+
+
+def _find_lost_of_hashicorp(process: Process) -> Iterator[tuple[str, Entry, str]]:
+    """A server becomes a candidate, wins, and becomes leader. A win counts only with its term, which older versions omit."""
+    state = ""
+    for entry in process.entries:
+        is_leader = (entry.kind, entry.other) == (Kind.ENTERS, "leader") or entry.kind is Kind.NO_QUORUM
+        if entry.kind is Kind.WINS and entry.term is None and state not in ("", "candidate", "won"):
+            yield ELECTION_SAFETY, entry, f"the term that {process.name} wins"
+        elif is_leader and state in ("follower", "candidate"):
+            yield ELECTION_SAFETY, entry, f"the election that {process.name} has won"
+        if entry.kind in (Kind.ENTERS, Kind.WINS):
+            state = "won" if entry.kind is Kind.WINS else entry.other
