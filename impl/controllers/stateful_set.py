@@ -210,7 +210,7 @@ def _advance(bugs: Bugs, fixes: Fixes, view: View, situation: Situation) -> Gene
     """Do the three parts of a step, and return how many pods the last one has deleted."""
     if situation.is_ordered:
         for ordinal in situation.ordinals:
-            if ordinal not in situation.pods and not bugs.past_readiness_trusted:
+            if ordinal not in situation.pods and ordinal - 1 in situation.ordinals and not bugs.past_readiness_trusted:
                 yield from _require_ready(situation, ordinal - 1)
             yield from _sustain(fixes, view, situation, ordinal)
             if not situation.is_healthy(ordinal):

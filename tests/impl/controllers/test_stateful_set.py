@@ -187,3 +187,12 @@ def test_one_status_reports_the_update_and_its_first_deletion() -> None:
     bench.requests.clear()
     bench.patch("StatefulSet", "db", new_image("app:2"))
     assert [each["status"]["currentReplicas"] for each in bench.bodies("PUT", "/status")] == [1]
+
+
+def test_a_failed_pod_below_the_first_ordinal_blocks_nothing() -> None:
+    bench = running("unready:1", replicas=1)
+    bench.patch("StatefulSet", "db", {"spec": {"ordinals": {"start": 1}}})
+    bench.report("db-0", "Failed", ready=False)
+    assert names(bench.all("Pod")) == ["db-0", "db-1"]
+    bench.report("db-1")
+    assert names(bench.all("Pod")) == ["db-1"]
