@@ -129,6 +129,8 @@ def _select_volumes(objects: Objects, write: Write) -> Excerpt | None:
     is_provisioned = at(write.new, "metadata", "annotations", "pv.kubernetes.io/provisioned-by")
     has_lost = uid(claim) == get_claim_uid(write.new) and _names_another(claim, write.new)
     caveat = "it releases no provisioned volume whose claim has got another" if is_provisioned and has_lost else ""
+    if not get_claim_uid(write.new) and _names_another(claim, write.new) and not get_bound_volume(claim):
+        caveat = "it frees no volume whose claim only names another, and is not bound to it"
     return Excerpt([*past, *create_all(CLAIMS, [claim])], write, caveat)
 
 

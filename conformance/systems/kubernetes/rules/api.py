@@ -90,10 +90,10 @@ def preconditions_are_kept(write: Write, history: History) -> Check:
     if write.old is None or not _is_target_of_request(write) or not isinstance(body, dict):
         return None
     preconditions = body.get("preconditions") or at(body, "deleteOptions", "preconditions") or body.get("metadata") or {}
-    continues_own_write = any(
-        other.new is write.old for other in _find_earlier_writes(write, history, write.kind)
-    )  # a deletion may be several writes
-    checked_fields = ("uid",) if continues_own_write else ("uid", "resourceVersion")
+    # A deletion may be several writes, and the version 0 makes an update unconditional (registry/store.go, Update).
+    continues_own_write = any(other.new == write.old for other in _find_earlier_writes(write, history, write.kind))
+    is_unconditional = write.request.method in ("PUT", "PATCH") and preconditions.get("resourceVersion") == "0"
+    checked_fields = ("uid",) if continues_own_write or is_unconditional else ("uid", "resourceVersion")
     wanted = {field: preconditions[field] for field in checked_fields if field in preconditions}
     found = {field: write.old["metadata"][field] for field in wanted}
     return expect(found == wanted, str(wanted), found) if wanted else None

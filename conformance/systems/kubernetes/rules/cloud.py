@@ -48,6 +48,7 @@ FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
 UNINITIALIZED = "node.cloudprovider.kubernetes.io/uninitialized"
 SHUTDOWN = "node.cloudprovider.kubernetes.io/shutdown"
 EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
+TO_BE_DELETED = "ToBeDeletedByClusterAutoscaler"
 CLOUD_NODES = NODE_CONTROLLER, "cloud-node-controller"
 UNMOUNT_TIMEOUT_S = 360
 DISK_IDS = {

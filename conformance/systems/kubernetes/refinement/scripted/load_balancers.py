@@ -22,7 +22,8 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
     Tuples,
 )
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
-from kubeproof.conformance.systems.kubernetes.rules.cloud import EXCLUDED
+from kubeproof.conformance.systems.kubernetes.rules.cloud import EXCLUDED, TO_BE_DELETED
+from kubeproof.conformance.systems.kubernetes.rules.nodes import collect_taint_keys
 from kubeproof.conformance.systems.kubernetes.scripted.execution import (
     CAUGHT_UP,
     CRASH,
@@ -188,7 +189,7 @@ class LoadBalancers(Abstraction):
         stored = self._stored[-1]
         if write.kind == "nodes":
             nodes = [each.new for each in self.get_latest_writes("nodes").values() if each.new]
-            eligible = tuple(sorted(name(node) for node in nodes if labels(node).get(EXCLUDED, "false") == "false"))
+            eligible = tuple(sorted(name(node) for node in nodes if _is_eligible(node)))
             if eligible != stored.eligible:
                 self._stored.append(stored._replace(eligible=eligible))
                 yield "change_nodes", {"nodes": eligible}
@@ -198,6 +199,12 @@ class LoadBalancers(Abstraction):
             yield "change_service", {"s": service}
         elif _annotates_balancer(write):
             yield "enqueue", {"c": self._actor, "s": _format_key(write.value)}
+
+
+def _is_eligible(node: Object) -> bool:
+    """Whether a node may be a backend: it is not excluded, and neither a user nor the cluster autoscaler is deleting it."""
+    is_leaving = is_deleted(node) or TO_BE_DELETED in collect_taint_keys(node, ("NoSchedule", "PreferNoSchedule", "NoExecute"))
+    return labels(node).get(EXCLUDED, "false") == "false" and not is_leaving
 
 
 def _annotates_balancer(write: Write) -> bool:
