@@ -110,7 +110,9 @@ class MappedGraph:
         values = {variable: element for variable, element in values.items() if variable in read}
         key = assumptions, *values.values()
         if key not in self._calm:
-            breaks = ~Truth.from_results([step is None or self._is_calm(step, assumptions, values) for step in self._steps])
+            # A mapping returns one object for many steps.
+            is_calm = IdentityCache[Abstract, bool | None](lambda step: self._is_calm(step, assumptions, values))
+            breaks = ~Truth.from_results([step is None or is_calm(step) for step in self._steps])
             self._calm[key] = ~Truth(*(self.graph.mark_edges(of_steps) | self._has_fault for of_steps in breaks))
         return self._calm[key]
 

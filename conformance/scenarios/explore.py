@@ -17,6 +17,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -528,10 +529,11 @@ def _make_refinement_check(
         was_clean = account.is_clean
         sentences: list[str] = []
         refines: dict[str, RefinementCounts] = {}
+        list_taken = cache(lambda: [*exploration.taken_steps()])
         for name in dict.fromkeys((*own, *requested)):
             try:
                 mapping = find_refinement_map(name, model)
-                refined = refine(mapping, model, exploration.taken_steps(), limits, guards=guards)
+                refined = refine(mapping, model, list_taken(), limits, guards=guards)
             except InvalidInput as problem:
                 if account.is_clean and name in requested:
                     raise

@@ -18,6 +18,7 @@ from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.refinement.guards import find_reached_guards
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
 from kubeproof.conformance.refinement.maps import OtherSystems, Reading, RefinementMap
+from kubeproof.conformance.refinement.once import IdentityCache
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.details.exploration import RefinementCounts
 from kubeproof.conformance.run.limits import Limits
@@ -127,10 +128,11 @@ def _check_steps(
         raise InvalidInput("--refines", None, f"expected steps that the specification {name} covers, found none")
     result = Refinement(len(steps), Counter(dict.fromkeys(mapping.specification.actions, 0)))
     sequences: Counter[tuple[str, ...]] = Counter()
+    check = IdentityCache(checker.check)  # A mapping may return one object for many steps.
     for step in steps:
         limits.check()
         try:
-            sequences[checker.check(reading.abstract(step))] += 1
+            sequences[check(reading.abstract(step))] += 1
         except NotAllowed as why:
             result.refused.append(Refused(step, why.with_traceback(None)))
     for actions, times in sequences.items():

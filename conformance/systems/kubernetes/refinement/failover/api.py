@@ -14,7 +14,12 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, MappedStep, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.api import UPDATES, Version, describe_versions, is_kept
-from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import FailoverStep, build_failover_mapping, list_restores
+from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
+    ONLY_MOVES,
+    FailoverStep,
+    build_failover_mapping,
+    list_restores,
+)
 from kubeproof.models import api as spec
 
 OLDER = 0
@@ -69,4 +74,4 @@ def _explain_change(request: Item, new: Version, earlier: list[Version]) -> Prop
     return "update", {**change, "read": earlier[0] if OUTDATED in Item.intern(named).text else earlier[-1]}
 
 
-API = build_failover_mapping(Writes, list_restores)
+API = build_failover_mapping(Writes, list_restores, sight=ONLY_MOVES)

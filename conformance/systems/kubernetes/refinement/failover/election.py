@@ -32,7 +32,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.failover.leaders import
     find_sender,
     list_uncovered_faults,
 )
-from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import FailoverStep, build_failover_mapping
+from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import ONLY_MOVES, FailoverStep, build_failover_mapping
 from kubeproof.models import election as spec
 
 CANDIDATES = PREDECESSOR, LEADER, SUCCESSOR
@@ -118,6 +118,6 @@ def _take_over(fault: str) -> Iterator[Proposal]:
     yield from _write(SUCCESSOR)
 
 
-ELECTION = build_failover_mapping(Leaders, list_uncovered_faults)._replace(
+ELECTION = build_failover_mapping(Leaders, list_uncovered_faults, sight=ONLY_MOVES)._replace(
     lacks_for_goals=lambda _: ["a time without a leader, and a takeover is one step here"]
 )

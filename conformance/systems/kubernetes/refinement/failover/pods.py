@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
+from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, Item
 from kubeproof.conformance.systems.kubernetes.model.failover.shortcuts import SOME_NODE
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
@@ -25,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
 )
 from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
     FailoverStep,
+    Sight,
     build_failover_mapping,
     index_stored_pods,
     list_restores,
@@ -101,4 +102,4 @@ def _find_new_bindings(old: dict[str, Item], new: dict[str, Item]) -> list[tuple
     return [(uid, pod.node) for uid, pod in new.items() if pod.node and (uid not in old or old[uid].node != pod.node)]
 
 
-KUBELETS = build_failover_mapping(Kubelets, list_restores)
+KUBELETS = build_failover_mapping(Kubelets, list_restores, sight=Sight(("pods", CONTAINERS), ()))

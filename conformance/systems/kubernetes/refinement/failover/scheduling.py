@@ -8,6 +8,7 @@ decided on while it led. A node is one unit, which a pod fills.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import cache, lru_cache
 from itertools import product
 from typing import NamedTuple
 
@@ -36,6 +37,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
 from kubeproof.conformance.systems.kubernetes.refinement.failover.pods import index_pods
 from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
     FailoverStep,
+    Sight,
     build_failover_mapping,
     list_broken_hypotheses,
 )
@@ -47,6 +49,7 @@ from kubeproof.models.logic import Hypothesis
 
 LEADER = "leader"
 SUCCESSOR = "successor"
+SIGHT = Sight(("nodes", "pods"), (SCHEDULER,))
 
 
 class Binding(NamedTuple):
@@ -82,7 +85,7 @@ class Placement(NamedTuple):
         nodes = select_collection(state.items, "nodes")
         bound = {uid: pod.node for uid, pod in pods.items() if pod.node}
         deleted = {*removed, *(uid for uid, pod in pods.items() if _has_left(pod))}
-        excluded = {(node.name, uid) for node, uid in product(nodes, pods) if not suits_pod(node.value, pods[uid].value)}
+        excluded = {(node.name, uid) for node, uid in product(nodes, pods) if not _suits(node, pods[uid])}
         pending = pods.keys() - bound.keys() - deleted
         bindings = [_read_delay(state, delay) for delay in state.delays if delay.task.kind == SCHEDULER]
         return cls(bound, deleted, {node.name for node in nodes}, excluded, [each for each in bindings if each.pod in pending])
@@ -113,6 +116,11 @@ class Placement(NamedTuple):
 def _describe_for_liveness(_component: int, state: Local) -> Part:
     """Return the pods and nodes of a state. No action creates a pod, so steps alone do not tell which pods exist."""
     assert isinstance(state, State)
+    return _describe_pods_and_nodes(SIGHT.restrict(state.items, ()))
+
+
+@lru_cache(1 << 12)
+def _describe_pods_and_nodes(state: State) -> Part:
     pods = index_pods(state)
     placement = Placement.read(state, pods)
     nodes = tuple(sorted(placement.nodes))
@@ -219,6 +227,12 @@ def _read_delay(state: State, delay: Delay) -> Binding:
     return Binding.parse(sender, delay.items[0])
 
 
+@cache
+def _suits(node: Item, pod: Item) -> bool:
+    return suits_pod(node.value, pod.value)
+
+
+@cache
 def _has_left(pod: Item) -> bool:
     """Whether a pod has ended, or is being deleted before it has a node: the API server does not bind it any more."""
     return has_ended(pod.value) or (is_deleted(pod.value) and not pod.node)
@@ -247,6 +261,6 @@ def _list_unmet_liveness_needs(model: Model) -> list[str]:
     return ["pods that wait for nothing but a node, and these wait for claims"] if has_claims else []
 
 
-SCHEDULING = build_failover_mapping(Scheduling, lambda _: [], breaks=_list_broken_hypotheses)._replace(
+SCHEDULING = build_failover_mapping(Scheduling, lambda _: [], breaks=_list_broken_hypotheses, sight=SIGHT)._replace(
     lacks_for_goals=_list_unmet_liveness_needs
 )

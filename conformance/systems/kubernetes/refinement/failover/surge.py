@@ -27,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.refinement import surge
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
     FailoverStep,
+    Sight,
     build_failover_mapping,
     list_broken_hypotheses,
 )
@@ -252,4 +253,6 @@ def _list_broken(cluster: Cluster) -> list[Hypothesis]:
     return [*broken, COUNTED_PODS, OWN_SIZES] if broken else []
 
 
-SURGE = build_failover_mapping(Surge, _list_uncovered, breaks=_list_broken)
+SURGE = build_failover_mapping(
+    Surge, _list_uncovered, breaks=_list_broken, sight=Sight(("deployments", KIND, "pods"), ("deployments", KIND))
+)

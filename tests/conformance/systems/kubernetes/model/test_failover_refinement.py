@@ -13,6 +13,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
 from kubeproof.conformance.systems.kubernetes.model.failover import components, model
+from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import Sight
 from kubeproof.impl.client.controller import Failed
 from kubeproof.impl.client.requests import REPLICA_SETS, create
 from kubeproof.impl.controllers import deployment_revisions
@@ -41,6 +42,30 @@ def reasons(*specifications: str, **settings: Any) -> set[str]:
 def test_a_bug_is_rejected(specification: str, bug: str, settings: dict[str, Any], reason: str) -> None:
     assert not reasons(specification, **settings)
     assert reason in reasons(specification, **settings, bugs=[bug])
+
+
+@pytest.mark.parametrize(
+    "settings",
+    sample_first(
+        [
+            {"fault": "crash", "nodes": 1},
+            {"fault": "crash", "replicas": 2},
+            {"fault": "pause", "bugs": ["bound_pods_bound_again"]},
+        ]
+    ),
+)
+def test_what_a_mapping_does_not_see_changes_no_verdict(settings: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    def count() -> list[object]:
+        search = WholeExploration(made := model(workload="deployment", **settings), Limits())
+        with suppress(Broken):
+            search.run()
+        names = "api", "election", "kubelets", "scheduling", "surge"
+        return [refine(find_refinement_map(name, made), made, search.taken_steps()).make_details() for name in names]
+
+    restricted = count()
+    restrict = Sight.restrict
+    monkeypatch.setattr(Sight, "restrict", lambda _, items, delays: restrict(Sight(), items, delays))
+    assert count() == restricted
 
 
 def test_a_scheduler_that_ignores_other_pods_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
