@@ -120,6 +120,7 @@ AMOUNTS: Mapping[str, Mapping[str, str]] = {
         "repeated": "{n} repeated watch event{s}",
     },
     "scripted": {"faults": "{n} fault{s} in a run"},
+    "worlds": {"worlds": "{n} random world{s}", "first": "seeds from {n} on"},
     "monitored": {"seeds": "{n} random run{s}", "steps": "{n} step{s} in a run"},
     "register": {"servers": "{n} server{s}", "clients": "{n} client{s}"},
     "two-phase-commit": {"managers": "{n} resource manager{s}"},

@@ -95,6 +95,7 @@ def test_what_it_refines_must_be_able_to_judge_it(tmp_path: Path) -> None:
         explore(write(tmp_path, OWN + "refines: [raft]\n"), [], Limits())
 
 
+SCRIPTED = "scripted", "worlds"
 NOT_REFINING = {
     "coordinated-election": "a clock can be behind, which the specification excludes",
     "register": "it has no specification",
@@ -123,7 +124,7 @@ def test_whatever_holds_refines_a_specification_that_speaks_of_it() -> None:
     holding = {name: scenario for name, scenario in holding.items() if scenario.expected is Verdict.HOLDS}
     # Most scripts are about controllers without a specification. Their rules are checked instead.
     # Specifications do not judge third-party nodes.
-    unrefined = {name for name, each in holding.items() if not (each.refines or each.system == "scripted" or each.node)}
+    unrefined = {name for name, each in holding.items() if not (each.refines or each.system in SCRIPTED or each.node)}
     assert unrefined == set(NOT_REFINING)
     # `kubeproof verify --shipped` explores the quick ones, and needs their mappings for that.
     for name in sorted(holding.keys() & {path.stem for path in list_shipped(FULL)}):

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker, World
+from kubeproof.conformance.refinement.judge import Abstract, NotAllowed, StepChecker, World
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
@@ -76,15 +76,20 @@ class Decider:
 
     def _explain(self, excerpt: Excerpt, objects: Objects) -> Decision | None:
         """Return None for a stutter."""
-        step = Step("write", excerpt.write, excerpt.objects or objects)
-        abstraction = self._oracle.abstraction([*excerpt.past, excerpt.write])
-        abstraction.resume(excerpt.past, step)
         try:
-            actions = self._checker.check(abstraction.localize(abstraction.take([excerpt.write], step)))
+            actions = self._checker.check(translate_excerpt(self._oracle, excerpt, objects))
         except NotAllowed as error:
             rejection = error.with_traceback(None)
             return Decision(rejection=rejection, caveat=excerpt.caveat, hypothesis=excerpt.hypothesis, about=_find_cited(excerpt))
         return Decision(actions) if actions else None
+
+
+def translate_excerpt(oracle: Oracle, excerpt: Excerpt, objects: Objects) -> Abstract:
+    """Return the write of an excerpt as a step of the oracle's specification."""
+    step = Step("write", excerpt.write, excerpt.objects or objects)
+    abstraction = oracle.abstraction([*excerpt.past, excerpt.write])
+    abstraction.resume(excerpt.past, step)
+    return abstraction.localize(abstraction.take([excerpt.write], step))
 
 
 def _find_cited(excerpt: Excerpt) -> Object | None:

@@ -60,6 +60,7 @@ SUCCESSOR_EVICTED = "eviction_hits_successor"
 PREFIX = "node.kubernetes.io/"
 FAILURES = {f"{PREFIX}not-ready", f"{PREFIX}unreachable"}
 OUT_OF_SERVICE = f"{PREFIX}out-of-service"
+LEASE_NAMESPACE = "kube-node-lease"
 PROBLEMS = {
     ("Ready", "False"): "not-ready",
     ("Ready", "Unknown"): "unreachable",
@@ -117,7 +118,7 @@ def only_silent_nodes_are_unknown(write: Write, history: History) -> Check:
     if _get_ready_status(write.new) != "Unknown" or _get_ready_status(write.old) == "Unknown":
         return None
     renewals = [
-        at(state.get("leases", name(write.value), "kube-node-lease"), "spec", "renewTime")
+        at(state.get("leases", name(write.value), LEASE_NAMESPACE), "spec", "renewTime")
         for state in history.iter_fresh_states()
     ]
     heartbeats = [

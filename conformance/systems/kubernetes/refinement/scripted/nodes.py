@@ -13,11 +13,12 @@ from collections.abc import Iterator, Sequence
 from fractions import Fraction
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, condition, name
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, condition, name, namespace
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
+from kubeproof.conformance.systems.kubernetes.rules.nodes import LEASE_NAMESPACE
 from kubeproof.conformance.systems.kubernetes.scripted.caches import SenderCache
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, START, Step
 from kubeproof.models import nodes as spec
@@ -85,9 +86,10 @@ class Nodes(Abstraction):
     def explain(self, write: Write) -> Iterator[Proposal]:
         node = name(write.value)
         if write.kind == "leases":
-            renewal = _identify(write.value)
-            self._renewed[renewal] = self._now
-            yield "renew", {"r": renewal}
+            if namespace(write.value) == LEASE_NAMESPACE:
+                renewal = _identify(write.value)
+                self._renewed[renewal] = self._now
+                yield "renew", {"r": renewal}
         elif condition(write.old, "Ready").get("status") != condition(write.new, "Ready").get("status") == "Unknown":
             self._evicted.add(node)
             self._prior = self._describe_renewals(node)
@@ -97,7 +99,8 @@ class Nodes(Abstraction):
         """Return a node's renewals as they were before this step, and which of them the controller has observed."""
         cache = self._cache or SenderCache(())
         leases = [*cache.leases, *[body for body in cache.responses if body.get("kind") == "Lease"]]
-        newest = max([_identify(lease).version for lease in leases if name(lease) == node], default=0)
+        own = [lease for lease in leases if (namespace(lease), name(lease)) == (LEASE_NAMESPACE, node)]
+        newest = max([_identify(lease).version for lease in own], default=0)
         stored = {renewal: time for renewal, time in self._renewed.items() if renewal.node == node}
         seen = {renewal: time for renewal, time in stored.items() if renewal.version <= newest}
         return {

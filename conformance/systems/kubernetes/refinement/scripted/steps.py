@@ -55,7 +55,7 @@ def build_script_mapping(
 
         @cache
         def follow(faults: tuple[Fault, ...]) -> list[Abstract]:
-            return [*_translate(mapping_class(writes), [*setup, *executions.execute(faults)])]
+            return [*translate_steps(mapping_class(writes), [*setup, *executions.execute(faults)])]
 
         def translate(step: Transition) -> Abstract:
             after = step[3].state
@@ -76,7 +76,8 @@ def _list_faultless_writes(executions: Executions) -> list[Write]:
     return [step.what for step in (*executions.setup.steps, *executions.execute(())) if isinstance(step.what, Write)]
 
 
-def _translate(abstraction: Abstraction, steps: Sequence[Step]) -> Iterator[Abstract]:
+def translate_steps(abstraction: Abstraction, steps: Sequence[Step]) -> Iterator[Abstract]:
+    """Yield each step of an execution in the terms of the specification."""
     for step, following in zip_longest(steps, steps[1:]):
         writes = [step.what] if isinstance(step.what, Write) else []
         is_foreign = writes and not abstraction.select(writes)

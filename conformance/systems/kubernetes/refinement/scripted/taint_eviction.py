@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     items,
     labels,
     name,
+    namespace,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags
@@ -38,6 +39,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.taint_eviction import (
     explain_taint,
     read_toleration,
 )
+from kubeproof.conformance.systems.kubernetes.rules.nodes import LEASE_NAMESPACE
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, START, Step
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.models.logic import forall
@@ -148,7 +150,8 @@ class TaintEviction(Abstraction):
         if write.kind == "nodes":
             yield from self._explain_node(name(write.value), write.new)
         elif write.kind == "leases":
-            self._heard[name(write.value)] = self._now
+            if namespace(write.value) == LEASE_NAMESPACE:
+                self._heard[name(write.value)] = self._now
         elif _is_bound(write.old) != _is_bound(write.new):
             pod = uid(write.value)
             self._bound ^= {pod}

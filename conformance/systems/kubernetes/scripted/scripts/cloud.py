@@ -81,7 +81,8 @@ def cloud_has(sentence: str, **resources: object) -> Change:
     return Change(sentence, apply)
 
 
-def _cloud_refuses(*calls: str, slow_s: float = 0) -> Change:
+def cloud_refuses(*calls: str, slow_s: float = 0) -> Change:
+    """Return the change after which the cloud refuses exactly these calls, and takes so long for a change."""
     sentence = f"the cloud refuses {', '.join(calls) or 'nothing'}, and takes {slow_s:g} s for a change"
     return Change(sentence, lambda history: history.cloud.set(history.now, Behaviour(frozenset(calls), slow_s)))
 
@@ -266,7 +267,7 @@ def refused_balancers() -> Script:
         _create_service("foreign", BYSTANDER, loadBalancerClass="example.com/balancer"),
         _create_service("plain", BYSTANDER, type="NodePort"),
     )
-    recovers = _cloud_refuses(), Converge(60)
+    recovers = cloud_refuses(), Converge(60)
     actions = [
         *(
             Fail("PATCH", "services/status"),
@@ -278,7 +279,7 @@ def refused_balancers() -> Script:
         ),
         *(
             Converge(60),
-            _cloud_refuses(slow_s=10),
+            cloud_refuses(slow_s=10),
             _create_service("brief"),
             delete(SERVICES, "brief"),
             Wait(15),
@@ -287,11 +288,11 @@ def refused_balancers() -> Script:
         ),
         _create_service("web", HOLD),
         _create_service("second"),
-        _cloud_refuses("UpdateLoadBalancer", "EnsureLoadBalancer"),
+        cloud_refuses("UpdateLoadBalancer", "EnsureLoadBalancer"),
         node("d"),
         *recovers,
-        *(_cloud_refuses("GetLoadBalancer"), delete(SERVICES, "web"), _cloud_refuses("EnsureLoadBalancerDeleted"), Wait(6)),
-        *(_cloud_refuses(), Wait(60), patch(SERVICES, "web", metadata={"finalizers": None}), Converge(1)),
+        *(cloud_refuses("GetLoadBalancer"), delete(SERVICES, "web"), cloud_refuses("EnsureLoadBalancerDeleted"), Wait(6)),
+        *(cloud_refuses(), Wait(60), patch(SERVICES, "web", metadata={"finalizers": None}), Converge(1)),
     ]
     rules = what_is_foreign_stays, cloud.balancers_have_a_service, cloud.services_have_their_balancer
     return Script(rules, setup, actions, cloud_controllers=services.controllers)
@@ -305,24 +306,24 @@ def refused_routes() -> Script:
         Route("192.168.0.0/24", "gateway", "foreign"),
     )
     actions = [
-        _cloud_refuses("CreateRoute"),
+        cloud_refuses("CreateRoute"),
         node("a", podCIDR="10.0.1.0/24"),
         Wait(11),
-        _cloud_refuses(slow_s=15),
+        cloud_refuses(slow_s=15),
         Wait(11),
         Wait(10),
-        _cloud_refuses(),
+        cloud_refuses(),
         node("plain"),
         Converge(10),
         Delay(["nodes"]),
         Fail("GET", "nodes"),
         node("b", podCIDR="10.0.2.0/24"),
         *(cloud_has("an administrator replaces all routes", routes=new_routes), Wait(10), Converge(20)),
-        _cloud_refuses("ListRoutes"),
+        cloud_refuses("ListRoutes"),
         delete(NODES, "a"),
         node("c", podCIDR="10.0.1.0/24"),
         Wait(10),
-        _cloud_refuses(),
+        cloud_refuses(),
         Converge(20),
     ]
     rules = what_is_foreign_stays, cloud.routes_stay, cloud.available_networks_have_routes, cloud.routes_lead_to_their_nodes
@@ -357,16 +358,16 @@ def joining_instances() -> Script:
     fail = [report_node(name, "Unknown") for name in ("a", "b", "early", "renamed", "gone")]
     actions = [
         cloud_has("the cloud has two instances", instances=running),
-        _cloud_refuses("InstanceMetadata"),
+        cloud_refuses("InstanceMetadata"),
         *joins,
-        _cloud_refuses(),
+        cloud_refuses(),
         Converge(10),
         *(node("renamed", providerID="demo://renamed"), node("gone", providerID="demo://gone")),
         cloud_has("an instance stops, and another starts", instances=stopped),
-        _cloud_refuses("InstanceExists"),
+        cloud_refuses("InstanceExists"),
         together(*fail),
         Wait(5),
-        *(_cloud_refuses(), Converge(10), report_node("a", "True"), Converge(10)),
+        *(cloud_refuses(), Converge(10), report_node("a", "True"), Converge(10)),
     ]
     rules = (
         what_is_foreign_stays,
@@ -404,8 +405,8 @@ def stranded_disks() -> Script:
         Delay(["volumeattachments"]),
         *(pod("new", nodeName="c", volumes=uses("once", "single")), Converge(), delete(PODS, "other/db"), report("own", "False")),
         *(together(*map(unreachable, "ab")), Converge()),
-        *(remove("first"), remove("second"), Wait(30), _cloud_refuses("DetachDisk"), out_of_service, Wait(2)),
-        *(_cloud_refuses(), Converge(340), pod("thief", nodeName="c", volumes=uses("taken")), remove("thief"), Converge(5)),
+        *(remove("first"), remove("second"), Wait(30), cloud_refuses("DetachDisk"), out_of_service, Wait(2)),
+        *(cloud_refuses(), Converge(340), pod("thief", nodeName="c", volumes=uses("taken")), remove("thief"), Converge(5)),
     ]
     rules = (
         what_is_foreign_stays,

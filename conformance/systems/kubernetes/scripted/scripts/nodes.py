@@ -47,7 +47,7 @@ EVICTION_RULES = nodes.evicted_for_a_taint, nodes.intolerant_pods_are_evicted, n
 STRANDED_POD_RULES = nodes.only_stranded_pods_are_collected, nodes.deleted_nodes_may_return
 
 
-def _set_connection(names: str, *, is_cut_off: bool) -> Change:
+def set_connection(names: str, *, is_cut_off: bool) -> Change:
     """Return the change that cuts off or reconnects kubelets. Each letter of `names` is a node."""
 
     def apply(history: History) -> None:
@@ -60,8 +60,8 @@ def _set_connection(names: str, *, is_cut_off: bool) -> Change:
 def silent_nodes() -> Script:
     """Two of three nodes become unreachable, and then the last one, too. Then they come back."""
     actions = [
-        *(_set_connection("ab", is_cut_off=True), Wait(30), Converge(50)),
-        *(_set_connection("c", is_cut_off=True), Wait(70), _set_connection("abc", is_cut_off=False), Converge(20)),
+        *(set_connection("ab", is_cut_off=True), Wait(30), Converge(50)),
+        *(set_connection("c", is_cut_off=True), Wait(70), set_connection("abc", is_cut_off=False), Converge(20)),
     ]
     rules = *FAILURE_RULES, nodes.evictions_are_slow, nodes.taints_follow_readiness
     controllers = node_lifecycle(OPTIONS, AS_RELEASED), NODE_CONDITIONS
@@ -74,9 +74,9 @@ def late_heartbeats() -> Script:
     actions = (
         Wait(55),
         Wait(5),
-        _set_connection("a", is_cut_off=True),
+        set_connection("a", is_cut_off=True),
         Converge(20),
-        _set_connection("b", is_cut_off=True),
+        set_connection("b", is_cut_off=True),
         Wait(40),
         Converge(55),
     )
@@ -143,7 +143,7 @@ def taints() -> Script:
 def outage() -> Script:
     """One node becomes unreachable, and loses its pod. Then both others do, for longer than a pod tolerates."""
     setup = ACCOUNT, pod("web", nodeName="a"), pod("db", nodeName="c")
-    actions = _set_connection("c", is_cut_off=True), Wait(360), _set_connection("ab", is_cut_off=True), Wait(360)
+    actions = set_connection("c", is_cut_off=True), Wait(360), set_connection("ab", is_cut_off=True), Wait(360)
     rules = [nodes.outage_evicts_nobody]
     controllers = node_lifecycle(OPTIONS, Bugs()), taint_eviction(Bugs())
     fixed = Script(rules, setup, actions, controllers, kubelets="abc", has_heartbeats=True)
@@ -159,8 +159,8 @@ def lost_nodes() -> Script:
     """Three of four nodes become unreachable, which stops evictions. Two return, and the third loses its intolerant pod."""
     setup = ACCOUNT, _create_pod_on_c("web", tolerationSeconds=20), _create_pod_on_c("agent")
     actions = [
-        *(_set_connection("abc", is_cut_off=True), Wait(100), _set_connection("a", is_cut_off=False), Wait(55)),
-        *(_set_connection("b", is_cut_off=False), Converge(20)),
+        *(set_connection("abc", is_cut_off=True), Wait(100), set_connection("a", is_cut_off=False), Wait(55)),
+        *(set_connection("b", is_cut_off=False), Converge(20)),
     ]
     controllers = node_lifecycle(OPTIONS, AS_RELEASED), taint_eviction(AS_RELEASED)
     return Script(FAILURE_RULES, setup, actions, controllers, kubelets="abcd", has_heartbeats=True, disturbed=["pods/status"])
@@ -169,7 +169,7 @@ def lost_nodes() -> Script:
 def ended_outage() -> Script:
     """Both nodes become unreachable. One returns, and the other loses its pod. The controller has the fix of k/k#111385."""
     setup = ACCOUNT, _create_pod_on_c("web", tolerationSeconds=20)
-    actions = _set_connection("ac", is_cut_off=True), Wait(80), _set_connection("a", is_cut_off=False), Converge(50)
+    actions = set_connection("ac", is_cut_off=True), Wait(80), set_connection("a", is_cut_off=False), Converge(50)
     controllers = node_lifecycle(OPTIONS, replace(AS_RELEASED, outage_leaves_taint=False)), taint_eviction(AS_RELEASED)
     return Script(FAILURE_RULES, setup, actions, controllers, kubelets="ac", has_heartbeats=True)
 
@@ -179,7 +179,7 @@ def second_taint() -> Script:
     limits = ("node.kubernetes.io/unreachable", 20), ("node.kubernetes.io/unreachable", 200), ("x", 300)
     tolerations = [{"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": limit} for key, limit in limits]
     actions = [
-        *(taint("c", "NoExecute", "x"), _set_connection("c", is_cut_off=True), Wait(70)),
+        *(taint("c", "NoExecute", "x"), set_connection("c", is_cut_off=True), Wait(70)),
         *(pod("web", nodeName="c", tolerations=tolerations), Converge(30)),
     ]
     rules = nodes.only_silent_nodes_are_unknown, nodes.evicted_for_a_taint, nodes.intolerant_pods_are_evicted

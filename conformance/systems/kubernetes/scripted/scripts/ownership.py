@@ -49,6 +49,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
 )
 from kubeproof.conformance.systems.kubernetes.scripted.walks import walk
 from kubeproof.conformance.systems.kubernetes.scripted.watches import EXPIRE
+from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import (
     CONFIG_MAPS,
     CRON_JOBS,
@@ -104,10 +105,15 @@ def _make_owner_references(*secrets: str, blocks: bool = False) -> Object:
     return {"ownerReferences": [owner(SECRETS, "Secret", name, blockOwnerDeletion=blocks) for name in secrets]}
 
 
-def _make_collector_script(rules: Sequence[Rule], setup: Sequence[Action], *actions: Action) -> Script:
+def make_small_collector() -> Controller:
+    """Return a garbage collector that watches only Secrets, ConfigMaps and custom kinds, and so starts quickly."""
     collector = garbage_collector(AS_RELEASED)
     watches = tuple([watched for watched in collector.watches if watched.resource in (SECRETS, CONFIG_MAPS, DEFINITIONS)])
-    return Script(rules, setup, [*actions, Converge(1)], [collector._replace(watches=watches)])
+    return collector._replace(watches=watches)
+
+
+def _make_collector_script(rules: Sequence[Rule], setup: Sequence[Action], *actions: Action) -> Script:
+    return Script(rules, setup, [*actions, Converge(1)], [make_small_collector()])
 
 
 def two_owners() -> Script:

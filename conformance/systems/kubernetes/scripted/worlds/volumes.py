@@ -1,0 +1,91 @@
+"""Worlds of the PersistentVolume binder: two claims and a few volumes, which match apart from a field or two."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.rules import volumes
+from kubeproof.conformance.systems.kubernetes.scripted.objects import (
+    ACCOUNT,
+    claim,
+    metadata_of,
+    namespace,
+    pod,
+    remove,
+    uses,
+    volume,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Action,
+    Converge,
+    Delay,
+    Fail,
+    Script,
+    Send,
+    delete,
+    patch,
+    together,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.volumes import BINDING_RULES, CONTROLLERS
+from kubeproof.conformance.systems.kubernetes.scripted.worlds.drawing import POD_LABELS, Draw, Family
+from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS as CLAIMS
+from kubeproof.impl.client.requests import PERSISTENT_VOLUMES as VOLUMES
+
+TRAITS: dict[str, Sequence[Any]] = {
+    "accessModes": (["ReadWriteOnce"], ["ReadOnlyMany"], ["ReadWriteOnce", "ReadOnlyMany"], ["ReadWriteOncePod"]),
+    "volumeMode": ("Block", "Block", "Filesystem"),
+    "storageClassName": ("fast", "slow"),
+    "volumeAttributesClassName": ("gold", "iron"),
+}
+"""The fields that both volumes and claims have."""
+
+
+def _draw_claims(draw: Draw) -> Sequence[Action]:
+    usual = draw.fields(0.25, **TRAITS)
+    varied = draw.choice([*TRAITS])
+    claims = "p", draw.one("q", "q", "other/p")
+
+    def draw_traits() -> Object:
+        return usual | draw.fields(0.4, **{varied: TRAITS[varied]})
+
+    def create_volume(name: str) -> Send:
+        holder = {"namespace": draw.one("default", "other"), "name": draw.choice("ppq")}
+        spec = draw_traits() | draw.fields(0.3, claimRef=[holder | draw.fields(0.3, uid=["former"])])
+        if draw.chance(0.4):
+            # The binder itself deletes only such a volume. Only CSI volumes have attributes.
+            source = {} if "volumeAttributesClassName" in spec else {"hostPath": {"path": "/tmp/data"}}
+            spec |= source | {"persistentVolumeReclaimPolicy": draw.one("Delete", "Delete", "Retain")}
+        return volume(name, draw.one("1Gi", "2Gi", "2Gi", "2000Mi", "3Gi"), labels=draw.fields(0.7, **POD_LABELS), **spec)
+
+    def create_claim(name: str) -> Send:
+        wishes = draw.fields(0.3, volumeName="uv", selector=[draw.selector(POD_LABELS)])
+        return claim(name, draw.one("1Gi", "1Gi", "2Gi"), **draw_traits(), **wishes)
+
+    created = [*map(create_volume, draw.one("u", "uv", "uv")), *map(create_claim, claims)]
+    draw.shuffle(created)
+    replaced = together(patch(CLAIMS, "p", metadata={"finalizers": None}), delete(CLAIMS, "p"), create_claim("p"))
+    reference = {"namespace": "default", "name": "p", "uid": metadata_of(CLAIMS, "p", "uid")}
+    provisioned = together(replaced, volume("new", "9Gi", claimRef=reference, **usual))
+    in_use = together(pod("db", nodeName="a", volumes=uses("p")), delete(CLAIMS, "p"))
+    changes = draw.changes(
+        0,
+        2,
+        delete(CLAIMS, "p"),
+        delete(VOLUMES, "u"),
+        replaced,
+        provisioned,
+        provisioned,
+        in_use,
+        remove("db"),
+        create_volume("w"),
+    )
+    faults = Delay([VOLUMES.plural]), Fail("PUT", CLAIMS.plural), Fail("PUT", VOLUMES.plural), Fail("GET", CLAIMS.plural)
+    # A cache that lags from the start has no earlier claim of a name to mistake for the present one.
+    lag = [Delay([CLAIMS.plural])] if draw.chance(0.3) else []
+    return [*draw.disturb([*draw.hurry(created), *lag, *changes], *faults), Converge(16)]
+
+
+_RULES = *BINDING_RULES, volumes.data_is_retained, volumes.claims_in_use_stay
+FAMILIES = {"two-claims": Family(Script(_RULES, [ACCOUNT, namespace("other")], (), CONTROLLERS), _draw_claims)}
