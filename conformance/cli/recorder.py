@@ -39,6 +39,7 @@ def recorder(library: str, folder: Path) -> int:
             if path.exists() and path.read_bytes() != source:
                 raise click.ClickException(make_printable(f"{path} exists already: remove it, or name another folder"))
         for path, source in sources.items():
+            path.parent.mkdir(parents=True, exist_ok=True)
             if not path.exists():
                 with write_atomically(str(path), "FOLDER") as file:
                     file.write(source)

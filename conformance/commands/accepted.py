@@ -15,7 +15,6 @@ from pathlib import Path
 
 from msgspec import structs
 
-from kubeproof.conformance.commands.accepted_text import update_text
 from kubeproof.conformance.commands.configuration import OWN_FILE, read_source
 from kubeproof.conformance.commands.job import CheckInput, Job
 from kubeproof.conformance.commands.options import reject_option
@@ -145,6 +144,8 @@ def _read_file(path: str) -> tuple[dict[str, str], dict[str, list[str]]]:
 
 def _update_file(path: str, found: Mapping[str, str], gone: Sequence[str], absent: Mapping[str, Sequence[str]]) -> None:
     """Add and remove differences. The file is read again, since the user may have edited it during a long run."""
+    from kubeproof.conformance.commands.accepted_text import update_text
+
     text = ""
     reasons: dict[str, str] = {}
     lists: dict[str, list[str]] = {}

@@ -43,7 +43,8 @@ SIMULATION = OutputKind(
     _RUN,
 )
 ETCD_TRACE = OutputKind("a trace of etcd", _RUN + rb'|\{"meta":\s*\{"server":', RUN.suffixes)
-RESPONSES = OutputKind("a trace of responses", rb'\{.*"format":\s*"kubernetes-answers"', RUN.suffixes)
+RESPONSES = OutputKind("a trace of responses", rb'\{.*"format":\s*"kubernetes-answers"(?s:.*)"(requests|code)":', RUN.suffixes)
+"""A script of requests has the same header, but neither a count nor responses."""
 WATCHES = OutputKind("a trace of watches", rb'\{"kind":"\w+","stream":', RUN.suffixes)
 TLA = OutputKind(
     "TLA+ that kubeproof has written",
