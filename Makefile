@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-changed test-record test-long test-slow test-wheel test-fast test-lowest test-newest test-ray test-electors test-site check docs site benchmark mutants quick-selection plan-choice lock clean
+.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-changed test-record test-long test-slow test-wheel test-fast test-lowest test-newest test-ray test-electors test-site check docs site benchmark mutants plan-choice lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -50,12 +50,13 @@ endef
 
 # The main job installs only what the program needs. An environment that has the rest, too, is kept up to date as a whole.
 PROGRAM := $(if $(wildcard .venv/ready)$(filter-out verify,$(MAKECMDGOALS)),setup,.venv/program)
+ONLY_PART = $(if $(PART), --part $(PART))
 
-verify: $(PROGRAM)  ## the main job: prove the specifications, and check the reference against them and against real traces
-	$(RUN) kubeproof verify --shipped --quick
+verify: $(PROGRAM)  ## the main job: prove the specifications, and check the reference against them and against real traces (PART=scheduler)
+	$(RUN) kubeproof verify --shipped --quick$(ONLY_PART)
 
 verify-full: setup  ## the same with all traces, quick scenarios and simulations, and the sanity checks of the proofs
-	$(RUN) kubeproof verify --shipped
+	$(RUN) kubeproof verify --shipped$(ONLY_PART)
 
 adapters: setup  ## install third-party implementations; one that cannot be installed is left out
 	$(RUN) kubeproof adapters
@@ -177,11 +178,6 @@ mutants: setup  ## plant mistakes in impl/, and count those that the shipped che
 ifndef MUTANTS
 	for table in benchmarks/mutants/*wakeups.tsv; do $(RUN) benchmarks.mutants --table $$table || exit 1; done
 endif
-
-quick-selection: setup  ## choose the checks of `make verify` anew, by the guards that they reach and the mutants that they notice
-	$(RUN) benchmarks.mutants.coverage
-	$(RUN) benchmarks.mutants.selection
-	$(RUN) benchmarks.mutants.refinements
 
 plan-choice: setup  ## choose the default plans of `kubeproof conform` anew, by what they cover of the reference and the rules
 	$(RUN) benchmarks.plan_choice

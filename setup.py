@@ -23,7 +23,7 @@ setup(
         "kubeproof.impl.controllers.template_text": ["types.json"],
         "kubeproof.conformance.cli": ["examples/*.*", "examples/*/*.*", "glossary.ndjson", "promises.ndjson"],
         **{f"kubeproof.{name}": ["*.html"] for name in folders if name.startswith("conformance.commands.")},
-        "kubeproof.conformance.commands.verify": ["quick.tsv", "seeds.json"],
+        "kubeproof.conformance.commands.verify": ["claims.tsv", "guards.tsv", "seeds.json"],
         "kubeproof.conformance.conform": ["plans/*/*.yaml", "plans/chosen.tsv"],
         "kubeproof.conformance.conform.cluster": ["survey.yaml", "kubelet_plans/*.yaml"],
         "kubeproof.conformance.conform.generated": ["families/*.yaml"],

@@ -11,8 +11,6 @@ import pytest
 
 from benchmarks.mutants.coverage import IMPORTS, Covered
 from benchmarks.mutants.mutations import Mutation, apply, generated, listed
-from benchmarks.mutants.refinements import Cover, Measured, assign_guards, is_part_of
-from benchmarks.mutants.selection import MISSED, UNSAFE, Credits, estimate_rates, select
 from benchmarks.mutants.statements import ROOT
 from benchmarks.mutants.trial import OTHER_OUTCOME, Effort, Fate, Outcome, covering, trial
 
@@ -129,7 +127,9 @@ def test_families_of_checks_share_the_time() -> None:
     ]
 
 
-@pytest.mark.parametrize("table", [UNSAFE, MISSED, UNSAFE.with_name("drawn.tsv")], ids=lambda path: path.stem)
+@pytest.mark.parametrize(
+    "table", [ROOT / f"benchmarks/mutants/{name}.tsv" for name in ("unsafe", "drawn")], ids=lambda path: path.stem
+)
 def test_the_listed_mutants_still_fit_the_source(table: Path) -> None:
     mutations = listed(table)
     assert len({*mutations}) == len(table.read_text().splitlines()) - 1
@@ -138,53 +138,10 @@ def test_the_listed_mutants_still_fit_the_source(table: Path) -> None:
 
 
 @pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
-def test_another_outcome_ends_only_a_hasty_trial(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_another_outcome_does_not_end_a_trial(monkeypatch: pytest.MonkeyPatch) -> None:
     forget(MUTATION, monkeypatch)
     checks = {"misses": lambda: "", "differs": lambda: OTHER_OUTCOME, "finds": outage}
     covered = {name: Covered(1, EXECUTED) for name in checks}
-    assert trial(MUTATION, checks.copy, covered, Effort(100)) == (Fate.FOUND, "no outage", "finds", ("misses",))
-    hasty = trial(MUTATION, checks.copy, covered, Effort(100, is_hasty=True))
-    assert hasty == (Fate.CHANGED, OTHER_OUTCOME, "differs", ("misses",))
-
-
-TRIED = [Outcome(Fate.FOUND, check="sharp/absent", passed=("blunt/absent",))] * 8
-
-
-def choose(measured, budget_s, outcomes=TRIED, required=()):
-    credit = Credits(measured, outcomes, {(PATH, line): 1 / 4 for line in range(4)})
-    return select(credit, {name: covered.seconds for name, covered in measured.items()}, required, budget_s)
-
-
-def test_a_family_that_notices_more_is_preferred() -> None:
-    assert estimate_rates(TRIED) == {"sharp": 0.9, "blunt": 0.1}
-    assert choose({"blunt/a": Covered(1, {PATH: [0, 1, 2]}), "sharp/a": Covered(1, {PATH: [0]})}, 1) == ["sharp/a"]
-
-
-def test_refinements_are_chosen_until_none_reaches_a_new_guard() -> None:
-    measured = {
-        "costly": Measured(4, {}, ["a", "b", "c"]),
-        "cheap": Measured(1, {}, ["a", "b"]),
-        "redundant": Measured(2, {}, ["b"]),
-    }
-    seconds = {name: each.seconds for name, each in measured.items()}
-    chosen = select(Cover({name: each.guards for name, each in measured.items()}, decay=0), seconds, [], 100)
-    assert assign_guards(chosen, measured) == {"cheap": ["a", "b"], "costly": ["c"]}
-
-
-def test_a_faultless_run_is_part_of_the_exploration_of_its_script() -> None:
-    assert is_part_of("explore/faultless/scripted-job", ["explore/scripted/scripted-job"])
-    assert not is_part_of("explore/faultless/scripted-job", ["explore/faultless/scripted-job"])
-    assert not is_part_of("explore/scripted/scripted-job", ["explore/scripted/scripted-job"])
-
-
-def test_the_selection_prefers_cheap_checks_and_new_statements() -> None:
-    measured = {
-        "sharp/costly": Covered(2, {PATH: [0, 1, 2]}),
-        "sharp/first": Covered(1, {PATH: [0, 1]}),
-        "sharp/same": Covered(1, {PATH: [0, 1]}),
-        "sharp/other": Covered(1, {PATH: [3]}),
-        "sharp/idle": Covered(0.1, {}),
-    }
-    assert choose(measured, 2.5) == ["sharp/first", "sharp/other"]
-    assert choose(measured, 3, required=["sharp/costly"]) == ["sharp/costly", "sharp/other"]
-    assert choose(measured, 1, [*TRIED, Outcome(Fate.FOUND, check="sharp/same")]) == ["sharp/same"]
+    assert trial(MUTATION, checks.copy, covered, Effort(100)) == (Fate.FOUND, "no outage", "finds")
+    del covered["finds"]
+    assert trial(MUTATION, checks.copy, covered, Effort(100)) == (Fate.CHANGED, OTHER_OUTCOME, "differs")

@@ -8,7 +8,6 @@ from functools import partial
 from benchmarks.mutants.trial import OTHER_OUTCOME
 from kubeproof.conformance.commands.verify import checks
 from kubeproof.conformance.commands.verify.simulations import PINNED_SEEDS
-from kubeproof.conformance.explore.compiled.compiling import force_machine_code
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import AS_EXPECTED, list_checked
@@ -25,12 +24,6 @@ def list_checks() -> Mapping[str, Callable[[], str]]:
         **{name: partial(_explore, name, checks.load_smallest) for name in checks.list_explorations()},
         **{name: partial(_explore, name, checks.load_faultless) for name in checks.list_faultless_runs()},
     }
-
-
-def load_search() -> None:
-    """Load the machine code of the search, with a model that executes nothing of impl/."""
-    with force_machine_code():
-        checks.explore_smallest("two-phase-commit", Limits())
 
 
 def _find_violation(check: Callable[[Limits], Result]) -> str:

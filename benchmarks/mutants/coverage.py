@@ -42,7 +42,7 @@ def load_checks() -> Mapping[str, Callable[[], str]]:
 def preload_checks() -> Mapping[str, Callable[[], str]]:
     """Return the checks, and also load the machine code of the search, which each fork would load anew."""
     checks = load_checks()
-    from benchmarks.mutants.checks import load_search
+    from kubeproof.conformance.commands.verify.checks import load_search
 
     load_search()
     return checks
@@ -58,7 +58,7 @@ def main() -> None:
     checks = load_checks()
     names = [name for name in checks if name.startswith(options.prefix)]
     if options.quick:
-        from kubeproof.conformance.commands.verify.shipped import read_selection  # It imports impl/.
+        from kubeproof.conformance.commands.verify.selection import read_selection  # It imports impl/.
 
         names = sorted(read_selection().intersection(names))
     measured = {IMPORTS: Covered(0, recorder.take())}

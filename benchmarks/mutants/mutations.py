@@ -5,7 +5,6 @@ from __future__ import annotations
 import ast
 import csv
 import gc
-from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from importlib import import_module
@@ -85,12 +84,6 @@ def _map_statements(path: str) -> dict[int, int]:
     """Return for each line within a function the first line of its innermost statement."""
     found = sorted(statements(ast.parse((ROOT / path).read_text())), key=lambda node: node.lineno)
     return {line: node.lineno for node in found for line in range(node.lineno, (node.end_lineno or 0) + 1)}
-
-
-def count_mutations(path: str) -> Counter[int]:
-    """Return the number of generated mutations of each statement in a file, by its first line."""
-    firsts = _map_statements(path)
-    return Counter(firsts.get(mutation.line, 0) for mutation in generated(path))
 
 
 def listed(file: Path) -> list[Mutation]:

@@ -36,8 +36,6 @@ class Fate(StrEnum):
 
 
 FINDINGS = (Fate.FOUND, Fate.CRASHED)
-NOTICED = (*FINDINGS, Fate.CHANGED)
-"""The fates with which `kubeproof verify` fails."""
 
 
 class Outcome(NamedTuple):
@@ -46,8 +44,6 @@ class Outcome(NamedTuple):
     fate: Fate
     reason: str = ""
     check: str = ""
-    passed: tuple[str, ...] = ()
-    """The checks that have executed the mistake without noticing it."""
 
     def __str__(self) -> str:
         return f"{self.fate} ({self.check}: {self.reason})" if self.check else f"{self.fate} {self.reason}".rstrip()
@@ -92,19 +88,14 @@ class Effort(NamedTuple):
 
     seconds: float
     """No check starts that would usually end after so much processor time."""
-    is_hasty: bool = False
-    """Whether the first failure of any kind ends the trial, and the mutation is applied to modules that are imported already.
-
-    That saves seconds, but misses mistakes in the values that an import computes.
-    """
 
 
 def trial(mutation: Mutation, load: Callable[[], Checks], coverage: Mapping[str, Covered], effort: Effort) -> Outcome:
-    """Return the fate of a mutant. If imports run its statement, only `load` may import its module, unless the trial is hasty."""
+    """Return the fate of a mutant. If imports run its statement, only `load` may import its module."""
     chosen = {name: coverage[name].seconds for name in covering(mutation, coverage)}
     if not chosen:
         return Outcome(Fate.NOT_EXECUTED)
-    is_patched = effort.is_hasty or (mutation.module in sys.modules and not is_run_by_imports(mutation, coverage))
+    is_patched = mutation.module in sys.modules and not is_run_by_imports(mutation, coverage)
     plant = partial(apply if is_patched else import_mutated, mutation)
     fork = multiprocessing.get_context("fork")
     ours, theirs = fork.Pipe(duplex=False)
@@ -144,18 +135,15 @@ def _in_child(
 def _run_until_found(checks: Checks, chosen: Chosen, effort: Effort) -> Outcome:
     end = time.process_time() + effort.seconds
     outcome = Outcome(Fate.SURVIVED)
-    passed = []
     for name, usual_s in chosen.items():
         if time.process_time() + usual_s > end:
             latest = Outcome(Fate.UNDECIDED, "no time is left", name)
         else:
             latest = _run_check(name, checks[name], usual_s)
-        if latest.fate is Fate.SURVIVED:
-            passed.append(name)
         outcome = min(outcome, latest, key=lambda each: [*Fate].index(each.fate))
-        if outcome.fate in FINDINGS or (effort.is_hasty and outcome.fate in NOTICED):
+        if outcome.fate in FINDINGS:
             break
-    return outcome._replace(passed=tuple(passed))
+    return outcome
 
 
 def _run_check(name: str, check: Callable[[], str], usual_s: float) -> Outcome:

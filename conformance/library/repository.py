@@ -19,6 +19,7 @@ def verify(
     jobs: int | None = None,
     shipped: bool = False,
     quick: bool = False,
+    part: str | None = None,
     ray: str | None = None,
     out: Path | None = None,
     time_limit_s: float | None = None,
@@ -27,10 +28,11 @@ def verify(
     """Check all that the configuration in the current folder names, or only the manifests in `files`. The time limit is for all.
 
     With `base`, a commit, only what is new in manifests fails. Raises InvalidInput if there is no valid configuration.
-    With `shipped`, what ships with kubeproof is checked instead, or with `quick` a part of it.
+    With `shipped`, what ships with kubeproof is checked instead, or with `quick` the main job. `part` limits that to one
+    part of the control plane, such as "scheduler".
     """
     chosen = check_release(release)
-    options = VerifyOptions(quick, shipped, not shipped, base, chosen, keep_steps, time_limit_s, memory_limit_mb)
+    options = VerifyOptions(quick, shipped, not shipped, base, chosen, keep_steps, time_limit_s, memory_limit_mb, part)
     options.files = list_names(files)
     project = choose_project(options)
     with open_execution(time_limit_s, memory_limit_mb, jobs, ray, out) as execution:

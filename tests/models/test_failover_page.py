@@ -7,7 +7,7 @@ import pytest
 from kubeproof.conformance.cli.pages import read_page
 from kubeproof.conformance.commands.verify import checks
 from kubeproof.conformance.commands.verify.parts import PAUSED_LEADERS
-from kubeproof.conformance.commands.verify.shipped import read_selection
+from kubeproof.conformance.commands.verify.selection import read_selection
 from kubeproof.conformance.proofs.chain import list_hypotheses
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.models import catalogue

@@ -3,7 +3,7 @@
 import pytest
 
 from kubeproof.conformance.commands.verify import checks
-from kubeproof.conformance.commands.verify.shipped import read_sought_guards
+from kubeproof.conformance.commands.verify.guards import read_sought_guards
 from kubeproof.conformance.run.limits import Limits
 from tests.shipped.cases import list_cases, list_failures
 

@@ -1,8 +1,8 @@
 """The checks that ship with kubeproof besides its proofs, each under a name such as `explore/etcd/etcd-crash`.
 
-`kubeproof verify --shipped` runs them in groups (shipped.py). `make mutants` runs them one by one on mistakes in impl/, and so
-chooses those of `--quick`. A check holds if its outcome is the expected one: a scenario that must find a violation holds when it
-finds it. A name without its last part is that of a *family* of similar checks.
+`kubeproof verify --shipped` runs them in groups (shipped.py), and `make mutants` one by one on mistakes in impl/.
+A check holds if its outcome is the expected one: a scenario that must find a violation holds when it finds it.
+A name without its last part is that of a *family* of similar checks.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.check.coverage.checking import check_coverage
 from kubeproof.conformance.check.coverage.claims import list_recorded
 from kubeproof.conformance.commands.verify.simulations import Simulation, check_pinned, list_pinned_seeds, list_pinned_systems
-from kubeproof.conformance.explore.compiled.compiling import expect_states
+from kubeproof.conformance.explore.compiled.compiling import expect_states, force_machine_code
 from kubeproof.conformance.nodes.recorded_steps import replay_steps
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
@@ -127,15 +127,25 @@ def explore_smallest(name: str, limits: Limits) -> Result:
     return explore_with_refinements(name, load_smallest(name), limits)
 
 
-def explore_with_refinements(name: str, scenario: Scenario, limits: Limits, guards: Sequence[str] = ()) -> Result:
+def load_search() -> None:
+    """Load or compile the machine code of the search, with a model that executes nothing of impl/."""
+    with force_machine_code():
+        explore_smallest("two-phase-commit", Limits())
+
+
+def explore_with_refinements(
+    name: str, scenario: Scenario, limits: Limits, guards: Sequence[str] = (), *, locates: bool = False
+) -> Result:
     """Explore a scenario, check the specifications that it refines, and look for these guards in them."""
     with expect_states(scenario.get_pinned_count() or 0):
-        return explore_scenario(name, scenario, limits, How(refines=tuple(scenario.refines), guards=tuple(guards)))
+        return explore_scenario(
+            name, scenario, limits, How(refines=tuple(scenario.refines), guards=tuple(guards), locates=locates)
+        )
 
 
 def _verify_scenario(name: str, load: Callable[[str], Scenario], guards: Sequence[str], limits: Limits) -> Result:
     scenario = load(name)
-    result = explore_with_refinements(name, scenario, limits, guards)
+    result = explore_with_refinements(name, scenario, limits, guards, locates=True)
     if result.verdict is Verdict.UNKNOWN:
         return result
     details = result.get_details(ExplorationDetails)
@@ -149,6 +159,7 @@ def _verify_scenario(name: str, load: Callable[[str], Scenario], guards: Sequenc
     summary = ExplorationDetails(
         distinct=details.distinct,
         generated=details.generated,
+        depth=details.depth,
         refines=details.refines,
         bounds=details.bounds,
         release=details.release,
@@ -162,6 +173,8 @@ def _verify_scenario(name: str, load: Callable[[str], Scenario], guards: Sequenc
             evidence=details.evidence,
             steps=details.steps,
             loop=details.loop,
+            code=details.code,
+            guard=details.guard,
         )
     return decision.make_summary(result.subject, "exploration", summary, message=message, seconds=result.seconds)
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO
 
 import click
 
-from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.command import Command, Option, list_outputs
 from kubeproof.conformance.cli.options import (
     add_engine_options,
     cluster_option,
@@ -29,12 +29,14 @@ from kubeproof.conformance.cli.output import Diagnose, Report, print_note
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.verify.options import VerifyOptions
+from kubeproof.conformance.commands.verify.parts import PARTS, Part, select_parts
 from kubeproof.conformance.commands.verify.summary import write_summary
 from kubeproof.conformance.report.diagnosis import Diagnosis
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.report.together import diagnose_all
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.output_kinds import DIFF, SUMMARY
 from kubeproof.conformance.run.progress import show_position
 from kubeproof.conformance.run.verdict import Result
 
@@ -49,19 +51,29 @@ UNCONFIGURED = (
 
 @click.command(cls=Command, manual="ci.md")
 @click.argument("files", metavar="[FILE]...", nargs=-1)
-@click.option(
-    "--quick", is_flag=True, help="Of kubeproof's own checks, run only the proofs and those that find mistakes soonest."
-)
+@click.option("--quick", is_flag=True, help="Of kubeproof's own checks, run only the proofs and what their properties need.")
 @click.option("--shipped", is_flag=True, help="Check kubeproof itself, even if there is a configuration.")
+@click.option(
+    "--part", metavar="PART", help=f"With --shipped: check only this part, one of {', '.join(part.id for part in PARTS)}."
+)
 @click.option("--no-shipped", is_flag=True, help="Fail if there is no configuration, instead of checking kubeproof itself.")
 @click.option(
     "--base",
     metavar="REF",
     help="For a pull request: check the manifests that differ from this commit, and fail only on new problems.",
 )
-@click.option("--summary", type=click.Path(dir_okay=False), metavar="FILE", help="Also write the failures to FILE, as Markdown.")
+@click.option(
+    "--summary",
+    cls=Option,
+    writes=SUMMARY,
+    type=click.Path(dir_okay=False),
+    metavar="FILE",
+    help="Also write the failures to FILE, as Markdown.",
+)
 @click.option(
     "--diff",
+    cls=Option,
+    writes=DIFF,
     type=click.Path(dir_okay=False),
     metavar="FILE",
     help="With --base: test fixes in a copy, and write those that work to FILE, for `git apply`.",
@@ -121,8 +133,8 @@ def verify(
         if not report.as_json:  # The text has these remarks in its scope.
             execution = execution._replace(tell=skipped.append)
         groups = check_shipped(options, execution)
-        return print_groups(groups, report, file, skipped, is_requested=options.shipped)
-    verification = Verification(project, options, execution)
+        return print_groups(groups, report, file, skipped, is_requested=options.shipped, parts=select_parts(options.part))
+    verification = Verification(project, options, execution, list_outputs(click.get_current_context()))
     report = replace(report, time_limit=verification.time_limit, memory_limit=verification.memory_limit)
     # Requirements are applied when a result is taken, so also to one that an interrupted run has left.
     report = replace(report, required=verification.make_requirements(report.required.properties))
@@ -138,12 +150,13 @@ def print_groups(
     skipped: Sequence[str] = (),
     *,
     is_requested: bool = True,
+    parts: Sequence[Part] = PARTS,
 ) -> int:
     """Wait for each group of what ships, print their overview, and return the exit code."""
     from kubeproof.conformance.commands.verify.advice import present_shipped
     from kubeproof.conformance.commands.verify.overview import Overview
 
-    overview = Overview(None if report.as_json else print_note, is_requested, skipped)
+    overview = Overview(None if report.as_json else print_note, is_requested, skipped, parts)
     take = partial(report.take, present=present_shipped)
     taken = (presenter for name, results in groups for presenter in overview.follow_group(name, map(take, results)))
     return _end(report, taken, overview.diagnose, summary)

@@ -1,13 +1,16 @@
 """Counts the guards that the refinements of `kubeproof verify --shipped` reach (conformance/refinement/guards.py).
 
-Looking for each guard in each exploration would add half to their time. So quick.tsv says which exploration looks for which
-guards. That only directs the work: a guard counts if this run has found it, and is listed as unreached otherwise.
+Looking for each guard in each exploration would add half to their time. So guards.tsv, which `python -m tools.guards`
+writes, says which scenario looks for which guards. That only directs the work: a guard counts if this run has found it, and is
+listed as unreached otherwise.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
+from pathlib import Path
 
+from kubeproof.conformance.commands.verify.parts import Part
 from kubeproof.conformance.refinement.guards import list_exempt_guards, list_guards
 from kubeproof.conformance.report.diagnosis import Note
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
@@ -22,6 +25,13 @@ MEASURED = (
     *("nodes", "taint_eviction", "cloud", "load_balancers", "routes"),
 )
 """The specifications of the elector, the scheduler and the controllers, including those of nodes and of the cloud."""
+SOUGHT = Path(__file__).with_name("guards.tsv")
+
+
+def read_sought_guards() -> dict[str, list[str]]:
+    """Return the guards to look for in each scenario."""
+    rows = [row.split("\t") for row in SOUGHT.read_text().splitlines()[1:]]
+    return {scenario: sought.split() for scenario, sought in rows}
 
 
 def list_measured_guards() -> list[str]:
@@ -39,21 +49,18 @@ def collect_reached_guards(results: Sequence[Result]) -> set[str]:
     return reached
 
 
-def state_reached_guards(results: Sequence[Result]) -> Iterator[str]:
-    """Yield how many guards were reached, if any were."""
-    if reached := collect_reached_guards(results):
-        share = f"{len(reached)} of {len(list_measured_guards())} guards"
-        yield f"refinements test {share} of the elector, the scheduler and the controllers"
+def note_unreached_guards(results: Sequence[Result], parts: Sequence[Part]) -> Iterator[Note]:
+    """Yield the guards of some parts that never alone stop a step, and then the uncounted ones, unless none was reached."""
+    names = [name for part in parts for name in part.specifications if name in MEASURED]
+    if reached := {guard for guard in collect_reached_guards(results) if guard.partition(".")[0] in names}:
+        unreached = [*_describe_unreached(names, reached)]
+        share = f"{len(reached)} of {len(reached) + len(unreached)} guards"
+        count = f"{share} alone stop a step in some state of this run; the others are:"
+        yield Note("untested guards", (count, *unreached, *_describe_uncounted(names)))
 
 
-def note_unreached_guards(results: Sequence[Result]) -> Iterator[Note]:
-    """Yield the guards that never alone stop a step in these results, and then the uncounted ones, unless none was reached."""
-    if reached := collect_reached_guards(results):
-        yield Note("untested guards", (*_describe_unreached(reached), *_describe_uncounted()))
-
-
-def _describe_unreached(reached: Collection[str]) -> Iterator[str]:
-    for name in MEASURED:
+def _describe_unreached(names: Sequence[str], reached: Collection[str]) -> Iterator[str]:
+    for name in names:
         specification = load(name)
         for guard in list_guards(specification):
             if (full_name := f"{name}.{guard}") not in reached:
@@ -61,7 +68,7 @@ def _describe_unreached(reached: Collection[str]) -> Iterator[str]:
                 yield f"{full_name} (the hypothesis {hypothesis.name})" if hypothesis else full_name
 
 
-def _describe_uncounted() -> Iterator[str]:
-    for name in MEASURED:
+def _describe_uncounted(names: Sequence[str]) -> Iterator[str]:
+    for name in names:
         for guard, reason in list_exempt_guards(load(name)).items():
             yield f"{name}.{guard} (not counted: {reason})"

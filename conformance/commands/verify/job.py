@@ -32,11 +32,14 @@ from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.commands.verify.entries import Entry, list_entries, make_entry_jobs
 from kubeproof.conformance.commands.verify.manifests import check_entries, list_skippable_properties
 from kubeproof.conformance.commands.verify.options import VerifyOptions
+from kubeproof.conformance.commands.verify.outputs import require_safe_outputs
+from kubeproof.conformance.commands.verify.parts import select_parts
 from kubeproof.conformance.commands.verify.project import SHARED_KEYS, Project
 from kubeproof.conformance.commands.verify.project_errors import attribute_result, point_at_key
 from kubeproof.conformance.commands.verify.turns import Turns
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.replacing import Output
 from kubeproof.conformance.run.unfinished import UnfinishedResults
 from kubeproof.conformance.run.verdict import EXIT_CODES, InputError, InvalidInput, Result, Verdict
 
@@ -76,19 +79,21 @@ def _select_manifests(project: Project, files: Sequence[str]) -> Project:
 
 def check_shipped(options: VerifyOptions, execution: Execution) -> Iterator[tuple[str, Iterable[Result]]]:
     """Yield the name and the results of each group of what ships with kubeproof."""
+    parts = select_parts(options.part)  # A slip is reported before the reference is imported.
     from kubeproof.conformance.commands.verify.shipped import describe_skipped, run_groups
 
     execution.keep_runs()
-    if line := describe_skipped(is_quick=options.quick):
+    for line in (describe_skipped(is_quick=options.quick, parts=parts) or "").splitlines():
         execution.tell(line)
     limits = Limits(options.time_limit, options.memory_limit, is_for_all=True)
-    return run_groups(limits.restart, execution.cluster, jobs=execution.jobs, is_quick=options.quick)
+    return run_groups(limits.restart, execution.cluster, jobs=execution.jobs, is_quick=options.quick, parts=parts)
 
 
 class Verification:
     """One run of `kubeproof verify` in a repository. Raises InvalidInput if the configuration names nothing."""
 
-    def __init__(self, project: Project, options: VerifyOptions, execution: Execution) -> None:
+    def __init__(self, project: Project, options: VerifyOptions, execution: Execution, outputs: Sequence[Output] = ()) -> None:
+        require_safe_outputs(project, outputs)
         self.time_limit = project.time_limit if options.time_limit is None else options.time_limit
         self.memory_limit = options.memory_limit or project.memory_limit
         self.limits = Limits(self.time_limit, self.memory_limit, is_for_all=True).restart

@@ -17,6 +17,8 @@ class VerifyOptions(Options):
     time_limit: Seconds | None = None
     """The limit is for all jobs together."""
     memory_limit: float | None = None
+    part: str | None = None
+    """The only part of what ships that is checked."""
     tests_edits: bool = False
     """Whether edits are searched for with which a blocked change passes."""
     files: list[str] = []
@@ -28,6 +30,8 @@ class VerifyOptions(Options):
             raise reject_option("--shipped", "--shipped and --no-shipped exclude each other")
         if self.shipped and self.base:
             raise reject_option("--shipped", "--shipped and --base exclude each other")
+        if self.part is not None and not self.shipped:
+            raise reject_option("--part", "--part names a part of kubeproof itself: add --shipped")
         if self.files and (self.shipped or self.quick):
             raise reject_option("--shipped", "--shipped and --quick check kubeproof itself, and take no FILE")
         if self.files and self.base:

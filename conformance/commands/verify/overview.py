@@ -1,6 +1,6 @@
 """Tells the hundreds of results of `kubeproof verify --shipped` on one screen.
 
-Only a failure is diagnosed by its presenter. What has passed is counted, mainly in the table of parts.py.
+Only a failure is diagnosed by its presenter. What has passed is counted, mainly in the table of totals.py.
 """
 
 from __future__ import annotations
@@ -10,7 +10,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from kubeproof.conformance.commands.verify import guards, parts
+from kubeproof.conformance.commands.verify import guards
+from kubeproof.conformance.commands.verify.claims import read_claims
+from kubeproof.conformance.commands.verify.parts import PARTS, Part
+from kubeproof.conformance.commands.verify.totals import Totals
 from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, make_table, merge, name_input
 from kubeproof.conformance.report.fields import get_kept_time
 from kubeproof.conformance.report.headings import Heading
@@ -33,6 +36,8 @@ class Overview:
     """Otherwise the configuration is missing, and the user may believe that the repository was checked."""
     skipped: Sequence[str] = ()
     """What the run omits."""
+    parts: Sequence[Part] = PARTS
+    """What it is about."""
     _groups: list[tuple[str, str, str]] = field(default_factory=list, init=False)
 
     def follow_group(self, name: str, pending: Iterable[AnyPresenter]) -> Iterator[AnyPresenter]:
@@ -56,14 +61,15 @@ class Overview:
         stopped = [*filter(_is_only_stopped, presenters)]
         failed = [presenter for presenter in presenters if not presenter.has_passed and not _is_only_stopped(presenter)]
         groups = Note("groups", table=make_table(self._groups, heads=0))
+        totals = Totals(results, self.parts, read_claims())
         overview = Diagnosis(
             problems=(_describe_stopped(stopped),) if stopped else (),
-            tables=(parts.tabulate_parts(results),),
-            passed=tuple(parts.list_totals(results)),
-            scope=(*guards.state_reached_guards(results), *parts.list_conditions(results), *self.skipped, _state_kept(results)),
+            tables=(totals.tabulate(),),
+            passed=tuple(totals.list_headlines()),
+            scope=(*self.skipped, *totals.list_conditions(), _state_kept(results)),
             notes=(
-                parts.note_topics(),
-                *guards.note_unreached_guards(results),
+                *totals.list_notes(),
+                *guards.note_unreached_guards(results, self.parts),
                 groups,
                 Note("checks", tuple(map(_state_check, presenters))),
             ),

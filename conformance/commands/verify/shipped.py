@@ -1,8 +1,8 @@
 """`kubeproof verify` for kubeproof itself: runs the evidence that ships with it, in groups.
 
-That is the proofs of the specifications (proofs.py), and the checks of checks.py. `--quick` runs those that quick.tsv lists,
-which `python -m benchmarks.mutants.selection` chooses by the guards that they reach and the mistakes that they notice in a
-second. A group that holds is kept in the cache until a file of kubeproof changes. job.py covers `verify` in a user's repository.
+That is the proofs of the specifications (proofs.py), and the checks of checks.py. `--quick` and `--part` run those that
+selection.py derives from the claims. A group that holds is kept in the cache until a file of kubeproof changes. job.py covers
+`verify` in a user's repository.
 """
 
 from __future__ import annotations
@@ -17,9 +17,14 @@ from pathlib import Path
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.verify import checks
 from kubeproof.conformance.commands.verify.checks import Checks
+from kubeproof.conformance.commands.verify.claims import RAFT_SEEDS, SUBJECT, get_subject, read_claims, report_properties
+from kubeproof.conformance.commands.verify.guards import read_sought_guards
+from kubeproof.conformance.commands.verify.parts import PARTS, Part
 from kubeproof.conformance.commands.verify.proofs import prove_specifications
 from kubeproof.conformance.commands.verify.recorded_runs import check_recorded_runs
-from kubeproof.conformance.explore.compiled.compiling import postpone_machine_code
+from kubeproof.conformance.commands.verify.selection import list_full_checks, read_selection, select_rows
+from kubeproof.conformance.explore.compiled.compiling import is_large, postpone_machine_code
+from kubeproof.conformance.run import unfinished
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -28,8 +33,8 @@ from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import restore_account
-from kubeproof.conformance.run.unfinished import PACKAGE, PARTS, UnfinishedResults
-from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
+from kubeproof.conformance.run.unfinished import PACKAGE, UnfinishedResults
+from kubeproof.conformance.run.verdict import Details, Result, Verdict
 from kubeproof.conformance.scenarios.actions import check_action_coverage
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.scenarios.scenario import load
@@ -38,8 +43,6 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import format_co
 from kubeproof.conformance.workers.executor import Executor
 from kubeproof.conformance.workers.processes import make_local_executor
 
-QUICK = Path(__file__).with_name("quick.tsv")
-"""After its header, each row starts with the name of a check. Its fourth column has the guards that the check looks for."""
 NODE_SCENARIOS = ("hashicorp-raft-restart", "tikv-raft-restart")
 """Small scenarios of the nodes that need a compiler. They are explored where these are built."""
 _StoredGroup = list[tuple[Result, dict[str, object]]]
@@ -47,7 +50,12 @@ _StoredGroup = list[tuple[Result, dict[str, object]]]
 
 
 def run_groups(
-    limits: Callable[[], Limits], executor: Executor | None = None, *, jobs: int | None = None, is_quick: bool = False
+    limits: Callable[[], Limits],
+    executor: Executor | None = None,
+    *,
+    jobs: int | None = None,
+    is_quick: bool = False,
+    parts: Sequence[Part] = PARTS,
 ) -> Iterator[tuple[str, Iterable[Result]]]:
     """Yield the name and the results of each group.
 
@@ -56,52 +64,64 @@ def run_groups(
     """
     if executor is None and jobs:
         executor = make_local_executor(jobs)
-    groups = Groups(limits, executor, read_selection() if is_quick else None)
+    selection = _select(parts, is_quick=is_quick)
+    groups = Groups(limits, executor, selection, are_searches_small=is_quick)
+    runs: list[Result] = []
 
-    def keep(name: str, results: Iterable[Result]) -> tuple[str, Iterable[Result]]:
-        return name, recall_or_run((name, is_quick), results)
+    def keep(name: str, results: Iterable[Result]) -> Iterator[Result]:
+        return recall_or_run((name, is_quick, [part.id for part in parts]), results)
+
+    def note(results: Iterable[Result]) -> Iterator[Result]:
+        for result in results:
+            runs.append(result)
+            yield result
+
+    def select(name: str, group: Checks, results: Iterable[Result]) -> Iterator[tuple[str, Iterable[Result]]]:
+        if selection is None or selection & group.keys():
+            yield name, keep(name, results)
 
     with throttle_collector():
-        yield keep("traces of Raft", check_recorded_runs(PACKAGE / "traces", limits))
-        yield "proofs", prove_specifications(limits, executor, is_quick=is_quick)
-        yield keep("interaction files", groups.run("interaction", checks.list_interactions()))
-        yield keep("traces of real components", groups.replay(checks.list_replays()))
-        yield keep("traces of specifications", groups.run("check", checks.list_validations(is_quick=is_quick)))
-        if is_quick:
-            guards = read_sought_guards()
-            explorations = checks.list_explorations(guards=guards) | checks.list_faultless_runs(guards)
-            yield keep("explorations", groups.run("exploration", explorations))
-        else:
-            yield "explorations", _add_action_coverage(recall_or_run("all explorations", groups.explore_all()))
+        if selection is None:
+            yield "traces of Raft", keep("traces of Raft", check_recorded_runs(PACKAGE / "traces", limits))
+        yield "proofs", prove_specifications(limits, executor, parts, is_quick=is_quick)
+        interactions = checks.list_interactions()
+        yield from select("interaction files", interactions, groups.run("interaction", interactions))
+        replays = checks.list_replays()
+        yield from select("traces of real components", replays, groups.replay(replays))
+        validations = checks.list_validations(is_quick=is_quick)
+        yield from select("traces of specifications", validations, groups.run("check", validations))
+        if selection is None:
+            yield "explorations", _add_action_coverage(note(keep("explorations", groups.explore_all())))
             # These are not kept: they depend on programs outside kubeproof.
             if nodes := [name for name in NODE_SCENARIOS if find_skip_reason(load(name)) is None]:
                 yield "nodes of other libraries", groups.run("exploration", checks.list_explorations(nodes))
-        yield keep("simulations", groups.simulate())
+        else:
+            yield "explorations", note(keep("explorations", groups.explore_selected()))
+        if selection is None or any(name.startswith("simulate/") for name in selection):
+            yield "simulations", note(keep("simulations", groups.simulate()))
+        if runs and all(runs):  # Otherwise the failures say what is missing.
+            yield SUBJECT, [report_properties(select_rows(read_claims(), parts), runs)]
 
 
-def read_selection(file: Path = QUICK) -> frozenset[str]:
-    """Return the names of the checks that `--quick` runs. Raises InvalidInput if one does not exist."""
-    names = [row.partition("\t")[0] for row in file.read_text().splitlines()[1:]]
-    known = checks.list_all()
-    for line, name in enumerate(names, 2):
-        if name not in known:
-            raise InvalidInput(str(file), line, f"check: expected one that ships, got {name}; rename or delete this row")
-    return frozenset(names)
-
-
-def read_sought_guards(file: Path = QUICK) -> dict[str, list[str]]:
-    """Return the guards to look for in each scenario. The full job has the faults that `--quick` may omit, and looks there."""
-    rows = [row.split("\t") for row in file.read_text().splitlines()[1:]]
-    return {row[0].rpartition("/")[2]: row[3].split() for row in rows if row[3:]}
-
-
-def describe_skipped(*, is_quick: bool = False) -> str | None:
-    """Say in one line what is not checked; None if all is."""
+def _select(parts: Sequence[Part], *, is_quick: bool) -> frozenset[str] | None:
+    """Return the names of the checks to run; None for all."""
     if is_quick:
-        selection = read_selection()
-        faultless = checks.list_faultless_runs().keys()  # Each is a part of an exploration, and no further check of the full job.
-        share = f"{len(selection)} of {len(checks.list_all().keys() - faultless)} other checks"
-        return f"--quick runs all proofs without controls, and {share} ({len(selection & faultless)} without faults)"
+        return read_selection(parts=parts)
+    return None if len(parts) == len(PARTS) else frozenset[str]().union(*map(list_full_checks, parts))
+
+
+def describe_skipped(*, is_quick: bool = False, parts: Sequence[Part] = PARTS) -> str | None:
+    """Say in a line or two what is not checked; None if all is."""
+    if (selection := _select(parts, is_quick=is_quick)) is not None:
+        # A run without faults is a part of an exploration, and no further check of the full job.
+        total = len(checks.list_all().keys() - checks.list_faultless_runs().keys())
+        omitted = total - len(selection - checks.list_faultless_runs().keys())
+        line = f"not run: {omitted} of the full job's {total} checks besides proofs"
+        if is_quick:
+            line += ", and its search for vacuous proofs"
+        if others := ", ".join(part.id for part in PARTS if part not in parts):
+            return f"not run: the parts {others}\n{line}"
+        return line
     missing = {name: str(scenario.node) for name in NODE_SCENARIOS if find_skip_reason(scenario := load(name))}
     if not missing:
         return None
@@ -111,7 +131,7 @@ def describe_skipped(*, is_quick: bool = False) -> str | None:
 
 def recall_or_run(group: object, pending: Iterable[Result]) -> Iterator[Result]:
     """Yield the kept results of a group, or else the pending ones. These are kept if all hold, so a failure is always fresh."""
-    entry = Entry[_StoredGroup](("verify", group), _StoredGroup, PARTS)
+    entry = Entry[_StoredGroup](("verify", group), _StoredGroup, unfinished.PARTS)
     if kept := entry.recall():
         for result, fields in kept.value:
             yield replace(result, seconds=0.0, details=read_details(result.kind, fields | {"kept": kept.time}))
@@ -126,11 +146,13 @@ def recall_or_run(group: object, pending: Iterable[Result]) -> Iterator[Result]:
 
 @dataclass(frozen=True, slots=True)
 class Groups:
-    """Runs groups of checks on workers. With a `selection`, whose searches are all small, it omits the checks of other names."""
+    """Runs groups of checks on workers. With a `selection`, it omits the checks of other names."""
 
     limits: Callable[[], Limits]
     executor: Executor | None
     selection: frozenset[str] | None = None
+    are_searches_small: bool = False
+    """Whether all are, except those that ask for machine code themselves."""
 
     def run(self, kind: str, group: Checks) -> Iterator[Result]:
         """Yield the result of each check. A group without any is invalid, as its files are missing."""
@@ -155,16 +177,30 @@ class Groups:
     def explore_all(self) -> Iterator[Result]:
         """Explore every quick scenario that an interrupted run has not finished."""
         group = checks.list_explorations(guards=read_sought_guards())
-        unfinished = UnfinishedResults("verify")
-        explored = self._start("exploration", group, unfinished.list_remaining(group))
+        interrupted = UnfinishedResults("verify")
+        explored = self._start("exploration", group, interrupted.list_remaining(group))
         for name in group:
-            yield unfinished.recall_or_check(name, partial(explored, name))
-        unfinished.end()
+            yield interrupted.recall_or_check(name, partial(explored, name))
+        interrupted.end()
+
+    def explore_selected(self) -> Iterator[Result]:
+        """Explore the selected scenarios, with or without their faults."""
+        guards = read_sought_guards()
+        group = checks.list_explorations(guards=guards) | checks.list_faultless_runs(guards)
+        explored = checks.list_explorations().keys() & (self.selection or ())
+        if any(is_large(checks.load_smallest(get_subject(name)).get_pinned_count() or 0) for name in explored):
+            checks.load_search()  # Otherwise each worker would compile it.
+        yield from self.run("exploration", group)
 
     def simulate(self) -> Iterator[Result]:
         """Simulate clusters of Raft, which have one result, and then whole systems."""
-        yield self._simulate_raft()
-        yield from self.run("simulation", checks.list_system_simulations())
+        if self._has_any(checks.list_raft_simulations()):
+            yield self._simulate_raft()
+        if self._has_any(systems := checks.list_system_simulations()):
+            yield from self.run("simulation", systems)
+
+    def _has_any(self, group: Checks) -> bool:
+        return self.selection is None or not self.selection.isdisjoint(group)
 
     def _simulate_raft(self) -> Result:
         results = []
@@ -173,13 +209,13 @@ class Groups:
                 return result
             results.append(result)
         events = sum(result.get_details(SimulationDetails).events or 0 for result in results)
-        return _sum_up("raft, varied", results, SimulationDetails(seeds=len(results), events=events))
+        return _sum_up(RAFT_SEEDS, results, SimulationDetails(seeds=len(results), events=events))
 
     def _start(self, kind: str, group: Checks, names: Sequence[str]) -> Ahead:
         """Each check is a job, so an exception in impl/ names the check that has met it, and hides no other."""
 
         def run_check(name: str, limits: Limits) -> Result:
-            with nullcontext() if self.selection is None else postpone_machine_code():
+            with postpone_machine_code() if self.are_searches_small else nullcontext():
                 return Job(kind, name, lambda _, its_limits: group[name](its_limits)).run(limits)
 
         return Ahead(kind, run_check, names, self.limits, self.executor)

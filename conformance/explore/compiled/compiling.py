@@ -120,7 +120,12 @@ def postpone_machine_code() -> Iterator[None]:
 
 def expect_states(count: int) -> AbstractContextManager[None]:
     """Run a search of known size: a large one would only lose time in the interpreter, whatever is postponed."""
-    return force_machine_code() if count * ROW_S >= KERNEL_AFTER_S else nullcontext()
+    return force_machine_code() if is_large(count) else nullcontext()
+
+
+def is_large(count: int) -> bool:
+    """Return whether a search of so many states is worth compiling."""
+    return count * ROW_S >= KERNEL_AFTER_S
 
 
 @contextmanager

@@ -45,7 +45,7 @@ NOT_IN_THE_CONFIGURATION = {
     "--user": "A password does not belong in a repository.",
     **dict.fromkeys(("--failover", "--rounds"), "No file names a command that disturbs a cluster."),
     "--base": "It differs for each pull request.",
-    **dict.fromkeys(("--shipped", "--no-shipped", "--quick"), "It is about runs without a configuration."),
+    **dict.fromkeys(("--shipped", "--no-shipped", "--quick", "--part"), "It is about runs without a configuration."),
 }
 FOR_ALL_ENTRIES = {"time_limit", "memory_limit", "jobs", "ray", "out", "require"}
 PARAMETERS = {

@@ -9,35 +9,34 @@ from math import inf
 import pytest
 from msgspec import structs
 
-from benchmarks.mutants.mutations import Mutation, apply, listed
-from benchmarks.mutants.selection import MISSED
+from benchmarks.mutants.mutations import Mutation, apply
+from kubeproof import verify
 from kubeproof.conformance.catalogue import load_simulation
 from kubeproof.conformance.cli.output import INTERNAL_ERROR, Report
-from kubeproof.conformance.commands.verify import checks, guards, proofs
+from kubeproof.conformance.commands.verify import checks, guards, overview, proofs
 from kubeproof.conformance.commands.verify.advice import FIND_MISTAKE, format_explore_command, present_shipped
+from kubeproof.conformance.commands.verify.claims import SUBJECT, Row, read_claims
 from kubeproof.conformance.commands.verify.cli import print_groups
-from kubeproof.conformance.commands.verify.parts import PARTS, find_part_of_recording, tabulate_parts
-from kubeproof.conformance.commands.verify.shipped import (
-    Groups,
-    describe_skipped,
-    read_selection,
-    read_sought_guards,
-    recall_or_run,
-    run_groups,
-)
+from kubeproof.conformance.commands.verify.guards import read_sought_guards
+from kubeproof.conformance.commands.verify.parts import PARTS, find_part_of_recording, select_parts
+from kubeproof.conformance.commands.verify.selection import list_full_checks, read_selection
+from kubeproof.conformance.commands.verify.shipped import Groups, describe_skipped, recall_or_run, run_groups
 from kubeproof.conformance.commands.verify.simulations import FAILOVERS, SIMULATED, check_pinned, list_pinned_seeds
+from kubeproof.conformance.commands.verify.totals import Totals
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run import kept, unfinished
 from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts, SearchBound
 from kubeproof.conformance.run.details.proof import NamedHypothesis, ProofDetails
+from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.scenario import list_shipped, load, load_in_default_release
 from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.impl.store import transactions
 from kubeproof.models.catalogue import NAMES
 from kubeproof.models.catalogue import load as load_specification
+from tests import commands
 from tests.internal_errors import PLANTED
 from tests.sampling import sample
 
@@ -52,8 +51,10 @@ def test_each_specification_and_each_recording_has_one_part():
 
 @pytest.mark.parametrize("part", PARTS, ids=lambda part: part.name)
 def test_each_part_has_its_failure_and_a_real_trace(part):
-    selection = read_selection()
+    selection = read_selection(parts=[part])
     assert checks.list_explorations([part.scenario]).keys() <= selection
+    replayed = [name.replace("check", "traces/real", 1) for name in selection if name.startswith("check/")]
+    assert [*map(find_part_of_recording, replayed)] == [part] * len(part.replayed)
     assert {*load(part.scenario).refines} & {*part.specifications}
     assert {f"validate/{spec}" for spec in part.specifications} & selection
 
@@ -67,12 +68,47 @@ def test_a_script_without_its_faults_is_not_counted_as_a_whole_check_or_as_anoth
     faultless = [name for name in read_selection() if name.startswith(checks.FAULTLESS)]
     assert not read_selection() & {name.replace(checks.FAULTLESS, "explore/scripted") for name in faultless}
     whole = [name for name in checks.list_all() if not name.startswith(checks.FAULTLESS)]
-    assert describe_skipped(is_quick=True).endswith(f" of {len(whole)} other checks ({len(faultless)} without faults)")
+    omitted = len({*whole} - read_selection())
+    assert describe_skipped(is_quick=True).startswith(f"not run: {omitted} of the full job's {len(whole)} checks ")
 
 
-def test_no_group_is_empty():
-    for group in checks.list_interactions(), checks.list_replays(), checks.list_raft_simulations():
-        assert read_selection() & group.keys()
+def test_the_parts_together_are_the_main_job():
+    assert frozenset().union(*[read_selection(parts=[part]) for part in PARTS]) == read_selection()
+    assert {row.check for row in read_claims() if row.check} <= read_selection()
+
+
+@pytest.mark.parametrize("part", sample(PARTS, quick=select_parts("scheduler")), ids=lambda part: part.name)
+def test_the_full_job_of_a_part_has_its_quick_one(part):
+    quick = {name.replace(checks.FAULTLESS, "explore/scripted") for name in read_selection(parts=[part])}
+    assert quick < list_full_checks(part) < checks.list_all().keys()
+
+
+@pytest.mark.slow
+def test_a_part_proves_and_checks_only_its_own_properties():
+    results = [outcome.result for outcome in verify(shipped=True, quick=True, part="cloud", jobs=1)]
+    [part] = select_parts("cloud")
+    assert all(results)
+    assert {result.details.spec for result in results if result.kind == "proof"} & {*NAMES} == {*part.specifications}
+    assert results[-1].subject == SUBJECT
+    assert {name.partition(".")[0] for name in results[-1].details.properties} == {*part.specifications}
+
+
+def test_a_part_says_what_it_has_not_run(capsys):
+    parts = select_parts("scheduler")
+    skipped = describe_skipped(is_quick=True, parts=parts).splitlines()
+    print_groups([("proofs", [prove("filters")])], Report(as_json=False), skipped=skipped, parts=parts)
+    text = capsys.readouterr().out
+    assert "not run: the parts raft, elections, apiserver, controllers, cloud, nodes" in text
+    assert "API server" not in text
+
+
+@pytest.mark.parametrize(
+    ("options", "problem"), [(["--shipped", "--part", "schedule"], "scheduler"), (["--part", "scheduler"], "add --shipped")]
+)
+def test_a_part_must_be_one_of_what_ships(tmp_path, options, problem):
+    done = commands.run(["verify", *options], tmp_path)
+    assert done.returncode == 3
+    assert problem in done.stderr + done.stdout
 
 
 @pytest.mark.essential
@@ -104,12 +140,6 @@ def test_each_elected_component_fails_over(tmp_path):
     assert moved == {"kube-controller-manager", "kube-scheduler", "cloud-controller-manager"}
 
 
-def test_a_selected_check_that_does_not_exist_is_not_dropped(tmp_path):
-    (tmp_path / "quick.tsv").write_text("check\nsimulate/raft/1\t0.1\nexplore/raft/raft-renamed\t1\n")
-    with pytest.raises(InvalidInput, match=r"quick\.tsv.*3.*got explore/raft/raft-renamed"):
-        read_selection(tmp_path / "quick.tsv")
-
-
 @pytest.mark.parametrize(("mistake", "rule"), [("return", "capacity_is_kept"), ("pass", "pods_that_fit_are_bound")])
 def test_a_pod_that_was_bound_elsewhere_must_move_in_the_cache_of_the_scheduler(mistake, rule):
     [name] = [name for name in read_selection() if name.endswith("/scripted-rival-bindings")]
@@ -132,11 +162,10 @@ def test_each_sought_guard_exists_and_belongs_to_a_specification_of_its_scenario
 
 
 @pytest.mark.parametrize("name", sample(read_sought_guards(), quick=["cluster-successor"]))
-def test_a_refinement_reaches_the_guards_that_it_was_chosen_for(name):
+def test_a_refinement_reaches_the_guards_that_it_looks_for(name):
     sought = read_sought_guards()
-    explorations = checks.list_explorations(guards=sought) | checks.list_faultless_runs(sought)
-    [check] = [check for check in read_selection() & explorations.keys() if check.endswith(f"/{name}")]
-    assert guards.collect_reached_guards([explorations[check](Limits())]) == {*sought[name]}
+    [check] = checks.list_explorations([name], sought).values()
+    assert guards.collect_reached_guards([check(Limits())]) == {*sought[name]}
 
 
 def test_a_sought_guard_counts_only_if_the_run_reaches_it():
@@ -171,8 +200,8 @@ def test_a_seed_must_give_its_pinned_run(tmp_path, monkeypatch):
 # ---- the table
 
 
-def prove(spec, verdict=Verdict.HOLDS, source="a paper", **fields):
-    return Result(spec, "proof", verdict, details=ProofDetails(spec=spec, source=source, **fields))
+def prove(spec, verdict=Verdict.HOLDS, source="a paper", name="safe", **fields):
+    return Result(f"{spec} {name}", "proof", verdict, details=ProofDetails(spec=spec, source=source, **fields))
 
 
 def explore(name, states, verdict=Verdict.HOLDS, **steps):
@@ -185,34 +214,80 @@ def check(*files, **fields):
     return Result("traces", "check", Verdict.HOLDS, details=CheckDetails(recorded_files=[*files], **fields))
 
 
+ROWS = [
+    Row("raft.safe", "explore/etcd/etcd-failover", "file", "old", "new", 2),
+    Row("raft.unproven", "explore/etcd/etcd-failover", "file", "old", "new", 3),
+    Row("mvcc.safe", "explore/x/fails", "file", "old", "new", 4),
+    Row("api.safe", "explore/x/script", "file", "old", "new", 5),
+    Row("job.safe", "", "", "no check: it needs too many pods", "", 6),
+    Row("kubelets.safe", "", "", "no code: it is about a container runtime", "", 7),
+]
+
+
+def vary(result, **fields):
+    return replace(result, details=result.details | ExplorationDetails(**fields))
+
+
+RESULTS = [
+    prove("raft"),
+    prove("raft", name="is_live"),
+    prove("mvcc", hypotheses=[NamedHypothesis("fencing", "", unmet=True)]),
+    prove("raft", Verdict.UNKNOWN, name="unproven"),
+    prove("raft", source="", name="every_action_can_happen"),
+    prove("api", restates_guard=True),
+    prove("job"),
+    prove("kubelets"),
+    explore("etcd-failover", 3_000_000, raft=1, mvcc=1, nodes=1),
+    explore("another", 200, watch=1),
+    explore("only-stutters", 30, raft=0, api=1),
+    explore("fails", 4, Verdict.VIOLATED, raft=1),
+    vary(explore("script", 17), depth=16),
+    vary(explore("worlds", 41, job=1), depth=1, bounds={"worlds": SearchBound(40, 1, is_size=True)}),
+    Result("raft, varied", "simulation", Verdict.HOLDS, details=SimulationDetails(seeds=7)),
+    Result(FAILOVERS, "simulation", Verdict.HOLDS, details=SimulationDetails()),
+    check("traces/real/etcd/a", "traces/real/raft/b", "traces/real/controllers/route-c"),
+    check("traces/real/etcd/a", "traces/specifications/d", spec="api"),
+]
+
+
 def get_cells(name, results):
-    [cells] = [cells for part, *cells in tabulate_parts(results).rows if part == name]
+    [cells] = [cells for part, *cells in Totals(results, PARTS, ROWS).tabulate().rows if part == name]
     return cells
 
 
 def test_a_row_counts_only_what_has_passed_and_is_about_its_part():
-    results = [
-        prove("raft"),
-        prove("mvcc", hypotheses=[NamedHypothesis("fencing", "", unmet=True)]),
-        prove("raft", Verdict.UNKNOWN),
-        prove("raft", source=""),
-        prove("api"),
-        explore("etcd-failover", 1000, raft=1, mvcc=1),
-        explore("another", 200, watch=1),
-        explore("only-stutters", 30, raft=0, api=1),
-        explore("fails", 4, Verdict.VIOLATED, raft=1),
-        check("traces/real/etcd/a", "traces/real/raft/b", "traces/real/controllers/route-c"),
-        check("traces/real/etcd/a", "traces/specifications/d", spec="mvcc"),
+    assert get_cells("Raft and etcd", RESULTS) == ["3 of 4", "1 of 2", "2", "3,000,200", "7", "2"]
+    assert get_cells("API server", RESULTS) == ["1 of 1", "1 of 1", "1", "30", "1", "1"]
+    assert get_cells("controllers", RESULTS) == ["1 of 1", "0 of 1", "0", "0", "40", "0"]
+    assert get_cells("cloud", RESULTS) == ["0 of 0", "0 of 0", "0", "0", "0", "1"]
+
+
+def test_the_columns_add_up_to_the_headline():
+    totals = Totals(RESULTS, PARTS, ROWS)
+    _, *columns = zip(*totals.tabulate().rows[1:], strict=True)
+    sums = [sum(int(cell.split()[0].replace(",", "")) for cell in column) for column in columns]
+    assert sums == [6, 2, 3, 3_000_230, 49, 4]
+    assert [*totals.list_headlines()] == [
+        "Z3 has proven 6 properties of the specifications, for any size",
+        "the reference was checked for 2 of the 5 safety properties among them",
+        "it has passed 3 exhaustive searches of small clusters, with 3,000,230 states",
+        "it has passed 49 single runs of scripts, generated clusters and simulations",
+        "the specifications or the reference agree with 4 real traces of etcd and Kubernetes",
     ]
-    assert get_cells("Raft and etcd", results) == ["2 of 3", "1", "1,200", "3", "3 members change their leader"]
-    assert get_cells("cloud", results)[:4] == ["0 of 0", "0", "0", "1"]
-    assert get_cells("controllers", results) == ["0 of 0", "0", "0", "0", "its search has not passed"]
+
+
+def test_a_script_is_a_search_only_with_its_faults():
+    name = "scripted-budget-of-replicas"
+    rows = [Row("disruption.budget_is_kept", f"explore/scripted/{name}", "file", "old", "new", 2)]
+    runs = checks.list_faultless_runs()[f"{checks.FAULTLESS}/{name}"], *checks.list_explorations([name]).values()
+    totals = [Totals([run(Limits())], PARTS, rows).all for run in runs]
+    assert [(total.runs, len(total.searches)) for total in totals] == [(1, 0), (0, 1)]
 
 
 def test_a_search_that_has_ended_at_an_expected_violation_has_no_states():
     result = explore("demonstration", 50, raft=1)
     result.details.properties = {"election_safety": Verdict.VIOLATED}
-    assert get_cells("Raft and etcd", [result])[2] == "0"
+    assert get_cells("Raft and etcd", [result])[2:4] == ["0", "0"]
 
 
 def test_verbose_output_has_the_table(capsys):
@@ -220,18 +295,17 @@ def test_verbose_output_has_the_table(capsys):
     assert "3 members change their leader" in capsys.readouterr().out
 
 
-def test_the_screen_counts_the_guards_of_passed_refinements_and_verbose_output_lists_the_others(capsys):
+def test_verbose_output_counts_the_guards_of_passed_refinements_and_lists_the_others(capsys):
     passed = explore("passes", 1, job=1)
     passed.details.refines["job"].reached_guards = ["create.leads", "create.new_pod"]
     failed = explore("fails", 1, Verdict.VIOLATED, job=1)
     failed.details.refines["job"].reached_guards = ["untrack.has_ended"]
     assert guards.collect_reached_guards([passed, failed]) == {"job.create.leads", "job.create.new_pod"}
     print_groups([("explorations", [passed, passed])], Report(as_json=False))
-    text = capsys.readouterr().out
-    assert f"2 of {len(guards.list_measured_guards())} guards" in text
-    assert "job.untrack.has_ended" not in text
+    assert "job.untrack.has_ended" not in capsys.readouterr().out
     print_groups([("explorations", [passed])], Report(as_json=False, verbose=True))
     text = capsys.readouterr().out
+    assert f"2 of {len(guards.list_measured_guards())} guards" in text
     assert "job.untrack.has_ended" in text
     assert "job.create.leads" not in text
     assert "job.start.no_late_write (the hypothesis fencing)" in text
@@ -246,19 +320,18 @@ def test_the_screen_says_when_results_were_kept(capsys):
     assert "the cache has supplied 2 of 3 results, the oldest of 2026-01-02 03:04 UTC" in capsys.readouterr().out
 
 
-def test_a_pass_fits_a_screen_and_counts_what_parts_share_once(capsys):
-    results = [
-        prove("mvcc", hypotheses=[NamedHypothesis("fencing", "", unmet=True)]),
-        prove("api", restates_guard=True),
-        explore("scripted-lost-nodes", 3_000_000, raft=1, nodes=1),
-        check("traces/real/etcd/a", "traces/real/raft/b"),
-        check("traces/real/etcd/a", spec="api"),
-    ]
+def test_a_pass_fits_a_screen_and_names_the_unchecked_properties(capsys, monkeypatch):
+    monkeypatch.setattr(overview, "read_claims", lambda: ROWS)
+    results = [*filter(None, RESULTS)]
+    print_groups([("all", results)], Report(as_json=False, verbose=True))
+    assert "kubelets.safe: no code: it is about a container runtime" in capsys.readouterr().out
     print_groups([("all", results)], Report(as_json=False), skipped=[describe_skipped(is_quick=True)])
     text = capsys.readouterr().out
-    assert text.startswith("HOLDS  Z3 has proven 2 properties ")
-    for fact in ("in 3,000,000 states", "with 2 real traces", "of 1 conditional proof", "1 restated guard", "--quick runs"):
+    assert text.startswith("HOLDS  Z3 has proven 6 properties ")
+    for fact in ("for 2 properties: mvcc.safe, job.safe", "could break 1 safety property", "of 1 proof", "not run: "):
         assert fact in text
+    for private in ("control ", "controls", "restate", "refinement"):
+        assert private not in text
     assert len(text.splitlines()) <= 24
     assert max(map(len, text.splitlines())) <= 100
 
@@ -274,7 +347,8 @@ def print_failure(capsys, results, code=1):
 
 
 def test_an_unexpected_violation_has_its_property_and_its_commands(capsys):
-    replaced = apply(listed(MISSED)[0])
+    condition = Mutation.of("impl/scheduler/cache.py", "if self._places.get(pod.key, pod.node_name) !=", "")
+    replaced = apply(Mutation.of(condition.path, "self._remove(pod.key)", "return", condition.line))
     try:
         text = print_failure(capsys, SERIAL.run("exploration", checks.list_explorations(["scripted-rival-bindings"])))
     finally:

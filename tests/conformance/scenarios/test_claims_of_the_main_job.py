@@ -1,0 +1,130 @@
+"""claims.tsv has each proven safety property, and the check of each row reports its mistake with a violation."""
+
+import subprocess
+import sys
+from itertools import groupby
+from random import Random
+
+import pytest
+
+from benchmarks.mutants.coverage import load_checks
+from benchmarks.mutants.main_job import order_checks, run_check, run_in_fork
+from benchmarks.mutants.mutations import Mutation, apply
+from benchmarks.mutants.statements import ROOT
+from kubeproof.conformance.commands.prove.text import FOR_PROOFS
+from kubeproof.conformance.commands.verify import checks
+from kubeproof.conformance.commands.verify.claims import Row, get_subject, read_claims, report_properties
+from kubeproof.conformance.commands.verify.selection import read_selection
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.models.catalogue import NAMES, load
+
+ROWS = read_claims()
+PLANTED = [row for row in ROWS if row.check]
+SEEDED = Random(1).sample(PLANTED, min(len(PLANTED), 16))
+"""CI plants these."""
+
+pytestmark = pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
+
+
+def test_the_table_has_each_proven_safety_property():
+    """Lemmas only serve other proofs, no finite run violates liveness, and a link relates specifications instead of code."""
+    published = [(name, claim) for name in NAMES for claim in load(name).properties.values() if claim.source]
+    proven = {f"{name}.{claim.name}" for name, claim in published if not claim.source.startswith(FOR_PROOFS)}
+    assert {row.property for row in ROWS} == proven
+
+
+def test_a_property_has_either_checks_or_one_reason():
+    for _, rows in groupby(sorted(ROWS), lambda row: row.property):
+        named = [row.check for row in rows]
+        assert all(named) or len(named) == 1
+
+
+def test_each_mistake_has_one_place_in_the_reference():
+    for row in PLANTED:
+        assert row.file.startswith("impl/"), row
+        assert row.check.startswith(("explore/", "simulate/")), row
+        assert (ROOT / row.file).read_text().count(row.old) == 1, row
+
+
+def make_case(row):
+    marks = [pytest.mark.long] if row in SEEDED else [pytest.mark.slow]
+    return pytest.param(row, id=f"{row.property}-{row.check.rpartition('/')[2]}", marks=marks)
+
+
+@pytest.mark.parametrize("row", map(make_case, PLANTED))
+def test_the_check_of_a_row_reports_its_mistake(row):
+    check = load_checks()[row.check]
+
+    def plant():
+        apply(Mutation.of(row.file, row.old, row.new))
+        return run_check(row.check, check)
+
+    report = run_in_fork(plant)
+    assert report.check, report
+
+
+def test_neither_a_crash_nor_another_count_is_a_violation():
+    name = "explore/register/register"
+    check = load_checks()[name]
+
+    def pin_wrongly():
+        scenario = checks.load_smallest("register")
+        for pinned in scenario.distinct:
+            pinned.states += 1
+        checks.load_in_default_release = lambda _: scenario
+        return run_check(name, check)
+
+    assert str(run_in_fork(lambda: run_check(name, check))) == "missed (all checks pass)"
+    assert str(run_in_fork(pin_wrongly)) == f"missed ({name}: not the expected outcome)"
+    assert str(run_in_fork(lambda: run_check(name, lambda: 1 / 0))) == f"missed ({name}: ZeroDivisionError)"
+
+
+def test_a_trial_runs_each_check_of_the_main_job_and_those_of_its_file_first():
+    path = PLANTED[0].file
+    order = [name for name, _ in order_checks(path)]
+    own = {row.check for row in PLANTED if row.file == path}
+    assert {*order[: len(own)]} == own
+    assert {*order} == {name for name in read_selection() if name.startswith(("explore/", "simulate/"))}
+
+
+@pytest.mark.slow
+def test_the_command_counts_the_reported_mistakes_of_a_table(tmp_path):
+    mistake = "impl/scheduler/plugins/node_ports.py\t0\tself[:2] == other[:2]\tFalse"
+    (tmp_path / "table.tsv").write_text(f"file\tline\told\tnew\n{mistake}\n")
+    command = [sys.executable, "-m", "benchmarks.mutants.main_job", tmp_path / "table.tsv"]
+    assert "reports 1 of 1 mistakes with a violation" in subprocess.check_output(command, cwd=ROOT, text=True)
+
+
+@pytest.mark.parametrize(
+    ("row", "problem"),
+    [
+        ("raft.log_matching\texplore/raft/raft-renamed\timpl/raft/log.py\ta\tb", "got explore/raft/raft-renamed"),
+        ("raft.log_matching\t\t\tit is hard", "a reason that starts with"),
+        ("raft.log_matching\tsimulate/raft/1", "a file, an old and a new text"),
+    ],
+)
+def test_a_wrong_row_is_not_dropped(tmp_path, row, problem):
+    (tmp_path / "claims.tsv").write_text(f"header\nraft.no_disruption\t\t\tno code: none\n{row}\n")
+    with pytest.raises(InvalidInput, match=rf"claims\.tsv.*3.*{problem}"):
+        read_selection(tmp_path / "claims.tsv")
+
+
+def test_a_property_is_checked_only_if_all_its_checks_have_passed():
+    named = {"a.passes": ["good"], "a.fails": ["good", "bad"], "a.crashes": ["crash"], "a.is_skipped": ["good", "absent"]}
+    rows = [Row(name, f"explore/x/{check}", "f", "old", "new", 0) for name, its in named.items() for check in its]
+    rows += [Row("a.is_seeded", "simulate/raft/7", "f", "old", "new", 0), Row("a.lacks", "", "", "no check: why", "", 0)]
+    results = [
+        Result("good", "exploration", Verdict.HOLDS),
+        Result("bad", "exploration", Verdict.VIOLATED),
+        Result("explore/x/crash", "exploration", Verdict.UNKNOWN),
+        Result(get_subject("simulate/raft/1"), "simulation", Verdict.HOLDS),
+    ]
+    result = report_properties(rows, results)
+    assert result.message == "the reference was checked for 2 of 6"
+    assert [*result.details.properties] == ["a.passes", "a.is_seeded"]
+    assert result.details.not_judged == {
+        "a.fails": "bad has not passed",
+        "a.crashes": "crash has not passed",
+        "a.is_skipped": "absent has not run",
+        "a.lacks": "no check: why",
+    }

@@ -1,0 +1,36 @@
+"""Writes anew which scenario of `kubeproof verify --shipped` looks for which guards: `python -m tools.guards`.
+
+Each guard goes to the first scenario that reaches it: those of the main job come first, and among them the smallest.
+"""
+
+from __future__ import annotations
+
+from kubeproof.conformance.commands.verify import checks, guards
+from kubeproof.conformance.commands.verify.claims import get_subject
+from kubeproof.conformance.commands.verify.selection import read_selection
+from kubeproof.conformance.run.collector import throttle_collector
+from kubeproof.conformance.run.limits import Limits
+
+
+def main() -> None:
+    """Run each scenario that can reach a further guard, and write the table."""
+    quick = {name for name in read_selection() if name.startswith("explore/")}
+    scenarios = {get_subject(name): name for name in (*checks.list_explorations(), *quick)}
+    loaded = {name: checks.load_smallest(name) for name in scenarios}
+    remaining = guards.list_measured_guards()
+    rows = []
+    for name in sorted(scenarios, key=lambda name: (scenarios[name] not in quick, loaded[name].get_pinned_count() or 0, name)):
+        if sought := [guard for guard in remaining if guard.partition(".")[0] in loaded[name].refines]:
+            group = checks.list_explorations([name], {name: sought}) | checks.list_faultless_runs({name: sought})
+            with throttle_collector():
+                result = group[scenarios[name]](Limits())
+            if not result:
+                raise SystemExit(f"{name}: {result.message}")
+            if reached := guards.collect_reached_guards([result]):
+                remaining = [guard for guard in remaining if guard not in reached]
+                rows.append(f"{name}\t{' '.join(sorted(reached))}\n")
+    guards.SOUGHT.write_text("".join(["scenario\tguards that it looks for\n", *sorted(rows)]))
+
+
+if __name__ == "__main__":
+    main()
