@@ -31,6 +31,8 @@ MOVED = {
         f"conformance.conform.specifications.{name}": f"conformance.systems.kubernetes.oracles.{name}"
         for name in ("cluster", "excerpt", "workloads")
     },
+    "conformance.conform.cluster.cleanup": "conformance.conform.cluster.inventory",
+    "conformance.conform.cluster.retries": "conformance.record.kubernetes.retries",
     "conformance.conform.generated.known_bugs": "conformance.conform.excuses.bugs",
     "conformance.conform.generated.openings": "conformance.conform.excuses.bugs.openings",
     "conformance.systems.kubernetes.manifests": "conformance.manifests",

@@ -6,7 +6,6 @@ the obstacle is often the effect of a violation.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, field
@@ -127,8 +126,6 @@ def _tear_down(bed: Testbed, record: Record) -> None:
             for server in record.cluster.servers:
                 proxy = server.proxy
                 record.journal.add_traffic(StoreTraffic(server.name, etcd.version, proxy.watch_requests, proxy.progress_requests))
-        if record.leftovers:  # An interrupted test has no result that could say so.
-            print(f"could not remove the namespaces {', '.join(record.leftovers)}", file=sys.stderr)
 
 
 class _Campaign(NamedTuple):

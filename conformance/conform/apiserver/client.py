@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import reduce
+from threading import Event
 from typing import Any, NamedTuple, Self
 from urllib.parse import urlencode
 
@@ -25,6 +27,12 @@ from kubeproof.impl.client.requests import Object
 
 NO_RESPONSE = 504
 WRITE_METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE", "deletecollection": "DELETE"}
+IDENTITY = ("name", "namespace", "uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp", "finalizers")
+"""What the journal keeps of the metadata of others' objects, since the rules order changes by it."""
+
+
+class Stopped(Exception):
+    """The test has ended before a client's next write."""
 
 
 class Address(NamedTuple):
@@ -93,8 +101,9 @@ class Response(NamedTuple):
 class Client:
     """A named client, for one thread at a time. It connects to a server when it first needs it."""
 
-    def __init__(self, name: str, servers: Mapping[str, Access], journal: Journal) -> None:
+    def __init__(self, name: str, servers: Mapping[str, Access], journal: Journal, stopped: Event | None = None) -> None:
         self.name = name
+        self._stopped = stopped or Event()
         self._servers = servers
         self._journal = journal
         self._connections: dict[str, http.Client] = {}
@@ -115,8 +124,12 @@ class Client:
         return {self.name: str(next(self._journal.numbers))}
 
     def send(self, server: str, request: Request) -> Response:
-        """Send a request, and wait for its response."""
+        """Send a request, and wait for its response. Raises Stopped."""
         journal = self._journal
+        if request.verb in WRITE_METHODS:
+            if self._stopped.is_set():
+                raise Stopped
+            journal.written.add((request.address.resource.plural, request.address.namespace, request.address.name))
         # The test may end before the response, so the request is recorded first.
         pending = self._describe(server, request)
         index = journal.add(pending)
@@ -140,7 +153,7 @@ class Client:
             return NO_RESPONSE, make_status(str(problem))
         if not isinstance(body, dict):
             return code if code >= 400 else NO_RESPONSE, make_status(f"expected a JSON object, got {body!r}")
-        return code, drop_managed_fields(body)
+        return code, reduce_body(body, request.address.resource, self._journal)
 
     def _describe(self, server: str, request: Request) -> Entry:
         resource, namespace, name = request.address
@@ -187,9 +200,28 @@ def list_items(body: Any) -> list[Any]:
     return items if isinstance(items, list) else []
 
 
-def drop_managed_fields(body: Object) -> Object:
-    """Remove the owners of fields from an object or a list. No rule reads them, and they are most of its size."""
+def reduce_body(body: Object, resource: Resource, journal: Journal) -> Object:
+    """Remove from an object or a list the owners of fields, which no rule reads, and the content of others' objects."""
     for value in (body, *list_items(body)):
-        if isinstance(metadata := at(value, "metadata"), dict):
-            metadata.pop("managedFields", None)
+        if not isinstance(metadata := at(value, "metadata"), dict):
+            continue
+        metadata.pop("managedFields", None)
+        if "name" in metadata and "namespace" in metadata and not is_written(resource.plural, value, journal):
+            _conceal(value, resource)
     return body
+
+
+def is_written(plural: str, value: Object, journal: Journal) -> bool:
+    """Return whether the test has written an object."""
+    return (plural, str(at(value, "metadata", "namespace") or ""), str(at(value, "metadata", "name"))) in journal.written
+
+
+def _conceal(value: Object, resource: Resource) -> None:
+    """Keep only the identity of an object, and the fields by which the test selects."""
+    kept = {key: value[key] for key in ("apiVersion", "kind") if key in value}
+    kept["metadata"] = {key: child for key, child in value["metadata"].items() if key in IDENTITY}
+    for *parents, last in (field.split(".") for field in resource.selectable_fields):
+        if (selected := at(value, *parents, last)) is not None:
+            reduce(lambda within, key: within.setdefault(key, {}), parents, kept)[last] = selected
+    value.clear()
+    value.update(kept)

@@ -122,6 +122,9 @@ def run_command(bed: Testbed, name: str, command: str) -> Iterator[None]:
             bed.wait(lambda: shell.poll() is not None, 1)  # Nothing tells when the fault takes effect.
             yield
             bed.wait(lambda: shell.poll() is not None, inf)
+        except BaseException:
+            bed.stopped.set()
+            raise
         finally:
             # An interrupted test still lets the command end its fault.
             with suppress(subprocess.TimeoutExpired):

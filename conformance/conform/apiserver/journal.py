@@ -69,6 +69,8 @@ class Journal:
     def __init__(self) -> None:
         self.entries: list[Entry] = []
         self.numbers = count(1)
+        self.written: set[tuple[str, str, str]] = set()
+        """The plural, the namespace and the name of each object for which a client has sent a write."""
         self._lock = Lock()
         self._epoch = time.time()
         self._start = time.monotonic()

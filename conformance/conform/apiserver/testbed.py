@@ -8,14 +8,15 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import closing, contextmanager, suppress
-from itertools import takewhile
+from contextlib import ExitStack, closing, contextmanager
+from functools import partial
+from itertools import product, takewhile
 from secrets import token_hex
-from threading import Thread
+from threading import Event, Thread
 
 from kubeproof.conformance.conform.apiserver import writes
 from kubeproof.conformance.conform.apiserver.absences import MERGE_PATCH, Absences
-from kubeproof.conformance.conform.apiserver.client import Address, Client, Request, Response, list_items
+from kubeproof.conformance.conform.apiserver.client import Address, Client, Request, Response, Stopped, is_written
 from kubeproof.conformance.conform.apiserver.journal import Journal
 from kubeproof.conformance.conform.apiserver.resources import NAMESPACES, Resource
 from kubeproof.conformance.conform.apiserver.watches import RETRY_S, Informer, Stream, Watch
@@ -23,13 +24,17 @@ from kubeproof.conformance.conform.apiserver.work import ATTEMPTS, Tally
 from kubeproof.conformance.conform.apiserver.writes import Change, State
 from kubeproof.conformance.conform.real.waiting import Inconclusive
 from kubeproof.conformance.record.interruption import defer_signals
-from kubeproof.conformance.record.kubernetes import client as http
-from kubeproof.conformance.record.kubernetes.cleanup import JSON, Cleanup
+from kubeproof.conformance.record.kubernetes.cleanup import Cleanup, Found
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
+from kubeproof.conformance.record.kubernetes.leftovers import Leftover, make_release, name_resource, print_leftovers
+from kubeproof.conformance.record.kubernetes.ownership import Ownership
+from kubeproof.conformance.record.kubernetes.retries import TRANSIENT, send_with_retries
+from kubeproof.conformance.record.kubernetes.sender import Sender
 from kubeproof.conformance.run.features import NUMERIC_VERSIONS
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.impl.apiserver import messages
 from kubeproof.impl.client.requests import Object
 
 MARKER = "marker"
@@ -64,9 +69,18 @@ class Testbed:
         self.timeout_s = timeout_s
         self.is_alone = is_alone
         """Whether the servers are known to have no other clients, such as controllers."""
-        self.prefix = f"kubeproof-{token_hex(4)}"
+        self.prefix = f"kubeproof-{token_hex(3)}"
         self.namespaces: dict[str, str | None] = {}
-        """The uid of each, or None on a server without Namespace objects, such as an aggregated one that is called directly."""
+        """The uid of each, or None on a server without Namespace objects, such as an aggregated one that is called directly.
+
+        It is also None if the response to the creation was lost.
+        """
+        self._requested: set[str] = set()
+        """Those whose creation the server has not refused."""
+        self.stopped = Event()
+        """Once it is set, no client writes."""
+        self._peers = {servers[0].name: servers[0]}
+        """The servers that are known to belong to the same cluster."""
         self._access = {server.name: server for server in servers}
         self.limits = limits
         self.informers: dict[Address, list[Informer]] = {}
@@ -78,7 +92,7 @@ class Testbed:
 
     def make_client(self, name: str) -> Client:
         """Return a new client, which the caller closes."""
-        return Client(name, self._access, self.journal)
+        return Client(name, self._access, self.journal, self.stopped)
 
     def get_other(self, server: str) -> str:
         """Return the next server, which is the same if there is only one."""
@@ -92,6 +106,8 @@ class Testbed:
         def run() -> None:
             try:
                 work()
+            except Stopped:
+                return
             except Exception as error:
                 self._errors.append(error)
             finally:
@@ -267,15 +283,20 @@ class Testbed:
             return watch.explain_absence()
 
     def _create_namespace(self, name: str) -> None:
-        with defer_signals():
-            response = self._create(Address(NAMESPACES, name=name))
-            if not response.is_success:
-                self.absences.add(NAMESPACES.name, "", f"status {response.code}")
-            if not response.is_success and response.code != 404:
-                self._refusal = InvalidInput(self.servers[0], None, f"cannot create the namespace {name}: {response.describe()}")
-                if response.code in (401, 403, *BUSY):
-                    raise self._refusal
-            self.namespaces[name] = at(response.body, "metadata", "uid")
+        self.namespaces[name] = None
+        self._requested.add(name)
+        response = self._create(Address(NAMESPACES, name=name))
+        if not response.is_success:
+            self.absences.add(NAMESPACES.name, "", f"status {response.code}")
+            if response.code not in TRANSIENT:
+                self._requested.remove(name)
+        if not response.is_success and response.code != 404:
+            self._refusal = InvalidInput(self.servers[0], None, f"cannot create the namespace {name}: {response.describe()}")
+            if response.code in (401, 403):
+                del self.namespaces[name]
+            if response.code in (401, 403, *BUSY):
+                raise self._refusal
+        self.namespaces[name] = at(response.body, "metadata", "uid")
 
     def _create_marker(self, marker: Address) -> int:
         first = self.servers[0]
@@ -290,6 +311,7 @@ class Testbed:
         for server in self.servers[1:]:
             for _ in range(ATTEMPTS):
                 if (found := self.client.send(server, Request("get", marker))).is_success:
+                    self._peers[server] = self._access[server]
                     break
                 self.sleep(self.timeout_s / 10)
             else:
@@ -298,17 +320,21 @@ class Testbed:
 
     def _create(self, address: Address) -> Response:
         """Create an object. Admission may not know a new namespace yet, or miss its service account."""
-        for _ in range(ATTEMPTS):
-            response = self.client.send(self.servers[0], writes.create(Change(address, self.client.make_mark())))
-            if response.code == 409:  # An attempt without a response has succeeded.
-                return self.client.send(self.servers[0], Request("get", address))
-            if response.code not in (403, 500, *BUSY):
-                break
-            time.sleep(self.timeout_s / 30)
-        return response
+        responses: list[Response] = []
+
+        def send(_: messages.Request) -> messages.Response:
+            with defer_signals():  # A namespace that appears after the cleanup has looked for it would stay.
+                responses.append(self.client.send(self.servers[0], writes.create(Change(address, self.client.make_mark()))))
+            return messages.Response(responses[-1].code, responses[-1].body)
+
+        send_with_retries(send, messages.Request("POST", ""), self.timeout_s / 15, self.sleep, (403, *TRANSIENT))
+        if responses[-1].code == 409:  # An attempt without a response has succeeded.
+            return self.client.send(self.servers[0], Request("get", address))
+        return responses[-1]
 
     def close(self) -> None:
-        """End all watches, and give the requests in flight some time to return."""
+        """End all writes and watches, and give the requests in flight some time to return."""
+        self.stopped.set()
         for informers in self.informers.values():
             for informer in informers:
                 informer.stop()
@@ -320,20 +346,25 @@ class Testbed:
         self.client.close()
 
     def remove_namespaces(self) -> list[str]:
-        """Remove the namespaces with their objects, through any server that responds. Return those that may be left."""
-        return [name for name in self.namespaces if not any(self._remove(server, name) for server in self._access.values())]
+        """Remove the namespaces with the test's objects. Print what may be left, and return the namespaces of that."""
+        is_own = partial(is_written, journal=self.journal)
+        paths = {
+            NAMESPACES.format_path(name=name): {"metadata": {"uid": self.namespaces[name]}} for name in sorted(self._requested)
+        }
+        with ExitStack() as stack:
+            senders = [stack.enter_context(closing(Sender(server))) for server in self._peers.values()]
+            cleanup = Cleanup(senders, Ownership(is_own))
 
-    def _remove(self, server: Access, namespace: str) -> bool:
-        with suppress(InvalidInput), closing(http.Client(server)) as client:
-            cleanup = Cleanup(client)
-            if uid := self.namespaces[namespace]:
-                path = NAMESPACES.format_path(name=namespace)
-                if client.send("GET", path, JSON).code != 200:
-                    return False
-                cleanup.note(path, uid)
-            # No controller knows the test's finalizer, so the deletion of the namespace alone would never finish.
-            for resource in self.resources:
-                for item in list_items(client.send("GET", resource.format_path(namespace), JSON).body):
-                    cleanup.note(resource.format_path(namespace, at(item, "metadata", "name")), at(item, "metadata", "uid"))
-            return not cleanup.run()
-        return False
+            def find() -> list[Found | Leftover]:
+                # No controller knows the test's finalizer, so the deletion of a namespace alone would never finish.
+                found: list[Found | Leftover] = []
+                for resource, namespace in product(self.resources, self.namespaces):
+                    path = resource.format_path(namespace)
+                    own = [name_resource(path), "-n", namespace, "-l", writes.HOME]
+                    if_unread = Leftover(path, "they cannot be listed", [["delete", *own, "--wait=false"], make_release(*own)])
+                    found += cleanup.search(path, partial(is_own, resource.plural), if_unread)
+                return [*found, *cleanup.read(paths)]
+
+            left = cleanup.finish(find) if self.namespaces else []
+        print_leftovers(senders[0].access, left)
+        return [name for name in self.namespaces if any(name in leftover.path.split("/") for leftover in left)]

@@ -16,10 +16,10 @@ from kubeproof.conformance.conform.apiserver.client import (
     Client,
     Request,
     Response,
-    drop_managed_fields,
     list_items,
     make_status,
     read_version,
+    reduce_body,
 )
 from kubeproof.conformance.conform.apiserver.journal import WATCH, Entry, Journal
 from kubeproof.conformance.conform.real.waiting import Inconclusive
@@ -138,7 +138,7 @@ class Watch:
         with self._lock:
             if self.ended.is_set():
                 return
-            fields = {"type": event.get("type"), "object": drop_managed_fields(value)}
+            fields = {"type": event.get("type"), "object": reduce_body(value, self.request.address.resource, self.stream.journal)}
             entry = self.stream.record("EVENT", fields, opening=self.opening)
             if event.get("type") == "ERROR":
                 code = value.get("code")

@@ -1,4 +1,7 @@
-"""Tells which workloads and pods belong to others, and what a trace keeps of such a pod.
+"""Tells which objects belong to others, and what a trace keeps of them.
+
+Of what an add-on puts into a sandbox, a trace has the names of ConfigMaps and ServiceAccounts, which quotas count. It also has
+what decides the fate of the test's pods: quotas, disruption budgets, and reduced pods. It lacks the add-on's other objects.
 
 While a pod of others is on a simulated node, it is part of the trace, without its environment, commands and annotations. Its
 node grows by the processors and the memory that it requests, so that a plan has the capacity that it counts on.
@@ -10,7 +13,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 
 from kubeproof.conformance.conform.cluster.api import OWNERS
-from kubeproof.conformance.conform.cluster.isolation import NO_SCHEDULER, PREFIX
+from kubeproof.conformance.conform.cluster.isolation import NO_SCHEDULER, PLANNED_IMAGE, PREFIX, RUN, SANDBOX, list_fields
+from kubeproof.conformance.record.kubernetes.ownership import DERIVED, Ownership
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items, labels, name, namespace, node_of, owners
 
 SYSTEM_NAMESPACES = (
@@ -33,6 +37,37 @@ METADATA = ("name", "namespace", "uid", "resourceVersion", "labels", "creationTi
 SPEC = ("nodeName", "priority", "affinity", "tolerations", "overhead", "resources", "hostNetwork", "dnsPolicy", "restartPolicy")
 CONTAINER = ("name", "resources", "ports", "restartPolicy")
 STATUS = ("phase", "nominatedNodeName")
+IDENTITY = (*(field for field in METADATA if field != "labels"), "generation", "ownerReferences", "finalizers")
+OF_CONTROLLERS = ("node.alpha.kubernetes.io/", "volumes.kubernetes.io/")
+"""The prefixes of the annotations of a node that the tested controllers read or write."""
+KEPT = {"ConfigMap": (), "ServiceAccount": (), "ResourceQuota": ("spec", "status"), "PodDisruptionBudget": ("spec", "status")}
+"""The kinds whose foreign objects a trace has, other than pods and nodes, with their fields beside the metadata."""
+
+
+def make_ownership(prefix: str) -> Ownership:
+    """Return what recognises the objects of a run. Controllers copy the marks of isolation.py from the templates."""
+
+    def is_marked(plural: str, value: Object) -> bool:
+        if labels(value).get(RUN) == prefix:
+            return True
+        return plural in DERIVED and any(
+            key == SANDBOX or child == PLANNED_IMAGE or (key == "storageClassName" and str(child).startswith(prefix))
+            for key, child in list_fields(value)
+        )
+
+    return Ownership(is_marked)
+
+
+def reduce_foreign(value: Object) -> Object:
+    """Return what a trace keeps of a pod, a node or one of the `KEPT` objects of others."""
+    if value["kind"] == "Pod":
+        return reduce_pod(value)
+    if value["kind"] == "Node":  # The scheduler reads its labels, its spec and its status.
+        annotations = at(value, "metadata", "annotations") or {}
+        kept = {key: text for key, text in annotations.items() if key.startswith(OF_CONTROLLERS)}
+        metadata = _select(value["metadata"], (*IDENTITY, "labels")) | ({"annotations": kept} if kept else {})
+        return value | {"metadata": metadata}
+    return _select(value, ("apiVersion", "kind", *KEPT[value["kind"]])) | {"metadata": _select(value["metadata"], IDENTITY)}
 
 
 def list_user_workloads(served: Mapping[str, Sequence[Object]]) -> Iterator[Object]:

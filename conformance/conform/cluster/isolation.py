@@ -27,6 +27,8 @@ PREFIX = re.compile(r"kubeproof-[0-9a-f]{6}\b")
 RUN = "kubeproof.io/run"
 """Each object that the test creates has this label, whose value is the name of its run."""
 SANDBOX = "kubeproof.io/sandbox"
+PLANNED_IMAGE = "KUBEPROOF_IMAGE"
+"""The variable with the image of the plan, in a container that runs another."""
 EFFECTS = ("NoSchedule", "NoExecute", "PreferNoSchedule")
 """Many workloads tolerate every taint of one effect, or of the first two. The third still makes them prefer a real node."""
 POD_SECURITY = "pod-security.kubernetes.io/enforce"
@@ -172,6 +174,6 @@ class Isolation(NamedTuple):
             fields["storageClassName"] = self.rename(fields.get("storageClassName") or "none")
         if self.image and "image" in fields and key == "containers":
             # A step that changes the image must still start a rollout.
-            fields["env"] = [*fields.get("env", ()), {"name": "KUBEPROOF_IMAGE", "value": fields["image"]}]
+            fields["env"] = [*fields.get("env", ()), {"name": PLANNED_IMAGE, "value": fields["image"]}]
             fields["image"] = self.image
         return fields

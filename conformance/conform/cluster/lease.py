@@ -30,7 +30,7 @@ WATCHED_SHARE = 2 * RENEWAL_S / DURATION_S
 
 
 class RunLease:
-    """The Lease whose name is the prefix of a run. A thread renews it until `close`, and cleanup.py deletes it."""
+    """The Lease whose name is the prefix of a run. A thread renews it until `close`, and inventory.py deletes it."""
 
     def __init__(self, api: Api, prefix: str) -> None:
         self._api = api

@@ -18,7 +18,6 @@ from kubeproof.conformance.conform.cluster.api import describe_response
 from kubeproof.conformance.conform.cluster.failovers import RECOVERY_PATIENCES, Canary, Failover
 from kubeproof.conformance.conform.cluster.interference import Interference
 from kubeproof.conformance.conform.cluster.plans import Case
-from kubeproof.conformance.conform.cluster.retries import UNAVAILABLE
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox, Testbed, UntilStopped
 from kubeproof.conformance.conform.cluster.steps import furnish, take_step
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
@@ -27,6 +26,7 @@ from kubeproof.conformance.conform.whole.checking import check_trace, list_unmet
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.harness.steps import describe_step
 from kubeproof.conformance.operators.properties import CONVERGES
+from kubeproof.conformance.record.kubernetes.retries import UNAVAILABLE
 from kubeproof.conformance.run.acceptance import make_key
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.cluster import MeasuredOutage

@@ -16,13 +16,13 @@ from queue import Empty
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.cluster.api import KINDS, Api, get_path
-from kubeproof.conformance.conform.cluster.cleanup import remove_objects
 from kubeproof.conformance.conform.cluster.environment import Environment
-from kubeproof.conformance.conform.cluster.foreign import reduce_pod
+from kubeproof.conformance.conform.cluster.foreign import KEPT, reduce_foreign
+from kubeproof.conformance.conform.cluster.inventory import remove_objects
 from kubeproof.conformance.conform.cluster.isolation import NODE_NAME, Isolation
 from kubeproof.conformance.conform.cluster.kubelets import Kubelets
-from kubeproof.conformance.conform.cluster.retries import NO_RESPONSE, RETRY_S, send_with_retries
 from kubeproof.conformance.conform.cluster.watches import RELIST, Event, Watches
+from kubeproof.conformance.record.kubernetes.retries import NO_RESPONSE, RETRY_S, send_with_retries
 from kubeproof.conformance.record.kubernetes.stream import format_now
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -108,7 +108,7 @@ class Sandbox:
     def close(self) -> None:
         """Delete its objects."""
         self.bed.watches.unsubscribe(self.name)
-        remove_objects(self.bed.api, self.objects.values())
+        remove_objects(self.bed.api, self.bed.watches.ownership, self.objects.values())
 
     @property
     def is_current(self) -> bool:
@@ -140,9 +140,12 @@ class Sandbox:
         return send_with_retries(self._send_once, request, retry_s, self.wait)
 
     def _send_once(self, request: Request, *, is_kubelet: bool = False) -> Response:
-        """Send a write request, and record it unless it is a heartbeat."""
+        """Send a write request, and record it unless it is a heartbeat. Raises Stopped."""
+        if self.bed.stopped.is_set():
+            raise Stopped
         if request.method == "DELETE":
             self._deleted.add(request.path)
+        self._note_creation(request)
         line: Object = {"t0": format_now(), "method": request.method, "path": request.path}
         response = self.bed.api.send_once(request)
         if collection_of(request.path)[0] == LEASES:
@@ -160,6 +163,13 @@ class Sandbox:
             if response.body.get("kind") in self.bed.kinds and request.method != "DELETE":
                 self._written[response.body["kind"]] = _read_version(response.body)
         return response
+
+    def _note_creation(self, request: Request) -> None:
+        """Claim an object before a watch can deliver it, since a partial server may drop its labels."""
+        resource, namespace = collection_of(request.path)
+        is_apply = "apply-patch" in str(request.headers)
+        if is_apply or (request.method, request.path) == ("POST", resource.path(namespace)):
+            self.bed.watches.ownership.note(resource.plural, namespace, str(at(json.loads(request.body), "metadata", "name")))
 
     def poll(self) -> None:
         """Wait briefly for events, and let the kubelets react. Raises Stopped."""
@@ -236,13 +246,15 @@ class Sandbox:
             self._note_other_clients(event)
             self._record_watch(event.kind, kind="EVENT", t=event.time, type=event.type, object=self._reduce(event.value))
             self._observed[event.kind] = max(version, self._observed.get(event.kind, 0))
-            self._store(get_path(event.value), None if event.type == "DELETED" else event.value)
+            self._store(get_path(event.value), None if event.type == "DELETED" else self._reduce(event.value))
 
     def _is_own(self, value: Object) -> bool:
-        return self.bed.watches.find_sandbox(value) == self.name
+        watches = self.bed.watches
+        return watches.find_sandbox(value) == self.name and (value["kind"] in KEPT or not watches.is_foreign(value))
 
     def _reduce(self, value: Object) -> Object:
-        return reduce_pod(value) if value["kind"] == "Pod" and not self._is_own(value) else value
+        is_foreign = not self._is_own(value) or self.bed.watches.is_foreign(value)
+        return reduce_foreign(value) if is_foreign else value
 
     def _note_other_clients(self, event: Event) -> None:
         path = get_path(event.value)
@@ -263,7 +275,7 @@ class Sandbox:
     def _is_removal(self, event: Event) -> bool:
         """Whether an event removes a cached object. Some servers give it the version before the removal."""
         cached = self.objects.get(get_path(event.value))
-        return event.type == "DELETED" and at(cached, "metadata") == event.value["metadata"]
+        return event.type == "DELETED" and at(cached, "metadata") == self._reduce(event.value)["metadata"]
 
     def _store(self, path: str, new: Object | None) -> None:
         old = self.objects.get(path)

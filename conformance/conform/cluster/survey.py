@@ -21,11 +21,11 @@ from typing import NamedTuple
 from kubeproof.conformance.conform.cluster.api import describe_response
 from kubeproof.conformance.conform.cluster.isolation import SANDBOX
 from kubeproof.conformance.conform.cluster.refusals import is_refusal
-from kubeproof.conformance.conform.cluster.retries import RETRY_S
 from kubeproof.conformance.conform.cluster.sandbox import RELIST_S, Sandbox, Stopped, Testbed
 from kubeproof.conformance.conform.cluster.steps import furnish, take_step
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.plan import Plan, read_plan
+from kubeproof.conformance.record.kubernetes.retries import RETRY_S
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, is_deleted, items, name, node_of, selects_node

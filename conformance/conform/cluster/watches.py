@@ -11,8 +11,8 @@ from queue import SimpleQueue
 from threading import Thread
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.conform.cluster.api import Api, add_type, get_resource
-from kubeproof.conformance.conform.cluster.foreign import find_host, is_stranded
+from kubeproof.conformance.conform.cluster.api import KINDS, Api, add_type, get_resource
+from kubeproof.conformance.conform.cluster.foreign import KEPT, find_host, is_stranded, make_ownership
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.stream import Stream, format_now
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, name, namespace, node_of
@@ -36,6 +36,7 @@ class Watches:
 
     def __init__(self, api: Api, kinds: Iterable[str]) -> None:
         self.prefix = f"kubeproof-{secrets.token_hex(3)}"
+        self.ownership = make_ownership(self.prefix)
         self.polled = set(kinds)
         """The kinds that have no open watch now."""
         self.stranded: set[str] = set()
@@ -77,9 +78,13 @@ class Watches:
         del self._queues[sandbox]
 
     def find_sandbox(self, value: Object) -> str:
-        """Return the name of the sandbox that has an object, or "" if the test does not own it."""
+        """Return the name of the sandbox that has an object, or "" if it is in none."""
         found = self._pattern.match(namespace(value) or name(value))
         return found[0] if found else ""
+
+    def is_foreign(self, value: Object) -> bool:
+        """Whether others have made an object, be it in a sandbox."""
+        return not (self.find_sandbox(value) and self.ownership.claims(KINDS[value["kind"]].plural, value))
 
     def is_visible(self, value: Object, sandbox: str) -> bool:
         """Whether an object matters to a sandbox.
@@ -89,7 +94,9 @@ class Watches:
         owner = self.find_sandbox(value)
         if value["kind"] == "Pod" and find_host(value).startswith(f"{sandbox}-"):
             return True
-        return owner == sandbox or (not owner and value["kind"] == "Node")
+        if owner == sandbox:
+            return value["kind"] in ("Pod", *KEPT) or not self.is_foreign(value)
+        return not owner and value["kind"] == "Node"
 
     def _deliver(self, kind: str, line: str, fields: Mapping[str, Any]) -> None:
         if line == "WATCH":

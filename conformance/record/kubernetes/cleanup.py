@@ -1,163 +1,254 @@
-"""Deletes the objects that a recording has created on a Kubernetes API server, and nothing else.
+"""Removes what a run has created on a Kubernetes API server, and nothing else. Every command that writes to one uses this.
 
-The server may be the user's own cluster. So each object is remembered with its UID and deleted with a UID precondition, which
-spares another object of the same name. The server may also run no controllers, so the cleanup removes finalizers and finalizes
-namespaces itself if necessary.
+The server may be the user's own cluster, it may be busy or restarting, and its controllers may be absent or wrong. So:
+
+- An object is gone only if the server says so: with the status 404 or 410, or by showing another UID under its name. All others
+  are tried again for as long as that makes progress, and are then returned as leftovers.
+- Each deletion has a UID precondition, which spares another object of the same name.
+- It removes the finalizers of the run's objects. If no controller removes a namespace, it finalizes that itself, but only once it
+  has seen that the namespace is empty. The objects of others would stay hidden in the store forever.
 """
 
 from __future__ import annotations
 
-import json
 import time
-from collections.abc import Collection, Sequence
-from contextlib import closing, suppress
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from math import inf
+from typing import NamedTuple
 
-from kubeproof.conformance.record.kubernetes.client import Client, HttpResponse
-from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.record.kubernetes.contents import UNSERVED, Content, read_contents
+from kubeproof.conformance.record.kubernetes.leftovers import Leftover, make_commands, name_resource
+from kubeproof.conformance.record.kubernetes.ownership import Ownership
+from kubeproof.conformance.record.kubernetes.retries import NO_RESPONSE, RETRY_S, TRANSIENT
+from kubeproof.conformance.record.kubernetes.sender import Sender
+from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.client.requests import collection_of, delete_by_name, get, merge, replace
 
 JSON = {"Accept": "application/json", "Content-Type": "application/json"}
-MERGE = JSON | {"Content-Type": "application/merge-patch+json"}
 NAMESPACES = "/api/v1/namespaces"
-NAMESPACE_DELETION_TIMEOUT_S = 60.0
-"""How long the server's controllers may take to delete a namespace."""
-CONTROLLER_S = 3.0
-"""If no namespace controller has reacted within this time, the server is assumed to have none."""
-BUSY_CONTROLLER_S = 30.0
-"""That time if other controllers are known to run. The namespace controller starts 5 s after a deletion."""
+EVENTS = f"{NAMESPACES}/default/events"
+"""The Events about cluster-scoped objects."""
+GONE = (404, 410)
+PATIENCE_S = 60.0
+"""How long the cleanup goes on without progress, unless a command has a setting for that."""
+REFUSAL_S = 15.0
+"""That time if the server refuses all that is left to do. One that has just restarted does so until it has read its roles."""
+CONTROLLER_S = 8.0
+"""How long a namespace is left to its controller, which starts 5 s after a deletion. Others get as long again to release it."""
 DEFINITION_S = 20.0
 """How long the server may take to delete the objects of a CustomResourceDefinition."""
-EVENTS = f"{NAMESPACES}/default/events"
 POLL_S = 0.2
-UNAVAILABLE = (401, 429, 502, 503, 504)
-"""The statuses that do not tell whether an object exists."""
-_UNREADABLE: dict[str, Any] = {"metadata": {}}
 
 
-class Created(NamedTuple):
-    """The API path and the UID of an object that the recording has created."""
+class Found(NamedTuple):
+    """An object of the run that may still exist, as it was last seen. `is_read` says whether the server has just shown it."""
 
     path: str
-    uid: str | None
+    value: Object
+    is_read: bool = True
+
+    @property
+    def is_namespace(self) -> bool:
+        return self.path.rpartition("/")[0] == NAMESPACES
+
+    @property
+    def is_terminating(self) -> bool:
+        return bool(at(self.value, "metadata", "deletionTimestamp")) or at(self.value, "status", "phase") == "Terminating"
+
+    @property
+    def name(self) -> str:
+        return self.path.rpartition("/")[2]
 
 
-def _is_namespace(created: Created) -> bool:
-    return created.path.rpartition("/")[0] == NAMESPACES
+Find = Callable[[], Sequence[Found | Leftover]]
+"""Returns the objects of a run in the order of their deletion, and a leftover for each place where it could not look."""
 
 
 class Cleanup:
-    """Deletes the latest objects first, and namespaces at the end."""
+    """One thread's cleanup. It uses whichever responds of some servers of the same cluster."""
 
-    def __init__(self, client: Client) -> None:
-        """The client must not translate the names of objects."""
-        self._client = client
-        self._created: list[Created] = []
+    def __init__(self, senders: Sequence[Sender], ownership: Ownership, patience_s: float | None = None) -> None:
+        self._senders = [*senders]
+        self._ownership = ownership
+        self._patience_s = PATIENCE_S if patience_s is None else patience_s
+        self._retry_s = RETRY_S
+        self._lost_s = 0.0
+        """The time that failed requests have taken since the last progress."""
+        self._failures: dict[str, int] = {}
+        """The status of each path for which a request of the present round has failed."""
+        self._gone: set[str] = set()
+        self._forced: set[tuple[str, bool]] = set()
+        """Each namespace that it has tried to empty or to finalize. The first attempt counts as progress."""
 
-    def note(self, path: str, uid: str | None) -> None:
-        """Note an object that a request has created."""
-        self._created.append(Created(path, uid))
+    # ---- finding
 
-    def run(self) -> list[str]:
-        """Delete all noted objects, and return the paths of those that still exist."""
-        return finish_cleanup(self._client, self.start())
+    def read(self, created: Mapping[str, Object]) -> list[Found]:
+        """Return those of some objects that the server does not confirm to be gone. They are given by their paths."""
+        found = []
+        for path, known in created.items():
+            if path in self._gone:
+                continue
+            response = self._send(get(path))
+            uid = at(known, "metadata", "uid")
+            if response.code == 200 and at(response.body, "metadata", "name"):
+                if not uid or at(response.body, "metadata", "uid") in (uid, None):
+                    found.append(Found(path, response.body))
+            elif response.code not in GONE:
+                found.append(Found(path, known, is_read=False))
+            else:
+                self._gone.add(path)
+        return found
 
-    def start(self) -> list[Created]:
-        """Delete all noted objects without waiting for the namespaces. Return those, and any object that still exists."""
-        waiting = sorted(self._created, key=lambda entry: not _is_namespace(entry))  # the last one is the first to go
-        remaining: list[Created] = []
-        with suppress(InvalidInput), closing(self._client):  # the server no longer responds
-            while waiting:
-                if _is_namespace(waiting[-1]):
-                    _send(self._client, "DELETE", waiting[-1].path, {"preconditions": {"uid": waiting[-1].uid}})
-                    remaining.append(waiting[-1])
-                elif not self._delete(waiting[-1]):
-                    remaining.append(waiting[-1])
-                waiting.pop()
-        return remaining + waiting
+    def search(self, path: str, is_own: Callable[[Object], object], if_unread: Leftover) -> Sequence[Found | Leftover]:
+        """Return the run's objects in a collection, or a leftover that stands for them."""
+        response = self._send(get(path))
+        if response.code in UNSERVED:
+            return []
+        if response.code != 200 or "items" not in response.body:
+            self._failures[if_unread.path] = response.code
+            return [if_unread._replace(reason=f"{if_unread.reason} ({_describe(response.code)})")]
+        resource = collection_of(path)[0]
+        own = [value for value in items(response.body, "items") if at(value, "metadata", "name") and is_own(value)]
+        return [Found(resource.path(at(each, "metadata", "namespace") or "", each["metadata"]["name"]), each) for each in own]
 
-    def _delete(self, created: Created) -> bool:
-        """Delete an object, removing its finalizers if necessary. Return whether that succeeded."""
-        options = {"preconditions": {"uid": created.uid}, "gracePeriodSeconds": 0, "propagationPolicy": "Background"}
-        _send(self._client, "DELETE", created.path, options)
+    def find_events(self, prefix: str) -> Sequence[Found | Leftover]:
+        """Return the Events about the cluster-scoped objects that have a run's prefix in their names."""
+        if_unread = Leftover(EVENTS, f"those about {prefix}* cannot be listed, and expire by themselves", (), is_minor=True)
+        return self.search(EVENTS, lambda event: prefix in str(at(event, "involvedObject", "name")), if_unread)
+
+    def find_orphans(self, namespaces: Iterable[str]) -> list[Found]:
+        """Return the run's objects that have outlived some of its namespaces, because a request has finalized those."""
+        gone = [name for name in namespaces if self._send(get(f"{NAMESPACES}/{name}")).code in GONE]
+        contents = read_contents(self._send, gone).values() if gone else ()
+        return [found for content in contents for found in self._split(content)[0]]
+
+    def may_finalize(self, namespace: str) -> bool:
+        """Return whether a namespace is known to contain nothing of others."""
+        content = read_contents(self._send, [namespace])[namespace]
+        return not (content.unread or self._split(content)[1])
+
+    # ---- deleting
+
+    def start(self, objects: Iterable[Found]) -> None:
+        """Delete some objects without waiting for them. Only `finish` tells whether they are gone."""
+        for found in objects:
+            self._delete(found, may_cut_short=False)
+
+    def finish(self, find: Find) -> list[Leftover]:
+        """Remove all that a function finds, for as long as that makes progress. Return what remains."""
+        self._retry_s = self._lost_s = 0  # Each round repeats what has failed.
+        is_forcing = self._send(get(f"{NAMESPACES}/default/serviceaccounts/default")).code in GONE  # No controller runs.
+        has_controllers = not is_forcing
+        # A list that fails hides objects, so counts are compared only between rounds with equally many failed lists.
+        fewest: dict[tuple[int, int], int] = {}
+        progress_at = time.monotonic()
+        while True:
+            self._failures.clear()
+            remaining = find()
+            if not remaining:
+                return []
+            objects = [each for each in remaining if isinstance(each, Found)]
+            unread = [*{each.path: each for each in remaining if isinstance(each, Leftover)}.values()]
+            stage = len(remaining) - len(objects), len(self._forced)
+            if len(objects) < fewest.get(stage, inf):
+                fewest[stage], progress_at, self._lost_s = len(objects), time.monotonic(), 0
+            idle_s = time.monotonic() - progress_at
+            is_forcing |= idle_s >= CONTROLLER_S
+            for found in objects:
+                self._delete(found, may_cut_short=idle_s >= DEFINITION_S)
+            terminating = [found for found in objects if found.is_namespace and found.is_terminating and found.is_read]
+            held = self._force(terminating) if is_forcing and terminating else {}
+            left = [*(held.get(found.path) or self._explain(found) for found in objects), *unread]
+            is_queued = has_controllers and not all(at(found.value, "status", "conditions") for found in terminating)
+            if idle_s >= self._choose_patience_s(left, is_queued=is_queued) and len(self._forced) == stage[1]:
+                return left
+            time.sleep(POLL_S + min(idle_s / 10, 2))
+
+    def _choose_patience_s(self, left: Sequence[Leftover], *, is_queued: bool) -> float:
+        """`is_queued` says that the namespace controller may still be busy with other namespaces."""
+        codes = [self._failures.get(leftover.path) for leftover in left if not leftover.is_minor]
+        if not (codes or is_queued):
+            return min(self._patience_s, 2 * CONTROLLER_S)
+        is_refused = bool(codes) and all(code and code not in TRANSIENT for code in codes)
+        return min(self._patience_s, REFUSAL_S) if is_refused else self._patience_s
+
+    def _delete(self, found: Found, *, may_cut_short: bool) -> None:
+        """Delete an object without a grace period, and remove its finalizers."""
+        if found.is_namespace and found.is_terminating:
+            return
+        uid = at(found.value, "metadata", "uid")
+        options = {"preconditions": {"uid": uid}} if uid else {}
+        response = self._send(delete_by_name(found.path, gracePeriodSeconds=0, propagationPolicy="Background", **options))
+        if response.code in GONE and not found.is_read:
+            self._gone.add(found.path)
         # The finalizer of a definition deletes its objects, also those that were created in a version which is no longer served.
-        deadline = time.monotonic() + (DEFINITION_S if "/customresourcedefinitions/" in created.path else 0)
-        while (found := _find(self._client, created)) and _is_terminating(found) and time.monotonic() < deadline:
-            time.sleep(POLL_S)
-        if not found:
-            return True
-        if found is _UNREADABLE:
-            return False
-        _send(self._client, "PATCH", created.path, {"metadata": {"uid": created.uid, "finalizers": None}})
-        return not _find(self._client, created)
+        is_waiting = found.is_namespace or ("/customresourcedefinitions/" in found.path and not may_cut_short)
+        if response.code not in GONE and (response.code < 300 or found.is_terminating) and not is_waiting:
+            self._release(found)
 
+    def _release(self, found: Found) -> None:
+        if at(found.value, "metadata", "finalizers"):
+            uid = at(found.value, "metadata", "uid")
+            self._send(merge(found.path, {"metadata": {"finalizers": None} | ({"uid": uid} if uid else {})}))
 
-def finish_cleanup(client: Client, remaining: Sequence[Created], *, has_controllers: bool = False) -> list[str]:
-    """Wait for the namespaces that `Cleanup.start` has deleted, and return the paths of all objects that still exist.
+    def _force(self, namespaces: Sequence[Found]) -> dict[str, Leftover]:
+        """Do the work of the namespace controller, as far as it concerns the run. Return the namespaces that others hold."""
+        held = {}
+        contents = read_contents(self._send, [namespace.name for namespace in namespaces])
+        for namespace in namespaces:
+            content = contents[namespace.name]
+            own, foreign = self._split(content)
+            for found in own:
+                self._delete(found, may_cut_short=True)
+            if own or not (foreign or content.unread):
+                self._forced.add((namespace.path, not own))
+            if foreign:
+                names = join_names(f"{name_resource(found.path)}/{found.name}" for found in foreign)
+                commands = [command for found in foreign for command in self._explain(found).commands]
+                held[namespace.path] = Leftover(namespace.path, f"it waits for objects of others: {names}", commands, True)
+            elif content.unread:
+                reason = f"it may still have objects of others, since {join_names(content.unread)} cannot be read"
+                held[namespace.path] = self._explain(namespace)._replace(reason=reason, is_minor=not own)
+            elif not own:
+                self._send(replace(f"{namespace.path}/finalize", namespace.value | {"spec": {"finalizers": []}}))
+                self._release(namespace)
+        return held
 
-    A controller takes namespaces in turn, so each gets the whole time. Once one has not been taken, the others get none.
-    """
-    patience_s = BUSY_CONTROLLER_S if has_controllers else CONTROLLER_S
-    timeout_s = NAMESPACE_DELETION_TIMEOUT_S
-    left: list[str] = []
-    waiting = [*reversed(remaining)]
-    with suppress(InvalidInput), closing(client):  # the server no longer responds
-        while waiting:
-            created = waiting[-1]
+    def _split(self, content: Content) -> tuple[list[Found], list[Found]]:
+        """Return the run's objects in a namespace, and those of others."""
+        own: list[Found] = []
+        foreign: list[Found] = []
+        for path, value in content.objects.items():
+            (own if self._ownership.claims(collection_of(path)[0].plural, value) else foreign).append(Found(path, value))
+        return own, foreign
+
+    def _explain(self, found: Found) -> Leftover:
+        code = self._failures.get(found.path)
+        if not found.is_read:
+            reason = "it cannot be read"
+        elif code:
+            reason = "it cannot be removed"
+        else:
+            reason = "the server still has it" if found.is_terminating else "its removal is not confirmed"
+        has_finalizers = bool(at(found.value, "metadata", "finalizers")) and not found.is_namespace
+        commands = make_commands(found.path, has_finalizers=has_finalizers)
+        return Leftover(found.path, f"{reason} ({_describe(code)})" if code else reason, commands, found.path.startswith(EVENTS))
+
+    def _send(self, request: Request) -> Response:
+        """Send a request, unless failures have used up the patience. Each further one might take its whole timeout."""
+        response = Response(NO_RESPONSE, {})
+        if self._lost_s <= self._patience_s:
             started = time.monotonic()
-            while (found := _find(client, created)) and _is_namespace(created) and _is_terminating(found):
-                waited_s = time.monotonic() - started
-                if waited_s >= patience_s and not at(found, "status", "conditions"):
-                    patience_s = 0
-                    _send(client, "PUT", f"{created.path}/finalize", found | {"spec": {"finalizers": []}})
-                    if not (found := _find(client, created)):
-                        break
-                if waited_s > timeout_s:
-                    timeout_s = 0
-                    break
-                time.sleep(POLL_S)
-            if found:
-                left.append(created.path)
-            elif has_controllers and _is_namespace(created):
-                left += _delete_byproducts(client, created.path)
-            waiting.pop()
-    return left + [entry.path for entry in waiting]
+            response = self._senders[0].send(request, self._retry_s)
+            if response.code in TRANSIENT:
+                self._lost_s += time.monotonic() - started
+                self._senders.append(self._senders.pop(0))
+        if response.code >= 300 and response.code not in GONE:
+            self._failures.setdefault(request.path.removesuffix("/finalize"), response.code)
+        return response
 
 
-def delete_events(client: Client, names: Collection[str]) -> None:
-    """Delete the Events about cluster-scoped objects that mention one of some random names. Raises InvalidInput."""
-    with closing(client):
-        for event in at(_send(client, "GET", EVENTS).body, "items") or ():
-            if any(name in f"{at(event, 'involvedObject', 'name')} {at(event, 'message')}" for name in names):
-                _send(client, "DELETE", f"{EVENTS}/{at(event, 'metadata', 'name')}")
-
-
-def _delete_byproducts(client: Client, namespace: str) -> list[str]:
-    """Delete what controllers have put into a namespace. It outlives one that a script or the cleanup has finalized."""
-    if _send(client, "GET", namespace).code != 404:  # Another namespace may have the name, and its contents are the user's.
-        return []
-    left = []
-    bindings = namespace.replace("/api/v1", "/apis/rbac.authorization.k8s.io/v1", 1) + "/rolebindings"
-    for collection in (*(f"{namespace}/{plural}" for plural in ("serviceaccounts", "configmaps", "secrets", "events")), bindings):
-        for value in at(_send(client, "GET", collection).body, "items") or ():
-            path = f"{collection}/{at(value, 'metadata', 'name')}"
-            if _send(client, "DELETE", path).code not in (200, 202, 204, 404):
-                left.append(path)
-    return left
-
-
-def _is_terminating(value: dict[str, Any]) -> bool:
-    return bool(at(value, "metadata", "deletionTimestamp")) or at(value, "status", "phase") == "Terminating"
-
-
-def _find(client: Client, created: Created) -> dict[str, Any] | None:
-    """Return an object, unless it is deleted or replaced by another. One that cannot be read may still exist."""
-    code, body, _ = _send(client, "GET", created.path)
-    if code in UNAVAILABLE:
-        return _UNREADABLE
-    return body if code == 200 and isinstance(body, dict) and created.uid in (None, at(body, "metadata", "uid")) else None
-
-
-def _send(client: Client, method: str, path: str, body: Any = None) -> HttpResponse:
-    headers = MERGE if method == "PATCH" else JSON
-    return client.send(method, path, headers, None if body is None else json.dumps(body).encode())
+def _describe(code: int) -> str:
+    return "no response" if code == NO_RESPONSE else f"status {code}"

@@ -1,8 +1,9 @@
 """Takes what other writers have stored out of the responses of a script. Add-ons put objects into each new namespace.
 
-An object is foreign if no write of the script has returned it, and its `managedFields` name only other managers. Only its name
-and its namespace are recorded. The line's mark `foreign` names it, so that it is not compared, unless no correct server could
-have returned it: it is of another namespace, outside the selectors, there twice, or the script has deleted it.
+An object in a namespace is foreign if no write of the script has returned it, and its `managedFields`, if it has any, name only
+other managers. Only its name and its namespace are recorded. If it is in the script's namespace, the line's mark `foreign` names
+it, so that it is not compared, unless no correct server could have returned it: it is of another namespace, outside the
+selectors, there twice, or the script has deleted it. Nor is one without `managedFields` marked: the server may have invented it.
 
 The labels, annotations and finalizers that only other managers own in a namespace are removed, and the mark names the namespace.
 """
@@ -59,24 +60,37 @@ class OtherWriters:
             self._opened[line.step.open_] = request
         if _OF_NAMESPACES.fullmatch(request.path):
             return self._conceal_metadata(body)
-        found = [value for value in map(_get_object, list_items(body)) if self._is_foreign(value, request)]
+        if self._is_foreign(body, request):
+            return _reduce(body), []
+        concealed = [value for value in map(_get_object, list_items(body)) if self._is_foreign(value, request)]
+        found = [value for value in concealed if self._is_of_add_on(value, request)]
         names = {_name(value) for value in found}
         if unpaged is not None:  # An object on another page changes this one's count and token.
             beside = self._beside_pages.setdefault(request.path, set())
-            beside.update(_name(value) for value in list_items(unpaged) if self._is_foreign(value, request))
+            beside.update(_name(value) for value in list_items(unpaged) if self._is_of_add_on(value, request))
             names |= beside
         names -= self._find_misplaced(found, request, is_watch=isinstance(body, list))
         if request.method == "DELETE" and "dryRun" not in line.text:
             self._deleted.update(filter(None, (at(value, "metadata", "uid") for value in found)))
-        if found:
-            body = replace_items(body, _reduce_all(list_items(body), found))
+        if concealed:
+            body = replace_items(body, _reduce_all(list_items(body), concealed))
         return body, sorted(names)
 
     def _is_foreign(self, value: Any, request: Request) -> bool:
-        namespaces = (_find_namespace(request), str(at(value, "metadata", "namespace")))
-        managers = _list_managers(value)
-        is_of_others = bool(managers) and managers.isdisjoint(self._managers) and _identify(value, request) not in self._written
-        return is_of_others and any(each.startswith(self._namespace) for each in namespaces)
+        namespace = at(value, "metadata", "namespace")
+        plural, name = _identify(value, request)
+        if not at(value, "metadata", "name") or not (namespace or _find_namespace(request)):
+            return False
+        if _is_built_in(plural, str(namespace), name):
+            return False
+        is_written = (plural, name) in self._written and self._is_within(value, request)
+        return not is_written and _list_managers(value).isdisjoint(self._managers)
+
+    def _is_of_add_on(self, value: Any, request: Request) -> bool:
+        return bool(_list_managers(value)) and self._is_within(value, request) and self._is_foreign(value, request)
+
+    def _is_within(self, value: Any, request: Request) -> bool:
+        return any(self._namespace in each for each in (_find_namespace(request), str(at(value, "metadata", "namespace"))))
 
     def _find_misplaced(self, found: Sequence[Any], request: Request, *, is_watch: bool) -> set[str]:
         """Return the names of the foreign objects that a response must not have."""
@@ -116,6 +130,13 @@ class OtherWriters:
                     value = [each for each in value if f'v:"{each}"' not in theirs]
                 metadata |= {field: value} if value else {}
         return item | {"metadata": metadata}
+
+
+def _is_built_in(plural: str, namespace: str, name: str) -> bool:
+    """Return whether each API server creates an object itself, so that it is compared with that of the reference."""
+    if plural in ("roles", "rolebindings"):
+        return namespace in ("kube-system", "kube-public") and name.startswith(("system:", "extension-apiserver-"))
+    return plural in ("services", "endpoints", "endpointslices") and (namespace, name) == ("default", "kubernetes")
 
 
 def _parse(line: Line) -> Request:

@@ -52,8 +52,18 @@ class Settings(NamedTuple):
 class Access:
     """The access to one API server, named after its context. It reloads credentials that have expired or were rejected."""
 
-    def __init__(self, name: str, source: str, load: Callable[[], Settings], *, withholds_credentials: bool = False) -> None:
+    def __init__(
+        self,
+        name: str,
+        source: str,
+        load: Callable[[], Settings],
+        *,
+        withholds_credentials: bool = False,
+        flags: Sequence[str] = (),
+    ) -> None:
         self.name = name
+        self.flags = flags
+        """Those with which kubectl reaches the same server."""
         self.withholds_credentials = withholds_credentials
         """Whether the kubeconfig has credentials that are not sent, since the server has no TLS."""
         self._source = source
@@ -102,7 +112,8 @@ def read_kubeconfig(path: str | None, context: str | None = None, *, needs_choic
     sent = user
     if not cluster.server.lower().startswith("https://"):  # Anybody on the way could read credentials.
         sent = User(as_user=user.as_user, as_uid=user.as_uid, as_groups=user.as_groups, as_user_extra=user.as_user_extra)
-    return Access(name, source, partial(load_settings, cluster, sent), withholds_credentials=sent != user)
+    flags = [*([OPTION, path] if path else []), "--context", name]
+    return Access(name, source, partial(load_settings, cluster, sent), withholds_credentials=sent != user, flags=flags)
 
 
 def _load_in_cluster() -> Settings:

@@ -12,10 +12,11 @@ only it can ask the server again:
 from __future__ import annotations
 
 import json
+import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import nullcontext, suppress
+from contextlib import closing, nullcontext, suppress
 from pathlib import Path
 from threading import Event, Lock
 from typing import Any, NamedTuple, TypeVar
@@ -23,21 +24,25 @@ from typing import Any, NamedTuple, TypeVar
 import msgspec
 
 from kubeproof.conformance.record.interruption import defer_signals, interrupt_on_signals
-from kubeproof.conformance.record.kubernetes.cleanup import delete_events, finish_cleanup
-from kubeproof.conformance.record.kubernetes.client import Client
+from kubeproof.conformance.record.kubernetes.cleanup import Cleanup, Found
 from kubeproof.conformance.record.kubernetes.inert import make_inert
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access, read_kubeconfig
 from kubeproof.conformance.record.kubernetes.lag import find_lags
+from kubeproof.conformance.record.kubernetes.leftovers import Leftover, print_leftovers
+from kubeproof.conformance.record.kubernetes.naming import Naming
 from kubeproof.conformance.record.kubernetes.obstacles import avoid_obstacles
+from kubeproof.conformance.record.kubernetes.ownership import Ownership
 from kubeproof.conformance.record.kubernetes.profile import add_answers, inspect_server, make_questions, read_settings
 from kubeproof.conformance.record.kubernetes.reach import confine, requests_fixed_address
 from kubeproof.conformance.record.kubernetes.runner import ScriptRunner
+from kubeproof.conformance.record.kubernetes.sender import Sender
 from kubeproof.conformance.record.kubernetes.shortening import shorten_script
 from kubeproof.conformance.record.kubernetes.story import RequestScript, read_request_scripts
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
 from kubeproof.conformance.run.features import Consequence
 from kubeproof.conformance.run.format import CannotBeJudged
-from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.progress import hide_progress, show_progress
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import ApiChecker, ApiHeader, Exchange
@@ -117,7 +122,9 @@ class _Recorder:
     """Sends scripts from a pool of threads. Signals reach only the main thread, which then calls `end`."""
 
     def __init__(self, access: Access, scripts: Sequence[RequestScript]) -> None:
-        self._access = access
+        self._sender = Sender(access)
+        self._naming = Naming()
+        self._ownership = Ownership()
         self.server = inspect_server(access, scripts)
         self._header: dict[str, Any] = {"format": "kubernetes-answers", "version": 1, "of": "api"}
         self._pool = ThreadPoolExecutor(SCRIPTS_AT_ONCE)
@@ -183,12 +190,21 @@ class _Recorder:
         for runner in [*self._runners]:
             runner.stop()
         self._pool.shutdown(cancel_futures=True)
-        remaining = [created for runner in self._runners for created in runner.remaining]
-        left = finish_cleanup(Client(self._access), remaining, has_controllers=self.server.has_controllers)
-        if left:
-            raise InvalidInput(self._access.url, None, f"could not delete {', '.join(left)}")
-        if self.server.has_controllers:
-            delete_events(Client(self._access), [runner.name for runner in self._runners])
+        access = self._sender.access
+        cleanup = Cleanup([self._sender], self._ownership)
+        created = {path: value for runner in self._runners for path, value in reversed(runner.created.items())}
+        finalized = [name for runner in self._runners for name in runner.finalized]
+
+        def find() -> list[Found | Leftover]:
+            objects = sorted(cleanup.read(created), key=lambda found: found.is_namespace)
+            events = cleanup.find_events(self._naming.prefix) if self.server.has_controllers else []
+            return [*objects, *cleanup.find_orphans(finalized), *events]
+
+        with closing(self._sender):
+            left = cleanup.finish(find) if created or finalized else []
+        print_leftovers(access, left)
+        if paths := [leftover.path for leftover in left if not leftover.is_minor]:
+            raise InvalidInput(access.url, None, f"could not delete {join_names(paths)}")
 
     def _map(self, work: Callable[[Item], Outcome], items: Sequence[Item], noun: str) -> list[Outcome]:
         futures = [self._pool.submit(work, item) for item in items]
@@ -197,7 +213,11 @@ class _Recorder:
         return [future.result() for future in futures]
 
     def _run(self, script: RequestScript, *, is_patient: bool = False) -> ScriptRunner:
-        runner = ScriptRunner(self._access, script, self.server.service_prefix, is_patient=is_patient)
+        name = self._naming.choose(script)
+        if not name.startswith(self._naming.prefix):
+            with hide_progress():
+                print(f"Note: the script has long names, so its objects have {name} in theirs, and no prefix", file=sys.stderr)
+        runner = ScriptRunner(self._sender, self._ownership, script, name, self.server.service_prefix, is_patient=is_patient)
         self._runners.append(runner)
         with self._addresses if requests_fixed_address(script) else nullcontext():
             if not self._stopped.is_set():

@@ -1,8 +1,8 @@
 """Sends one request script to a real API server, and turns the responses into the lines of a recording.
 
-The server may be a cluster that is in use. So the script's namespace is replaced by a random name, writes that do not mention
-it are sent as dry runs, and everything that was created is noted for cleanup.py. The responses are normalized, and values that
-differ between runs become placeholders (numbering.py).
+The server may be a cluster that is in use. So the script's namespace is replaced by a random name (naming.py), writes that do
+not mention it are sent as dry runs, and everything that was created is noted for cleanup.py. The responses are normalized, and
+values that differ between runs become placeholders (numbering.py).
 """
 
 from __future__ import annotations
@@ -10,25 +10,26 @@ from __future__ import annotations
 import json
 import re
 import time
-from random import SystemRandom
 from threading import Event
 from typing import Any
-from urllib.parse import quote
+from urllib.parse import unquote
 
-from kubeproof.conformance.record.kubernetes.cleanup import POLL_S, Cleanup, Created
+from kubeproof.conformance.record.kubernetes.cleanup import NAMESPACES, POLL_S, Cleanup
 from kubeproof.conformance.record.kubernetes.client import Client, HttpResponse, Watch
 from kubeproof.conformance.record.kubernetes.foreign import OtherWriters, is_own_page
-from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.record.kubernetes.numbering import Numbering
+from kubeproof.conformance.record.kubernetes.ownership import Ownership
+from kubeproof.conformance.record.kubernetes.retries import RETRY_S, TRANSIENT
+from kubeproof.conformance.record.kubernetes.sender import Sender
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.discovery import normalize_entries
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import UnresolvedReference, resolve_references
-from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
 
 JSON = "application/json"
-LETTERS = "ghjkmnpqrstvwxyz"
-"""The letters of the random namespace. No UID contains them, so the name does not occur in a response by accident."""
+COLLECTION = re.compile(r"(?:/api/v1|/apis/[^/]+/[^/]+)(?:/namespaces/(?P<namespace>[^/]+))?/(?P<plural>[^/]+)")
+FINALIZE = re.compile(rf"{NAMESPACES}/([^/]+)/finalize/?")
 FROM_CACHE = re.compile(r"[?&](watch=(1|true)\b|resourceVersion=\d)")
 FOR_ADMISSION = re.compile(
     r"/(resourcequotas|limitranges|\w+classes|serviceaccounts|\w*roles|\w*rolebindings|customresourcedefinitions)\b"
@@ -59,17 +60,23 @@ def estimate_seconds(script: RequestScript) -> float:
     return watches + CATCH_UP_S * pauses + REQUEST_S * len(script.lines)
 
 
+class _Withheld(Exception):
+    """A request is not sent, for the reason in the message."""
+
+
 class ScriptRunner:
-    """Sends a script with a random name for its namespace, and reverses that in the responses.
+    """Sends a script with another `name` for its namespace, and reverses that in the responses.
 
     It does the same for the cluster IPs that the script requests, if those of the server start with another `service_prefix`.
     """
 
-    def __init__(self, access: Access, script: RequestScript, service_prefix: str, *, is_patient: bool = False) -> None:
+    def __init__(
+        self, sender: Sender, ownership: Ownership, script: RequestScript, name: str, service_prefix: str, *, is_patient: bool
+    ) -> None:
         self.script = script
         self._namespace = script.namespace
-        # The name has the same length as the script's, because some responses depend on lengths.
-        self.name = "".join(SystemRandom().choices(LETTERS, k=len(script.namespace)))
+        self.name = name
+        self._ownership = ownership
         self._service_prefix = service_prefix
         requested = re.findall(rf"{re.escape(SERVICE_PREFIX)}(\d+)", " ".join(line.text for line in script.lines))
         self._own_addresses = re.compile(rf'(?<="){re.escape(service_prefix)}(?=({"|".join(("0", *requested))})")')
@@ -81,7 +88,7 @@ class ScriptRunner:
         """Whether it has sent a write since its last pause."""
         self._is_behind = False
         """Whether admission reads one of those writes from a cache."""
-        self._client = Client(access, self._translate_back)
+        self._client = Client(sender.access, self._translate_back)
         self.answers: dict[int, HttpResponse] = {}
         self._bodies: dict[int, Any] = {}
         self._unpaged: dict[int, Any] = {}
@@ -90,12 +97,14 @@ class ScriptRunner:
         """The fields that say why a request has no response, or a watch no events."""
         self._failures = 0
         self._opened: dict[str, Line] = {}
-        self._cleanup = Cleanup(Client(access))
+        self._cleanup = Cleanup([sender], ownership, RETRY_S)
         self._watches: dict[str, Watch] = {}
         self._stopped = Event()
         self._is_reading = False
-        self.remaining: list[Created] = []
-        """The objects that still exist after `run`. Its namespaces are being deleted."""
+        self.created: dict[str, Object] = {}
+        """By their paths, the objects that it may have created, the oldest first. `run` drops those that are gone."""
+        self.finalized: set[str] = set()
+        """The namespaces that the script has finalized, whose content may outlive them."""
 
     def run(self) -> None:
         """Send the requests, and delete what they have created. Raises InvalidInput."""
@@ -107,7 +116,9 @@ class ScriptRunner:
             for watch in self._watches.values():
                 watch.end()
             self._client.close()
-            self.remaining = self._cleanup.start()
+            found = self._cleanup.read(dict(reversed(self.created.items())))
+            self.created = {each.path: each.value for each in reversed(found)}
+            self._cleanup.start(sorted(found, key=lambda each: each.is_namespace))
 
     def stop(self) -> None:
         """Make `run` end early, from another thread. Only its response says what a write has created, so it waits for that."""
@@ -147,6 +158,8 @@ class ScriptRunner:
             if problem.request not in self.answers and problem.request not in self.marks:
                 raise InvalidInput(path, line.number, f"cannot be recorded: {problem}") from None
             self.marks[step.i] = {"skipped": str(problem)}
+        except _Withheld as reason:
+            self.marks[step.i] = {"skipped": str(reason)}
         except InvalidInput as problem:
             self.marks[step.i] = {"failure": problem.gist.replace(self.name, self._namespace)}
             self._failures += 1
@@ -200,16 +213,19 @@ class ScriptRunner:
             watch = self._watches[line.step.open_] = self._client.watch(path, headers)
             return HttpResponse(watch.code)
         path = TIMEOUT.sub(lambda seconds: str(int(seconds[0]) + self._extra_s), path)
+        if is_write:
+            self._require_harmless(path)
         self._is_reading = not is_write
+        if self._stopped.is_set():
+            raise _Withheld("the recorder was interrupted")
         try:
             response = self._client.send(method, path, headers, text.encode() if text else None)
         except InvalidInput:
-            if self.name in (name := self._translate(str(at(body, "metadata", "name")))) and method == "POST":
-                self._cleanup.note(f"{path.partition('?')[0]}/{quote(name)}", None)  # It may have been created.
+            self._note_created(line, path, body, None)
             raise
         finally:
             self._is_reading = False
-        self._note_created(method, path, response)
+        self._note_created(line, path, body, response)
         if response.code == 200 and is_own_page(line, self._namespace):
             self._unpaged[line.step.i] = self._client.send("GET", path.partition("?")[0], {"Accept": JSON}).body
         if not {name.lower() for name in headers} & {"authorization", "impersonate-user"}:
@@ -219,17 +235,38 @@ class ScriptRunner:
             self._discovery_deadline = time.monotonic() + self._discovery_s
         return response
 
-    def _note_created(self, method: str, path: str, response: HttpResponse) -> None:
-        name = at(response.body, "metadata", "name")
-        uid = at(response.body, "metadata", "uid")
-        if not isinstance(name, str) or not (response.code == 201 or (response.code, method) == (200, "POST")):
+    def _require_harmless(self, path: str) -> None:
+        """Raise _Withheld if a write would finalize a namespace that has objects of others, and so hide them in the store."""
+        found = FINALIZE.fullmatch(path.partition("?")[0])
+        if found and self.name in found[1] and "dryRun=All" not in path:
+            if not self._cleanup.may_finalize(found[1]):
+                raise _Withheld("the namespace may have objects of others")
+            self.finalized.add(found[1])
+
+    def _note_created(self, line: Line, url: str, sent: Any, response: HttpResponse | None) -> None:
+        """Note the object that a request has created. After a timeout or an error of the server, it may exist all the same."""
+        method = line.step.method
+        path = unquote(url.partition("?")[0].rstrip("/"))
+        if response and (response.code == 201 or (response.code, method) == (200, "POST")):
+            value = response.body
+        elif response is None or (response.code in TRANSIENT and response.code != 429):
+            may_create = method in ("POST", "PUT") or "apply-patch" in str(line.step.headers)
+            value = {"metadata": {key: at(sent, "metadata", key) for key in ("name", "finalizers")}} if may_create else None
+        else:
             return
-        path = path.partition("?")[0].rstrip("/")
-        if method == "POST":
-            path += f"/{quote(name.replace(self._namespace, self.name))}"
-        # Without a new uid, only the random name shows that an object is the script's.
-        if self.name in path or (uid and response.code == 201):
-            self._cleanup.note(path, uid)
+        collection, name = (path, at(value, "metadata", "name")) if method == "POST" else path.rsplit("/", 1)
+        target = COLLECTION.fullmatch(collection)
+        if not (target and isinstance(value, dict) and isinstance(name, str)) or collection.endswith("reviews"):
+            return
+        name = name.replace(self._namespace, self.name)
+        path = f"{collection}/{name}"
+        uid = at(value, "metadata", "uid")
+        is_dry_run = "dryRun=All" in url
+        # Without a new uid, only the random name shows that an object is the script's. A faulty server may store a dry run.
+        if (self.name in path and (uid or not is_dry_run)) or (uid and response and response.code == 201):
+            self.created.pop(path, None)
+            self.created[path] = value
+            self._ownership.note(target["plural"], target["namespace"] or "", name, uid)
 
     def list_lines(self) -> list[dict[str, Any]]:
         """Return each request with its normalized response."""

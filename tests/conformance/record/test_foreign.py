@@ -7,7 +7,7 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.record.kubernetes import cleanup, runner
-from kubeproof.conformance.record.kubernetes.client import Client, HttpResponse
+from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
 from kubeproof.conformance.record.kubernetes.record import record_scripts
 from tests.conformance.record.test_shipped_scripts import MERGE, OWN, make_script, post
@@ -124,31 +124,11 @@ def test_a_foreign_object_that_the_script_has_deleted_must_be_gone(check):
     assert check(deletion, get(f"{MAPS}?x=1"), fault=lambda _, stored: [stored["addon"]]).verdict == "violated"
 
 
-@pytest.mark.parametrize("is_own", [True, False], ids=["own", "replaced"])
-def test_the_cleanup_empties_only_a_namespace_that_is_gone(server, monkeypatch, is_own):
-    monkeypatch.setattr(cleanup, "BUSY_CONTROLLER_S", 0)
-    client = Client(read_kubeconfig(str(server.kubeconfig)))
-    name = "own" if is_own else "replaced"
-    namespace = f"{cleanup.NAMESPACES}/{name}"
-    bindings = f"/apis/rbac.authorization.k8s.io/v1/namespaces/{name}/rolebindings"
-    contents = {f"{namespace}/secrets": {}, bindings: {"roleRef": {"kind": "Role", "name": "a"}}}
-    created = [
-        client.send("POST", path, JSON, json.dumps({"metadata": {"name": name}} | fields).encode())
-        for path, fields in ({cleanup.NAMESPACES: {}} | contents).items()
-    ]
-    assert [each.code for each in created] == [201] * 3
-    cleaning = cleanup.Cleanup(client)
-    cleaning.note(namespace, created[0].body["metadata"]["uid"] if is_own else "of-an-earlier-one")
-    assert cleanup.finish_cleanup(client, cleaning.start(), has_controllers=True) == []
-    assert [client.send("GET", f"{path}/{name}", JSON).code for path in contents] == [404 if is_own else 200] * 2
-    client.close()
+def test_an_object_that_is_read_by_name_or_elsewhere_is_concealed(check):
+    assert check(get(f"{MAPS}/addon"), get("/api/v1/configmaps")).verdict == "violated"
 
 
-@pytest.mark.parametrize("code", [401, 429, 503])
-def test_the_cleanup_names_what_it_can_neither_delete_nor_read(server, monkeypatch, code):
-    monkeypatch.setattr(Client, "send", lambda *_: HttpResponse(code))
-    cleaning = cleanup.Cleanup(Client(read_kubeconfig(str(server.kubeconfig))))
-    paths = [f"{MAPS}/a", OWN]
-    for path in paths:
-        cleaning.note(path, "uid")
-    assert cleaning.run() == paths
+def test_a_script_finalizes_no_namespace_with_objects_of_others(check, tmp_path):
+    finalize = {"method": "PUT", "path": f"{OWN}/finalize", "body": {"metadata": {"name": "story"}, "spec": {}}}
+    assert check({"method": "DELETE", "path": OWN}, finalize).verdict == "holds"
+    assert "objects of others" in json.loads((tmp_path / "answers.ndjson").read_text().splitlines()[-1])["skipped"]

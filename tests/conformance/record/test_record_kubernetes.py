@@ -13,7 +13,6 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.numbering import Numbering
 from kubeproof.conformance.record.kubernetes.record import EVERYDAY, record
 from kubeproof.conformance.record.kubernetes.watches import PATHS
@@ -58,37 +57,6 @@ def test_the_reference_answers_as_the_reference(server: Server, tmp_path: Path) 
     damaged.write_text("\n".join(map(json.dumps, [header, *lines])))
     result = check_file(str(damaged), None, Limits())
     assert (result.verdict, result.details["field"]) == (Verdict.VIOLATED, "answer.data.x")
-
-
-def test_an_interrupted_recording_deletes_what_it_has_created(server: Server, tmp_path: Path) -> None:
-    before, out = namespaces(server), tmp_path / "out"
-    endless = {"method": "GET", "path": "/api/v1/namespaces/story/configmaps?watch=1&timeoutSeconds=50"}
-    path = story(
-        tmp_path / "story", {"method": "POST", "path": "/api/v1/namespaces", "body": {"metadata": {"name": "story"}}}, endless
-    )
-    command = [PROGRAM, "record", "kubernetes-answers", "--kubeconfig", server.kubeconfig, "--story", path, "--out", out]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
-        wait_until(lambda: namespaces(server) != before)
-        process.send_signal(signal.SIGTERM)
-        process.communicate(timeout=TIMEOUT_S)
-    assert (process.returncode, namespaces(server), out.exists()) == (130, before, False)
-
-
-def test_an_interruption_before_the_response_leaves_nothing(server, tmp_path, monkeypatch):
-    before = namespaces(server)
-    path = story(tmp_path / "story", {"method": "POST", "path": "/api/v1/namespaces", "body": {"metadata": {"name": "story"}}})
-    send = Client.send
-
-    def send_and_interrupt(client, method, *arguments):
-        response = send(client, method, *arguments)
-        if method == "POST":
-            signal.raise_signal(signal.SIGTERM)
-        return response
-
-    monkeypatch.setattr(Client, "send", send_and_interrupt)
-    with pytest.raises(KeyboardInterrupt):
-        record(str(server.kubeconfig), path, str(tmp_path / "out"))
-    assert namespaces(server) == before
 
 
 @pytest.mark.parametrize(

@@ -57,7 +57,7 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
         yield from map(_describe_hazard, self.details.hazards)
         if leftovers := self.details.leftovers:
             sentence = f"the test could not remove its namespaces: {', '.join(leftovers)}"
-            yield Problem(Heading.WARNING, sentence, fixes=make_fixes("delete them"))
+            yield Problem(Heading.WARNING, sentence, fixes=make_fixes("run the commands of kubectl that the test has printed"))
 
     def describe_violations(self) -> Iterator[Problem]:
         guarantees = {row.id: row.sentence for row in self.details.guarantees}

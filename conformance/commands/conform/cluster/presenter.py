@@ -41,7 +41,7 @@ class ClusterPresenter(Presenter[ClusterDetails]):
                 fixes=make_fixes("check that the scheduler obeys the nodeSelector of a pod"),
             )
         if leftovers := self.details.leftovers:
-            fixes = make_fixes("run the test again in a minute, which removes them", "delete them")
+            fixes = make_fixes("run the commands of kubectl that the test has printed")
             yield Problem(Heading.WARNING, "objects of the test remain", why=(join_names(leftovers),), fixes=fixes)
 
     def describe_violations(self) -> Iterator[Problem]:

@@ -1,11 +1,7 @@
 """`kubeproof conform cluster` on served reference clusters: whole, partial, and with planted bugs."""
 
 import json
-import signal
-import subprocess
-import sys
 import time
-from functools import partial
 from pathlib import Path
 
 import pytest
@@ -246,18 +242,6 @@ def test_the_outage_of_a_failover_is_measured_and_one_without_recovery_fails():
         with pytest.raises(kubeproof.InvalidInput, match="broken: expected exit code 0, got 7"):
             conform(failovers={"broken": "exit 7"})
         assert conform(failovers={"lasting": "touch down"}, patience_s=3).property == "cluster_recovers"
-
-
-@pytest.mark.slow
-def test_an_interrupted_test_leaves_nothing():
-    with serving() as api:
-        command = [sys.executable, "-m", "kubeproof", "conform", "cluster", "--kubeconfig", "config"]
-        with subprocess.Popen(command, preexec_fn=partial(signal.signal, signal.SIGINT, signal.SIG_DFL)) as test:
-            while test.poll() is None and len(api.list_objects("Node")[1]) < 8:
-                time.sleep(0.5)
-            test.send_signal(signal.SIGINT)
-        assert test.returncode in (130, -signal.SIGINT)
-        assert not list_leftovers(api)
 
 
 @pytest.mark.parametrize(

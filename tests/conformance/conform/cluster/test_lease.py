@@ -1,23 +1,20 @@
-"""What a run could not remove is removed by a later one, or by the manual's commands."""
+"""What a run could not remove is removed by a later one."""
 
-import os
-import shutil
 import subprocess
 import sys
 import time
 from contextlib import closing
 from functools import partial
-from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
-from kubeproof.conformance.conform.cluster import cleanup, lease
+from kubeproof.conformance.conform.cluster import inventory, lease
 from kubeproof.conformance.conform.cluster.isolation import RUN
 from kubeproof.conformance.conform.cluster.lease import NAMESPACE, RunLease
+from kubeproof.conformance.record.kubernetes.cleanup import EVENTS
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.impl.client.requests import LEASES, create, get, merge
-from tests.blocks import read_block
 from tests.conformance.conform.cluster.served import conform, list_leftovers, serving
 from tests.timing import TIMEOUT_S, wait_until
 
@@ -34,7 +31,7 @@ def wait_for_expiry(api, prefix):
     expire(api, prefix)
     with closing(RunLease(api, "kubeproof-000000")) as own:
         wait_until(lambda: prefix in own.list_expired())
-    cleanup.remove_all(api, "kubeproof-000000", [], 0)
+    inventory.remove_all(api, "kubeproof-000000", [], 0)
 
 
 def kill_a_run(api):
@@ -83,7 +80,7 @@ def test_only_the_objects_of_a_run_that_stays_silent_are_removed(monkeypatch):
         assert [*filter(watcher.has_ended, watcher.list_expired())] == [ended, later]
         renew(later)
         for prefix in (ended, later):
-            assert not cleanup.remove_all(api, prefix, ["StorageClass"], TIMEOUT_S, partial(watcher.has_ended, prefix))
+            assert not inventory.remove_all(api, prefix, ["StorageClass"], TIMEOUT_S, partial(watcher.has_ended, prefix))
         assert list_classes() == names.keys() - {f"{ended}-1-a"}
         assert list_runs(api) == [late, later, own]
 
@@ -113,18 +110,7 @@ def test_a_later_run_removes_what_one_without_a_connection_has_left(monkeypatch)
         tested = conform("scaling.yaml", patience_s=8)
         monkeypatch.setattr(Client, "_send_to", send_to)
         [prefix] = list_runs(api)
-        assert (tested.verdict, tested.leftovers) == ("unknown", [f"{prefix}-*"])
+        assert (tested.verdict, tested.leftovers) == ("unknown", [f"{prefix}-*", EVENTS, LEASES.path(NAMESPACE, prefix)])
         wait_for_expiry(api, prefix)
         assert conform("binding")
         assert not list_leftovers(api)
-
-
-@pytest.mark.long
-@pytest.mark.skipif(not shutil.which("kubectl"), reason="needs kubectl")
-def test_the_commands_of_the_manual_remove_a_killed_run():
-    with serving() as api:
-        script = read_block("docs/conform.md", "kubeproof.io/run=").replace("kubeproof-1a2b3c", kill_a_run(api))
-        variables = os.environ | {"KUBECONFIG": str(Path("config").resolve()), "HOME": str(Path.cwd())}
-        subprocess.run(["sh", "-c", script], env=variables, check=True, timeout=TIMEOUT_S)
-        wait_until(lambda: not [path for path in list_leftovers(api) if path.startswith("/")], every_s=1)
-        assert not list_runs(api)

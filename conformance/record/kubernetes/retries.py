@@ -1,13 +1,13 @@
-"""Repeats the requests that a busy or restarting API server has failed. No other module of the test does.
+"""Repeats the requests that a busy or restarting API server has failed. Every command that repeats a request uses this.
 
 As in client-go (rest/with_retry.go), a response with Retry-After is repeated up to ten times. client-go repeats a broken
-connection only for reads, and leaves the rest to its callers' queues. The test has none, so it repeats writes as well.
+connection only for reads, and leaves the rest to its callers' queues. kubeproof has none, so it repeats writes as well.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from http import HTTPStatus
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import items
@@ -16,6 +16,7 @@ from kubeproof.impl.apiserver.messages import Request, Response
 NO_RESPONSE = 599
 UNAVAILABLE = (429, 502, 503, 504, NO_RESPONSE)
 """These say nothing about the request."""
+TRANSIENT = (500, *UNAVAILABLE)
 RETRY_AFTER = "retry-after"
 RETRIES_MAX = 10
 PAUSE_S = 0.5
@@ -27,7 +28,11 @@ DONE_BEFORE = {"POST": HTTPStatus.CONFLICT, "DELETE": HTTPStatus.NOT_FOUND}
 
 
 def send_with_retries(
-    send: Callable[[Request], Response], request: Request, retry_s: float, wait: Callable[[float], object] = time.sleep
+    send: Callable[[Request], Response],
+    request: Request,
+    retry_s: float,
+    wait: Callable[[float], object] = time.sleep,
+    transient: Collection[int] = TRANSIENT,
 ) -> Response:
     """Send a request, and repeat it for some time after a transient failure. Retry-After is obeyed beyond that time."""
     deadline = time.monotonic() + retry_s
@@ -37,7 +42,7 @@ def send_with_retries(
         response = send(request)
         if may_be_done and response.code == DONE_BEFORE.get(request.method):
             return Response(HTTPStatus.OK, {})
-        if not _is_transient(request, response):
+        if not _is_transient(request, response, transient):
             return response
         asked_s = response.headers.get(RETRY_AFTER, "")
         if asked_s.isdecimal() and retries_left:
@@ -50,8 +55,8 @@ def send_with_retries(
         may_be_done |= response.code != HTTPStatus.TOO_MANY_REQUESTS
 
 
-def _is_transient(request: Request, response: Response) -> bool:
+def _is_transient(request: Request, response: Response, transient: Collection[int]) -> bool:
     if response.code == HTTPStatus.TOO_MANY_REQUESTS and request.path.endswith("/eviction"):
         # A disruption budget refuses with the same status as a busy server, but names a cause.
         return RETRY_AFTER in response.headers and not items(response.body, "details", "causes")
-    return response.code in (HTTPStatus.INTERNAL_SERVER_ERROR, *UNAVAILABLE)
+    return response.code in transient

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubeproof.conformance.conform.cluster.retries import NO_RESPONSE, send_with_retries
+from kubeproof.conformance.record.kubernetes.retries import NO_RESPONSE, send_with_retries
 from kubeproof.impl.apiserver.messages import Request, Response
 
 BUSY = Response(429, {}, headers={"retry-after": "3"})
