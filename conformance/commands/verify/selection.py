@@ -11,7 +11,7 @@ The main job (`--quick`) has a check only if it serves one of these claims:
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
 from kubeproof.conformance.commands.verify import checks
@@ -29,7 +29,7 @@ def read_selection(file: Path = CLAIMS, parts: Sequence[Part] = PARTS) -> frozen
     for row in rows:
         if row.check not in known:
             raise InvalidInput(str(file), row.line, f"check: expected one that ships, got {row.check}")
-    others = [name for part in parts for name in _list_other_claims(part)]
+    others = [name for part in parts for name in _list_other_claims(part, known)]
     return frozenset([*(row.check for row in select_rows(rows, parts)), *others])
 
 
@@ -38,12 +38,12 @@ def select_rows(rows: Sequence[Row], parts: Sequence[Part]) -> list[Row]:
     return [row for row in rows if any(row.get_specification() in part.specifications for part in parts)]
 
 
-def _list_other_claims(part: Part) -> Iterator[str]:
+def _list_other_claims(part: Part, known: Collection[str]) -> Iterator[str]:
     yield from checks.list_explorations([part.scenario, *(name for name, id_ in PAUSED_LEADERS.items() if id_ == part.id)])
     if "cluster" in part.simulations:
         yield f"simulate/cluster/{FAILOVERS}"
-    yield from (name for name in checks.list_replays() if name.removeprefix("check/").partition(".")[0] in part.replayed)
-    yield from (name for name in checks.list_validations(is_quick=True) if get_subject(name) in part.specifications)
+    yield from (name for name in known if name.removeprefix("check/").partition(".")[0] in part.replayed)
+    yield from (name for name in known if name.removeprefix("validate/") in part.specifications)
 
 
 def list_full_checks(part: Part) -> frozenset[str]:

@@ -51,7 +51,7 @@ def make_case(row):
     return pytest.param(row, id=f"{row.property}-{row.check.rpartition('/')[2]}", marks=marks)
 
 
-@pytest.mark.parametrize("row", map(make_case, PLANTED))
+@pytest.mark.parametrize("row", [*map(make_case, PLANTED)])
 def test_the_check_of_a_row_reports_its_mistake(row):
     check = load_checks()[row.check]
 
