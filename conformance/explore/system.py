@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
-from typing import Any, NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol, runtime_checkable
 
 from msgspec import Struct
 
@@ -185,6 +185,18 @@ class Taken(NamedTuple):
 
 Transition = tuple[int, Local, Event | Message, Step]
 """A local step with the state that it starts from: the component, its state before, the event or message, and the step."""
+
+
+EndStep = Callable[[bool], None]
+"""Is told that a step has ended, and whether it was due to the latest request that a component has sent."""
+
+
+@runtime_checkable
+class Retaking(Protocol):
+    """A system of one component that computes many steps at once, so that `step` does not run the code of a single one."""
+
+    def retake(self, path: Sequence[Transition], end_step: EndStep) -> None:
+        """Run the code of each step of a path again, with nothing memoized. The steps of a setup may come first."""
 
 
 class Action(NamedTuple):

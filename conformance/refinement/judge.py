@@ -154,10 +154,14 @@ class Abstract:
 
 
 class NotAllowed(Exception):
-    """No action allows the step. `action` is the closest one, if any; `guard` is the one of its guards that does not hold."""
+    """No action allows the step. `action` is the closest one, if any; `guard` is the one of its guards that does not hold.
 
-    def __init__(self, action: str | None, guard: str | None, symbol: Symbol | None, why: str) -> None:
+    It does not for the arguments of `call`.
+    """
+
+    def __init__(self, action: str | None, guard: str | None, symbol: Symbol | None, why: str, call: Call | None = None) -> None:
         super().__init__(why)
+        self.call = call
         self.action = action
         self.guard = guard
         self.symbol = symbol
@@ -325,7 +329,7 @@ class StepChecker:
             # A guard that is unknown might be false, so it rejects the step, too.
             if holds is not True:
                 how = "does not hold" if holds is False else "is not known to hold"
-                raise NotAllowed(call.action, guard, None, f"{call.action} is not possible: its guard {guard} {how}")
+                raise NotAllowed(call.action, guard, None, f"{call.action} is not possible: its guard {guard} {how}", call)
         return after(action, state, arguments)
 
     def _require_known(self, step: Abstract, state: Structure, done: Sequence[str]) -> None:

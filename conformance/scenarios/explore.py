@@ -64,7 +64,7 @@ from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.kept import PackedResult, is_final, pack_result, unpack_result
 from kubeproof.conformance.scenarios.own_mapping import import_mapping
 from kubeproof.conformance.scenarios.own_model import is_own
-from kubeproof.conformance.scenarios.refine import explain_hypotheses, find_refinement_map, refine
+from kubeproof.conformance.scenarios.refine import Rejection, explain_hypotheses, find_refinement_map, refine
 from kubeproof.conformance.scenarios.scenario import (
     FIRST_REVISION,
     LATEST_REVISION,
@@ -125,6 +125,8 @@ class How:
     """Whether each hazard of a failover gets an answer (answers.py). That needs the covered states too."""
     suggests: bool = False
     """Whether further searches try fixes for the hazards in a user's files."""
+    locates: bool = False
+    """Whether a violation that the scenario does not expect is traced to lines of impl/ (locating.py)."""
 
 
 class Counterexample(NamedTuple):
@@ -223,6 +225,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
     account = SearchAccount(outside=coverage.find_inapplicable(scenario, model))
     answers = _prepare_answers(scenario, exploration, limits) if how.explains and not how.skips_covered else None
     is_finished = True
+    violation = None
     try:
         violation = _explore(exploration, limits)
         if violation is not None and recalled and tables and tables.stored is not None:
@@ -271,6 +274,8 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
             is_finished = False
         else:
             account.gaps.append(make_gap(stop, properties=account.list_open(specs)))
+    if how.locates and account.findings:
+        _locate_first_finding(account, scenario, model, violation, limits)
     if checkpoint is not None and is_finished:
         checkpoint.forget()
     computed = tables.steps.computed if tables else exploration.statistics.generated
@@ -305,6 +310,32 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
         result = replace(result, message=f"expected a violation of {scenario.property or 'a property'}, found none")
     as_expected = as_pinned and has_all_specs and scenario.expects(result.verdict, result.property)
     return replace(result, details=result.details | ExplorationDetails(as_expected=as_expected))
+
+
+def _locate_first_finding(
+    account: SearchAccount, scenario: Scenario, model: Model, violation: Counterexample | None, limits: Limits
+) -> None:
+    """Say where in impl/ an unexpected finding arises. A rejected step is nearer to the mistake than what follows from it."""
+    first = account.findings[0]
+    if scenario.node or scenario.expects(Verdict.VIOLATED, first.code or first.property):
+        return
+    from kubeproof.conformance.scenarios.locating import locate_rejection, locate_violation  # It loads the API server.
+
+    wording = f"{first.property} {first.message}"
+    message = first.message
+    with suppress(LimitReached):  # The violation stands without it.
+        if account.rejections:
+            located = locate_rejection(model, scenario.model, account.rejections[0], wording, limits)
+            if first.code != NOT_REFINED:
+                message += f" The specification {account.rejections[0].specification.name} also forbids a step."
+        elif violation is not None and violation.property == first.property:
+            located = locate_violation(model, scenario.model, [*violation.way, *violation.loop], wording)
+        elif account.missed_goal:
+            located = locate_violation(model, scenario.model, account.missed_goal, wording)
+        else:
+            return
+        account.findings[0] = first._replace(message=located.extend(message))
+        account.details |= located.details
 
 
 def _accept_former_count(scenario: Scenario, distinct: int, limits: Limits) -> Scenario:
@@ -526,7 +557,6 @@ def _make_refinement_check(
         find_refinement_map(name, model)
 
     def check(account: SearchAccount, exploration: Search, limits: Limits) -> None:
-        was_clean = account.is_clean
         sentences: list[str] = []
         refines: dict[str, RefinementCounts] = {}
         list_taken = cache(lambda: [*exploration.taken_steps()])
@@ -545,12 +575,14 @@ def _make_refinement_check(
                 summary = f"the specification {name} forbids {format_step_count(len(refined.refused))}: {lines[-1]}."
                 message = " ".join([summary, *explain_hypotheses(mapping.specification, refined)])
                 sentences += [message, *lines]
-                account.findings.append(Finding(name, message, NOT_REFINED))
+                account.add_rejection(
+                    Finding(name, message, NOT_REFINED), Rejection(mapping.specification, refined.refused, list_taken())
+                )
             elif account.details.complete and not account.gaps:
                 account.checked.append(name)
         if refines:
             account.details.refines = refines
-        if was_clean and sentences:
+        if sentences and not account.details.evidence:
             account.details.evidence = [Evidence(None, None, sentence) for sentence in sentences]
 
     return check
@@ -628,6 +660,7 @@ def _check_goals(
                 ending = "the steps after them can repeat forever" if violation.loop else "the system can then stay as it is"
                 message = f"{theorem.sentence} Violated after {format_step_count(len(violation.way))}: {ending}."
                 account.findings.insert(0, Finding(id_, message, step=len(violation.way)))
+                account.missed_goal = [*violation.way, *violation.loop]
 
 
 def _find_hazard(mapping: RefinementMap | StateMapping, theorem: str, model: Model) -> str | None:

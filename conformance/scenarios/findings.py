@@ -8,11 +8,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
 
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import Result
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.explore.graph import Way
+    from kubeproof.conformance.scenarios.refine import Rejection
 
 NOT_AS_PINNED = "pinned_count"
 NOT_WITNESSED = "sometimes"
@@ -27,10 +33,20 @@ class SearchAccount(Account):
         default_factory=lambda: ExplorationDetails(complete=False, counterexample=None, steps=None)
     )
 
+    rejections: list[Rejection] = field(default_factory=list)
+    missed_goal: Way = field(default_factory=list)
+    """The run that misses the goal of a theorem, if that is the first finding."""
+
     @property
     def is_clean(self) -> bool:
         """Whether there is neither a finding nor a gap so far."""
         return not (self.findings or self.gaps)
+
+    def add_rejection(self, finding: Finding, rejection: Rejection) -> None:
+        """Add a rejected step. It explains another number of states or a missing witness, so it comes before these."""
+        symptoms = (at for at, each in enumerate(self.findings) if each.property == NOT_AS_PINNED or each.code == NOT_WITNESSED)
+        self.findings.insert(next(symptoms, len(self.findings)), finding)
+        self.rejections.append(rejection)
 
     def list_open(self, ids: Iterable[str]) -> tuple[str, ...]:
         """Return those of these properties about which nothing was reported."""

@@ -37,6 +37,15 @@ class Refused:
     why: NotAllowed
 
 
+@dataclass(frozen=True, slots=True)
+class Rejection:
+    """The steps that a specification does not allow, of those that a search has `taken`."""
+
+    specification: Specification
+    refused: list[Refused]
+    taken: list[Transition]
+
+
 @dataclass(slots=True)
 class Refinement:
     """The result of a refinement check. `actions` counts the steps that took each action, including actions never taken."""

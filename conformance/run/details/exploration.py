@@ -6,7 +6,7 @@ from typing import Literal
 
 from msgspec import UNSET, Struct, UnsetType
 
-from kubeproof.conformance.run.details.evidence import EvidenceDetails, Place
+from kubeproof.conformance.run.details.evidence import EvidenceDetails, FailedGuard, Place
 from kubeproof.conformance.run.verdict import Details, Verdict
 
 
@@ -47,6 +47,19 @@ class LastStep(Struct):
     """Its number, counted from 1."""
     line: int
     """Its line in the Run."""
+
+
+class CodePlace(Struct):
+    """A line of the reference that a counterexample executes."""
+
+    file: str
+    """The file, within the package."""
+    line: int
+    """The line, counted from 1."""
+    function: str
+    """The function that has it."""
+    role: Literal["sent", "stepped", "ran"]
+    """It has `sent` the last request of the offending step, has `stepped` in a step without one, or just `ran` on the path."""
 
 
 class PathSummary(Struct):
@@ -314,6 +327,10 @@ class ExplorationDetails(EvidenceDetails):
     """The command that replays the counterexample."""
     at: LastStep | UnsetType = UNSET
     """The step that violates the property, in a control plane."""
+    code: list[CodePlace] | UnsetType = UNSET
+    """In `verify --shipped`, the line that has taken the offending step, and then a ranked guess at where the mistake is."""
+    guard: FailedGuard | UnsetType = UNSET
+    """In `verify --shipped`, the guard that rejects that step, if one does."""
     prevention: str | UnsetType = UNSET
     """What prevents the violation, if it is a forbidden hazard."""
     violation: ExploredViolation | UnsetType = UNSET

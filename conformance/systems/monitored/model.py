@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.explore.system import Action, Event, Message, Model, Narrated, Property, Step
+from kubeproof.conformance.explore.system import Action, EndStep, Event, Message, Model, Narrated, Property, Step
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.systems.monitored.election import candidates, electors
 from kubeproof.conformance.systems.monitored.etcd import cluster, server, store
@@ -96,14 +96,24 @@ class Executions:
     def receive(self, _component: int, _state: Any, _message: Message) -> None:
         """There are no messages."""
 
+    def retake(self, path: Sequence[Any], end_step: EndStep) -> None:
+        """Run the execution of the last step again. A counterexample ends where that does."""
+
+        class Observed(Monitor):
+            def step(self, *words: Any, **more: Any) -> None:
+                end_step(False)  # A step is announced at its start.
+                super().step(*words, **more)
+
+        self._execute(path[-1][3].state.seed, Observed())
+        end_step(False)
+
     def _get_path(self, seed: int) -> list[Position]:
         if seed not in self._paths:
             with pause_collector():
-                self._paths[seed] = self._execute(seed)
+                self._paths[seed] = self._execute(seed, Monitor())
         return self._paths[seed]
 
-    def _execute(self, seed: int) -> list[Position]:
-        monitor = Monitor()
+    def _execute(self, seed: int, monitor: Monitor) -> list[Position]:
         monitor.step("environment", f"chooses seed {seed}")
         try:
             step = self._subject.start(monitor, Stream(seed, "monitored"))

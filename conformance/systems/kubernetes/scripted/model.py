@@ -32,6 +32,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.execution import (
     Step,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.harms import HARMS
+from kubeproof.conformance.systems.kubernetes.scripted.retaking import retake_script
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DISCONNECT, EXPIRE
@@ -102,6 +103,11 @@ class Executions:
     def receive(self, _component: int, _state: Any, _message: Message) -> None:
         """There are no messages."""
 
+    def retake(self, path: Sequence[Any], end_step: system.EndStep) -> None:
+        """Run the execution of the last step again."""
+        last = path[-1][3].state if path else Position()
+        retake_script(self.script, len(self.setup.steps) + last.steps, end_step, self.kinds, last.faults)
+
     def describe(self, state: Position) -> str:
         """Return the step that has led to a state. The states of the setup have negative numbers."""
         if state.steps < 0:
@@ -153,8 +159,8 @@ def model(
     rules = {rule.id: rule.sentence for rule in executions.script.rules}
     prevention = explored.prevention or (ONLY_A_FIX if explored.fixed else "")
     idle = {QUIESCENT: "The processes run out of work when nothing changes."}
-    always = [_make_invariant(id_, sentence) for id_, sentence in (rules | idle).items()]
-    sometimes = [*map(_make_coverage_goal, rules)]
+    always = [make_invariant(id_, sentence) for id_, sentence in (rules | idle).items()]
+    sometimes = [*map(make_coverage_goal, rules)]
     require_known("leaves_out", leaves_out, [each.id for each in (*always, *sometimes)])
     return Model(
         executions,
@@ -190,7 +196,8 @@ def _declare_hazards_of_errors(script: Script) -> Script:
     return script._replace(rules=rules, hazards=[*script.hazards, *hazards])
 
 
-def _make_invariant(id_: str, sentence: str) -> Property:
+def make_invariant(id_: str, sentence: str) -> Property:
+    """Return the property that no step violates a rule."""
     return Property(id_, sentence, lambda state: id_ not in state.violated)
 
 
@@ -198,7 +205,8 @@ def _make_hazard(rule: Rule) -> Property:
     return Property(rule.id, HARMS[rule.id], lambda state: rule.id not in state.violated)
 
 
-def _make_coverage_goal(id_: str) -> Property:
+def make_coverage_goal(id_: str) -> Property:
+    """Return the witness that some step puts a rule to the test."""
     return Property(f"{id_}_is_tested", f"A step could have violated {id_}.", lambda state: id_ in state.kept)
 
 

@@ -139,6 +139,7 @@ class Syncs:
         self._fidelity = fidelity
         self._is_revised = is_revised
         self._node_tasks = partial(_generate_node_tasks, evicts_after_return=not is_revised)
+        self._has_scalings = has_scalings
         self._api = Api(bugs.apply_to(ServerBugs()), fidelity, has_scalings=has_scalings, release=bugs.release)
         self.release = bugs.release
         self.fixes = bugs.fixes
@@ -156,6 +157,18 @@ class Syncs:
         self._removal = cache(self._remove_from_node)
         self.failed = cache(self._sync_with_lost_response)
         self._is_done = cache(self._has_no_work)
+
+    def repeat(self, items: Items, task: Task, collection: str = "", cached: Items = ()) -> None:
+        """Run the sync of a task with nothing memoized. It may have older states of its objects in one collection."""
+        fresh = self.copy_empty()
+        if collection:
+            fresh.list_stale(items, task, collection, cached)
+        else:
+            fresh._sync_with_ties(task, _Reader(items, _group_by_collection(items)))
+
+    def copy_empty(self) -> Syncs:
+        """Return the same components with nothing memoized."""
+        return Syncs(self._bugs, self._fidelity, has_scalings=self._has_scalings, is_revised=self._is_revised)
 
     def list_fresh(self, items: Items) -> tuple[Sync, ...]:
         """Return all syncs with a cache that is up to date."""

@@ -11,7 +11,7 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import cached_property, lru_cache, partial
 from typing import TYPE_CHECKING, Any, cast
 
-from kubeproof.conformance.explore.system import Event, Message, Model, Step, System
+from kubeproof.conformance.explore.system import EndStep, Event, Message, Model, Step, System
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -33,8 +33,17 @@ from kubeproof.conformance.systems.kubernetes.model.failover.properties import P
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
 from kubeproof.conformance.systems.kubernetes.model.failover.shortcuts import ignores_leaving_pods
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, Left, State
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS, FAULTS, FIXES, Move, Settings, Steps
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
+    ARRIVE,
+    BEGIN,
+    DELAYS,
+    FAULTS,
+    FIXES,
+    Move,
+    Settings,
+    Steps,
+)
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import USER, Task
 from kubeproof.conformance.systems.kubernetes.model.failover.users import UPDATES
 from kubeproof.conformance.systems.kubernetes.model.failover.work_queue import WorkQueue
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
@@ -145,6 +154,22 @@ class Cluster:
         """Take a move."""
         move = self.get_move(state, event)
         return Step(move.after, beyond=move.beyond)
+
+    def retake(self, path: Sequence[Any], end_step: EndStep) -> None:
+        """Run the sync of each move again, or else serve its requests."""
+        syncs = self.steps.syncs
+        for _, state, event, _ in path:
+            move = self.get_move(state, event)
+            exchanges = move.effect.exchanges if move.effect else ()
+            is_sent = move.task.kind != USER and move.name != ARRIVE and bool(exchanges or move.name == BEGIN)
+            if is_sent and move.ended:
+                syncs.repeat(state.items, move.task, move.ended.collection, move.ended.items)
+            elif is_sent:
+                syncs.repeat(state.items, move.task)
+            else:
+                for exchange in exchanges:
+                    syncs.copy_empty().send(state.items, exchange.request)
+            end_step(is_sent or move.name == ARRIVE)
 
     def receive(self, _component: int, _state: State, _message: Message) -> None:
         """Accept no message, as there are none."""

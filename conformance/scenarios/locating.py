@@ -1,0 +1,227 @@
+"""Leads from a violation in an exploration of the reference to its code: the step, its objects, the guard, and lines of impl/.
+
+It takes only the counterexample again, under a tracer (executed.py), and ranks what that executes (suspects.py). A refinement
+check knows the rejected steps, but no path to them, so a second search finds the shortest one.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from msgspec import UNSET
+
+from kubeproof.conformance.explore.explorer import Broken, Exploration
+from kubeproof.conformance.explore.graph import Way, replay_states, way_to
+from kubeproof.conformance.explore.plain import make_initial_state
+from kubeproof.conformance.explore.system import Event, Local, Message, Model, Property, Retaking, Step, System, Transition
+from kubeproof.conformance.run.details.evidence import FailedGuard
+from kubeproof.conformance.run.details.exploration import CodePlace, ExplorationDetails
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios import recorded
+from kubeproof.conformance.scenarios.executed import Executed, Line, Steps, record_path
+from kubeproof.conformance.scenarios.refine import Refused, Rejection
+from kubeproof.conformance.scenarios.suspects import rank_files
+from kubeproof.models.logic.text import text
+
+SENTENCE_MAX = 400
+"""A step may be described by whole states."""
+
+
+class Located(NamedTuple):
+    """The sentences that lead to the code, and the same for tools. `names` has the names of objects by their UIDs."""
+
+    sentences: str
+    details: ExplorationDetails
+    names: Mapping[str, str]
+
+    def extend(self, message: str) -> str:
+        """Return the message of the violation with these sentences, and with names in place of UIDs."""
+        message = f"{message} {self.sentences}".rstrip()
+        if not self.names:
+            return message
+        uids = "|".join(map(re.escape, sorted(self.names, key=len, reverse=True)))
+        return re.sub(rf"(?<![\w/-])(?:{uids})(?![\w-])", lambda uid: self.names[uid[0]], message)
+
+
+def locate_violation(model: Model, rebuild: Callable[[], Model], way: Way, wording: str) -> Located:
+    """Locate the violation at the end of a path. `rebuild` returns the model anew, and `wording` describes the property."""
+    step = recorded.describe_steps(model, way, marks_loop=False)[-1] if way else ""
+    executed = record_path(model, _list_steps(model, way), rebuild)
+    return _describe(executed, f"{wording} {step}", [f"The last step: {_shorten(step)}."] if step else [])
+
+
+def locate_rejection(model: Model, rebuild: Callable[[], Model], rejection: Rejection, wording: str, limits: Limits) -> Located:
+    """Locate the rejected step that the shortest path reaches. Raises LimitReached."""
+    find = _find_among_taken if isinstance(model.system, Retaking) else _search_again
+    refused, path, step = find(model, rejection.refused, rejection.taken, limits)
+    spec = rejection.specification
+    why = refused.why
+    sentences = [f"The first rejected step: {_shorten(step)}."]
+    if why.action and why.guard in spec.actions[why.action].guards and why.call:
+        arguments = ", ".join(f"{name} = {value}" for name, value in why.call.arguments)
+        guard = text(spec.actions[why.action].guards[why.guard])
+        sentences.append(f"The guard {why.reason} requires `{guard}`{f', where {arguments}' if arguments else ''}.")
+    elif str(why) not in wording:
+        sentences.append(f"There, {why}.")
+    if why.symbol is not None and why.symbol.says:
+        sentences.append(f'{why.symbol.name} means: "{why.symbol.says}"')
+    if why.action and (says := spec.actions[why.action].says):
+        sentences.append(f'{why.action} means: "{says}"')
+    located = _describe(record_path(model, path, rebuild), " ".join([wording, spec.name, *sentences]), sentences)
+    located.details.guard = FailedGuard(spec.name, why.action, why.guard) if why.action and why.guard else UNSET
+    return located
+
+
+def _describe(executed: Executed, wording: str, sentences: Sequence[str]) -> Located:
+    ranked = rank_files(executed, wording)
+    last_step = executed.steps[-1] if executed.steps else []
+    first = executed.sender or next((line for line in ranked if line in last_step), None)
+    places = [CodePlace(*line, "ran") for line in ranked if line != first]
+    sentences = [*sentences]
+    if first:
+        places.insert(0, CodePlace(*first, "sent" if executed.sender else "stepped"))
+        opening = "Its last request was sent at" if executed.sender else "It has executed"
+        sentences.append(f"{opening} {_format_line(first)}.")
+    if others := [_format_line(line) for line in ranked if line != first]:
+        sentences.append(f"Code that has run on the path, the most suspicious first (a guess): {', '.join(others)}.")
+    return Located(" ".join(sentences), ExplorationDetails(code=places or UNSET), executed.names)
+
+
+def _format_line(line: Line) -> str:
+    return f"{line.file}:{line.number} ({line.function})"
+
+
+def _shorten(sentence: str) -> str:
+    return sentence.removesuffix(".") if len(sentence) <= SENTENCE_MAX else f"{sentence[:SENTENCE_MAX]} [shortened]"
+
+
+def _list_steps(model: Model, way: Way) -> list[list[Transition]]:
+    """Return the local steps of each action of a path, with the local states before them."""
+    locals_ = [*make_initial_state(model).locals]
+    path = []
+    for action, _ in way:
+        steps: list[Transition] = []
+        for component, cause, step in action.taken:
+            steps.append((component, locals_[component], cause, step))
+            locals_[component] = step.state
+        path.append(steps)
+    return path
+
+
+# ---- the path to a rejected step
+
+
+class _Found(NamedTuple):
+    """A rejected step, a path that ends with it, and its description."""
+
+    refused: Refused
+    path: Steps
+    sentence: str
+
+
+def _find_among_taken(model: Model, refused: Sequence[Refused], taken: Iterable[Transition], _limits: Limits) -> _Found:
+    """Search the steps of a system that has one component. They are its whole graph."""
+    rejected = {(each.step[1], each.step[3].state): each for each in reversed(refused)}
+    leaving: dict[Local, list[Local]] = {}
+    for _, before, _, step in taken:
+        leaving.setdefault(before, []).append(step.state)
+    first = make_initial_state(model)
+    paths = {first.locals[0]: [first]}
+    waiting = deque(paths)
+    while waiting:
+        before = waiting.popleft()
+        for after in leaving.get(before, ()):
+            states = [*paths[before], first._replace(locals=(after,))]
+            if found := rejected.get((before, after)):
+                way = replay_states(model, iter(states))
+                path = _list_steps(model, way)
+                if model.is_whole:  # Several moves can lead to one state.
+                    path[-1] = [found.step]
+                return _Found(found, path, recorded.describe_steps(model, way, marks_loop=False)[-1])
+            if after not in paths:
+                paths[after] = states
+                waiting.append(after)
+    # The search has not taken the steps of a setup, nor those of a world one by one.
+    return _Found(refused[0], [[refused[0].step]], model.describe(refused[0].step[3].state))
+
+
+def _search_again(model: Model, refused: Sequence[Refused], taken: Iterable[Transition], limits: Limits) -> _Found:
+    """Search a copy of the model in which a rejected step violates an invariant."""
+    found = refused[0]
+    path = _take_alone(model.system, found.step)
+    wanted = _identify(*found.step)
+    if any(_identify(*step) == wanted for step in taken):  # Otherwise it has prepared the initial state.
+        allowed = Property("allowed", "", lambda state: not isinstance(state, _AfterRejection))
+        bare = replace(model, symmetry=None, sometimes=(), observable=(), may_end=None, recoverable=(), eventually=())
+        search = Exploration(replace(bare, system=_Stopping(model.system, refused), always=(allowed,)), limits, numbered=True)
+        try:
+            search.search()  # It finds nothing if the step is a part of a joint event that is never enabled as a whole.
+        except Broken as broken:
+            path = _list_steps(model, way_to(search, broken.state))
+            states = [step.state for *_, step in path[-1]]
+            stop = next(state for state in states if isinstance(state, _AfterRejection))
+            found = refused[stop.number]
+            del path[-1][states.index(stop) + 1 :]
+    component, _, cause, step = found.step
+    what = f"takes the step {cause.name}" if isinstance(cause, Event) else f"receives {model.describe(cause.body)}"
+    return _Found(found, path, f"{model.component_names[component]} {what} -> {model.describe(step.state)}")
+
+
+def _take_alone(system: System, transition: Transition) -> list[list[Transition]]:
+    """Return a path of only this step, with the argument of its event, or an empty one if the system does not offer it."""
+    component, before, cause, step = transition
+    if type(before) is not type(system.initial()[component]):  # A mapping may describe a setup in other terms.
+        return []
+    if isinstance(cause, Message):
+        return [[transition]]
+    for event in system.events(component, before):
+        if event.name == cause.name and (again := system.step(component, before, event)) and again.state == step.state:
+            return [[(component, before, event, step)]]
+    return []
+
+
+class _AfterRejection(NamedTuple):
+    """The local state after the rejected step with this number."""
+
+    number: int
+    kind: str = "rejected"
+
+
+class _Stopping:
+    """A system whose components stop at a rejected step."""
+
+    def __init__(self, system: System, refused: Sequence[Refused]) -> None:
+        self._system = system
+        self._numbers = {_identify(*each.step): number for number, each in enumerate(refused)}
+
+    def initial(self) -> Sequence[Local]:
+        return self._system.initial()
+
+    def events(self, component: int, state: Local) -> Iterator[Event]:
+        if not isinstance(state, _AfterRejection):
+            yield from self._system.events(component, state)
+
+    def step(self, component: int, state: Local, event: Event) -> Step | None:
+        if isinstance(state, _AfterRejection):
+            return Step(state)
+        return self._stop_if_rejected(component, state, event, self._system.step(component, state, event))
+
+    def receive(self, component: int, state: Local, message: Message) -> Step | None:
+        if isinstance(state, _AfterRejection):
+            return Step(state)
+        return self._stop_if_rejected(component, state, message, self._system.receive(component, state, message))
+
+    def _stop_if_rejected(self, component: int, state: Local, cause: Event | Message, step: Step | None) -> Step | None:
+        if step is None or step.beyond is not None:
+            return step
+        number = self._numbers.get(_identify(component, state, cause, step))
+        return step if number is None else Step(_AfterRejection(number))
+
+
+def _identify(component: int, before: Local, cause: Event | Message, step: Step) -> tuple[object, ...]:
+    """Return what tells a step from others. A search keeps only the name of an event."""
+    return component, before, cause.name if isinstance(cause, Event) else cause, step.state, step.sends

@@ -1,0 +1,122 @@
+"""An unexpected violation in `verify --shipped` leads to the file of impl/ that has the mistake."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator
+from types import CodeType, FunctionType
+
+import pytest
+from msgspec import structs
+
+from benchmarks.mutants.mutations import ROOT, Mutation, apply
+from kubeproof.conformance.commands.verify.checks import explore_with_refinements, list_explorations, list_faultless_runs
+from kubeproof.conformance.explore.compiled.compiling import postpone_machine_code
+from kubeproof.conformance.run.details.evidence import FailedGuard
+from kubeproof.conformance.run.details.exploration import CodePlace, ExplorationDetails
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.scenarios import locating
+from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.scenarios.suspects import FILES_MAX
+
+Plant = Callable[[Mutation], None]
+
+
+@pytest.fixture
+def plant() -> Iterator[Plant]:
+    """Replaces a text of impl/ in memory, until the end of the test."""
+    replaced: list[tuple[FunctionType, CodeType]] = []
+    yield lambda mutation: replaced.extend(apply(mutation))
+    for function, code in replaced:
+        function.__code__ = code
+
+
+def verify(check: str) -> Result:
+    with postpone_machine_code():
+        return (list_explorations() | list_faultless_runs())[f"explore/{check}"](Limits())
+
+
+def get_code(result: Result) -> list[CodePlace]:
+    return result.get_details(ExplorationDetails).code or []
+
+
+def test_a_rejected_step_comes_before_the_count_and_names_its_object_guard_and_line(plant: Plant) -> None:
+    file = "impl/controllers/taint_eviction.py"
+    plant(Mutation.of(file, "return None", "return Next(due)", near=56))
+    result = verify("scripted/scripted-lost-nodes")
+    assert "states at this size" not in result.message
+    assert "p = Pod web" in result.message
+    assert "evict.toleration_has_ended requires `time_left(c, p) <= 0`" in result.message
+    assert "A timer fires" in result.message
+    assert result.get_details(ExplorationDetails).guard == FailedGuard("taint_eviction", "evict", "toleration_has_ended")
+    sender, suspect, *_ = get_code(result)
+    assert sender.role == "sent"
+    assert "delete_by_name(" in (ROOT / sender.file).read_text().splitlines()[sender.line - 1]
+    assert f"sent at {sender.file}:{sender.line}" in result.message
+    assert suspect.file == file
+
+
+@pytest.mark.parametrize(
+    ("check", "file", "old", "new"),
+    [
+        (
+            "raft/raft-read-alone",
+            "impl/raft/raft.py",
+            "self.term, self.vote = hard_state.term, hard_state.vote",
+            "self.term = hard_state.term",
+        ),
+        (
+            "store/store-refusals",
+            "impl/store/mvcc.py",
+            "store.revision = max(store.revision, scheduled)",
+            "store.revision = min(store.revision, scheduled)",
+        ),
+        (
+            "monitored/monitored-etcd-server",
+            "impl/etcd/asking.py",
+            "return all(isinstance(each, RangeRequest) and each.serializable for each in (*request.success, *request.failure))",
+            "return any(isinstance(each, RangeRequest) and each.serializable for each in (*request.success, *request.failure))",
+        ),
+        (
+            "election/election-failover",
+            "impl/election/attempt.py",
+            "changed = version != state.observed_version",
+            "changed = (version == state.observed_version)",
+        ),
+        (
+            "cluster/cluster-taint",
+            "impl/controllers/taint_eviction.py",
+            "return min(times, default=None)",
+            "return min(times, default=0)",
+        ),
+        ("worlds/worlds-two-claims", "impl/controllers/volumes.py", "and _mode(wanted) == _mode(offered)", "and True"),
+        ("faultless/scripted-endpoints", "impl/controllers/endpoint_slice.py", "(serving and not terminating)", "serving"),
+    ],
+)
+def test_the_changed_file_is_among_a_few(check: str, file: str, old: str, new: str, plant: Plant) -> None:
+    plant(Mutation.of(file, old, new))
+    tracer = sys.gettrace()
+    result = verify(check)
+    assert result.verdict is Verdict.VIOLATED
+    assert file in [place.file for place in get_code(result)]
+    assert f"{file}:" in result.message
+    assert len(get_code(result)) <= FILES_MAX + 2
+    assert sys.gettrace() is tracer
+
+
+def test_a_memoized_sync_of_a_failover_is_traced() -> None:
+    scenario = structs.replace(load("failover-binding"), bugs=["bound_pods_bound_again"], refines=["kubelets"], distinct=[])
+    result = explore_with_refinements("failover-binding", scenario, Limits(), locates=True)
+    assert "impl/apiserver/actions/binding.py" in [place.file for place in get_code(result)], result.message
+
+
+def test_nothing_is_traced_if_the_outcome_is_the_expected_one(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(locating, "record_path", lambda *_: pytest.fail("it has traced a path"))
+    assert verify("cluster/cluster-taint").message == "holds as expected"
+    assert verify("election/election-release-first").message == "violated as expected"
+
+
+def test_objects_are_named_in_place_of_their_uids() -> None:
+    located = locating.Located("", ExplorationDetails(), {"u-1": "Pod web", "u-12": "Pod db"})
+    assert located.extend("listed(u-1, u-12) is true, unlike u-123.") == "listed(Pod web, Pod db) is true, unlike u-123."
