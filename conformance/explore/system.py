@@ -347,6 +347,8 @@ class Model:
     """The properties of a user that are `unknown` unless they are violated, each with what the model lacks for them."""
     limits: Mapping[str, Callable[..., bool]] = field(default_factory=dict)
     """The limits in the structure of a whole model, each with the states in which it may omit a step."""
+    name_elements: Callable[[Sequence[Transition]], Mapping[str, str]] = lambda _: {}
+    """Returns the names that `narrate` has for the placeholders in the last step of a path."""
 
 
 # The network's own events, which are enabled if the model has a budget of that name.

@@ -326,8 +326,7 @@ def _locate_first_finding(
     with suppress(LimitReached):  # The violation stands without it.
         if account.rejections:
             located = locate_rejection(model, scenario.model, account.rejections[0], wording, limits)
-            if first.code != NOT_REFINED:
-                message += f" The specification {account.rejections[0].specification.name} also forbids a step."
+            message = "" if first.code == NOT_REFINED else message
         elif violation is not None and violation.property == first.property:
             located = locate_violation(model, scenario.model, [*violation.way, *violation.loop], wording)
         elif account.missed_goal:

@@ -21,11 +21,12 @@ from kubeproof.conformance.explore.system import Event, Local, Message, Model, P
 from kubeproof.conformance.run.details.evidence import FailedGuard
 from kubeproof.conformance.run.details.exploration import CodePlace, ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import format_step_count
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.executed import Executed, Line, Steps, record_path
 from kubeproof.conformance.scenarios.refine import Refused, Rejection
 from kubeproof.conformance.scenarios.suspects import rank_files
-from kubeproof.models.logic.text import text
+from kubeproof.models.guards import get_guard_sentence
 
 SENTENCE_MAX = 400
 """A step may be described by whole states."""
@@ -40,11 +41,7 @@ class Located(NamedTuple):
 
     def extend(self, message: str) -> str:
         """Return the message of the violation with these sentences, and with names in place of UIDs."""
-        message = f"{message} {self.sentences}".rstrip()
-        if not self.names:
-            return message
-        uids = "|".join(map(re.escape, sorted(self.names, key=len, reverse=True)))
-        return re.sub(rf"(?<![\w/-])(?:{uids})(?![\w-])", lambda uid: self.names[uid[0]], message)
+        return _rename(f"{message} {self.sentences}".strip(), self.names)
 
 
 def locate_violation(model: Model, rebuild: Callable[[], Model], way: Way, wording: str) -> Located:
@@ -60,19 +57,24 @@ def locate_rejection(model: Model, rebuild: Callable[[], Model], rejection: Reje
     refused, path, step = find(model, rejection.refused, rejection.taken, limits)
     spec = rejection.specification
     why = refused.why
-    sentences = [f"The first rejected step: {_shorten(step)}."]
-    if why.action and why.guard in spec.actions[why.action].guards and why.call:
-        arguments = ", ".join(f"{name} = {value}" for name, value in why.call.arguments)
-        guard = text(spec.actions[why.action].guards[why.guard])
-        sentences.append(f"The guard {why.reason} requires `{guard}`{f', where {arguments}' if arguments else ''}.")
-    elif str(why) not in wording:
-        sentences.append(f"There, {why}.")
+    reason = f"There, {why}."
+    guard = FailedGuard(spec.name, why.action, why.guard) if why.action and why.guard else None
+    if why.call and why.call.arguments:
+        reason = f"There, {why} for {', '.join(f'{name} = {value}' for name, value in why.call.arguments)}."
+    sentences = [
+        f"The specification {spec.name} forbids {format_step_count(len(rejection.refused))}.",
+        f"The earliest: {_shorten(step)}.",
+        _rename(reason, model.name_elements([each for action in path for each in action])),
+    ]
+    if guard and (required := get_guard_sentence(guard.spec, guard.action, guard.guard)):
+        sentences.append(f'It requires: "{required}"')
+    if hypothesis := spec.find_hypothesis(why.reason):
+        sentences.append(f"That guard is the hypothesis {hypothesis.name}: {hypothesis}.")
     if why.symbol is not None and why.symbol.says:
         sentences.append(f'{why.symbol.name} means: "{why.symbol.says}"')
-    if why.action and (says := spec.actions[why.action].says):
-        sentences.append(f'{why.action} means: "{says}"')
-    located = _describe(record_path(model, path, rebuild), " ".join([wording, spec.name, *sentences]), sentences)
-    located.details.guard = FailedGuard(spec.name, why.action, why.guard) if why.action and why.guard else UNSET
+    says = spec.actions[why.action].says if why.action else ""
+    located = _describe(record_path(model, path, rebuild), " ".join([wording, says, *sentences]), sentences)
+    located.details.guard = guard or UNSET
     return located
 
 
@@ -89,6 +91,13 @@ def _describe(executed: Executed, wording: str, sentences: Sequence[str]) -> Loc
     if others := [_format_line(line) for line in ranked if line != first]:
         sentences.append(f"Code that has run on the path, the most suspicious first (a guess): {', '.join(others)}.")
     return Located(" ".join(sentences), ExplorationDetails(code=places or UNSET), executed.names)
+
+
+def _rename(sentence: str, names: Mapping[str, str]) -> str:
+    if not names:
+        return sentence
+    known = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
+    return re.sub(rf"(?<![\w/-])(?:{known})(?![\w-])", lambda found: names[found[0]], sentence)
 
 
 def _format_line(line: Line) -> str:

@@ -30,6 +30,8 @@ SERVER = "apiserver"
 PREVIOUS_STEP, DECAY, OLD_STEP = 0.6, 0.85, 0.25
 """The weight of the step before the last, the factor for each earlier one, and the least weight."""
 OTHER_COMPONENT = 0.3
+CONSTRUCTOR = 0.3
+"""A model builds a component anew from its state for each step."""
 WORDS, FILE_NAME = 4.0, 1.0
 """What the function, and the name of a file, add at most by matching the words of the violation."""
 LENGTH = 0.2
@@ -54,6 +56,8 @@ def rank_files(executed: Executed, wording: str) -> list[Line]:
     for name, lines in functions.items():
         score = max(weights[line] for line in lines) * len(lines) ** LENGTH
         score *= (1 + WORDS * matches[name]) * (1 + FILE_NAME * titles[name[0]])
+        if name[1].endswith("init__"):
+            score *= CONSTRUCTOR
         if executed.sender and _get_component(name[0]) != _get_component(executed.sender.file):
             score *= OTHER_COMPONENT
         line = max(lines, key=lambda line: (weights[line], _match(words, _list_stems(_read(line))), -line.number))

@@ -19,6 +19,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios import locating
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.scenarios.suspects import FILES_MAX
+from kubeproof.models.guards import get_guard_sentence
 
 Plant = Callable[[Mutation], None]
 
@@ -47,9 +48,10 @@ def test_a_rejected_step_comes_before_the_count_and_names_its_object_guard_and_l
     result = verify("scripted/scripted-lost-nodes")
     assert "states at this size" not in result.message
     assert "p = Pod web" in result.message
-    assert "evict.toleration_has_ended requires `time_left(c, p) <= 0`" in result.message
-    assert "A timer fires" in result.message
-    assert result.get_details(ExplorationDetails).guard == FailedGuard("taint_eviction", "evict", "toleration_has_ended")
+    guard = FailedGuard("taint_eviction", "evict", "toleration_has_ended")
+    assert guard.guard in result.message
+    assert f'It requires: "{get_guard_sentence(guard.spec, guard.action, guard.guard)}"' in result.message
+    assert result.get_details(ExplorationDetails).guard == guard
     sender, suspect, *_ = get_code(result)
     assert sender.role == "sent"
     assert "delete_by_name(" in (ROOT / sender.file).read_text().splitlines()[sender.line - 1]
@@ -108,7 +110,9 @@ def test_the_changed_file_is_among_a_few(check: str, file: str, old: str, new: s
 def test_a_memoized_sync_of_a_failover_is_traced() -> None:
     scenario = structs.replace(load("failover-binding"), bugs=["bound_pods_bound_again"], refines=["kubelets"], distinct=[])
     result = explore_with_refinements("failover-binding", scenario, Limits(), locates=True)
-    assert "impl/apiserver/actions/binding.py" in [place.file for place in get_code(result)], result.message
+    assert "impl/apiserver/actions/binding.py" in [place.file for place in get_code(result)]
+    assert "updates pod web-1 (spec.nodeName: node-2 -> node-1)" in result.message
+    assert "p = web-1, k = node-1" in result.message
 
 
 def test_nothing_is_traced_if_the_outcome_is_the_expected_one(monkeypatch: pytest.MonkeyPatch) -> None:

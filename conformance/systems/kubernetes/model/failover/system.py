@@ -171,6 +171,14 @@ class Cluster:
                     syncs.copy_empty().send(state.items, exchange.request)
             end_step(is_sent or move.name == ARRIVE)
 
+    def name_tokens(self, names: Names, path: Sequence[Any]) -> Mapping[str, str]:
+        """Return the names of the pods and nodes during the last step of a path, given those at its start."""
+        during = names
+        for _, state, event, _ in path:
+            move = self.get_move(state, event)
+            during, names = names.include(state, move), names.follow(state, move)
+        return during.tokens
+
     def receive(self, _component: int, _state: State, _message: Message) -> None:
         """Accept no message, as there are none."""
 
@@ -323,6 +331,7 @@ def model(
         describe=describe,
         # A result needs the narration of a path three times: for its Run, its steps and its last actor.
         narrate=lru_cache(1)(partial(narrate, cluster.get_move, Names(chosen.name, masters, etcd))),
+        name_elements=partial(cluster.name_tokens, Names(chosen.name, masters, etcd, first_number=1)),
         is_whole=True,
         classify=cluster.classify,
         omits_interleavings=removes_pods,
