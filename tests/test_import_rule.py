@@ -123,6 +123,53 @@ def test_traces_are_data() -> None:
     assert not list((ROOT / "traces").rglob("*.py"))
 
 
+# ---- refinement mappings
+
+RECORDS = {
+    "apiserver.messages": {"Request"},
+    "apiserver.storage.objects": {"decoded"},
+    "client.requests": {"Resource", "LEASES", "NODES", "SERVICES"},
+    "cloud.calls": {"CreateRoute", "DeleteRoute", "EnsureLoadBalancer", "EnsureLoadBalancerDeleted", "UpdateLoadBalancer"},
+    "cloud.cloud": {"State"},
+    "controllers.garbage_collector": {"Item"},
+    "release": {"Behaviour"},
+    "scheduler.binding": {"Binding", "Point"},
+    "scheduler.cache": {"CacheState"},
+}
+"""What a mapping of Kubernetes needs of impl/ to read states and requests. If it decided with more, it would share mistakes."""
+
+
+def list_deciding_imports(source: str) -> list[str]:
+    """The names that a source text imports from impl/, other than its records."""
+    allowed = {f"kubeproof.impl.{module}.{name}" for module, names in RECORDS.items() for name in names}
+    names = [
+        f"{node.module}.{alias.name}" if isinstance(node, ast.ImportFrom) else alias.name
+        for node in find_imports(source)
+        for alias in node.names
+    ]
+    return [name for name in names if f"{name}.".startswith("kubeproof.impl.") and name not in allowed]
+
+
+def test_a_mapping_decides_nothing_with_code_of_the_reference() -> None:
+    files = sorted((ROOT / "conformance/systems/kubernetes/refinement").rglob("*.py"))
+    assert files
+    assert not {str(file.relative_to(ROOT)): names for file in files if (names := list_deciding_imports(file.read_text()))}
+
+
+@pytest.mark.parametrize(
+    ("source", "names"),
+    [
+        ("from kubeproof.impl.apiserver.quantities import parse", ["kubeproof.impl.apiserver.quantities.parse"]),
+        ("from kubeproof.impl.cloud.calls import CreateRoute, InstanceExists", ["kubeproof.impl.cloud.calls.InstanceExists"]),
+        ("def f():\n    import kubeproof.impl.cloud.taints", ["kubeproof.impl.cloud.taints"]),
+        ("from kubeproof import impl", ["kubeproof.impl"]),
+        ("from kubeproof.impl.scheduler.cache import CacheState", []),
+    ],
+)
+def test_deciding_imports_are_found(source: str, names: list[str]) -> None:
+    assert list_deciding_imports(source) == names
+
+
 # ---- the folders of conformance
 
 

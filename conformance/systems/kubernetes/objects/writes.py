@@ -20,7 +20,8 @@ was already terminating.
 """
 SCHEDULER = "kube-scheduler"
 KUBELET = "kubelet"
-MANAGERS = ("kube-controller-manager", "cloud-controller-manager")
+CLOUD_MANAGER = "cloud-controller-manager"
+MANAGERS = ("kube-controller-manager", CLOUD_MANAGER)
 WORKLOADS = {
     "replicaset-controller": "replicasets",
     "replication-controller": "replicationcontrollers",

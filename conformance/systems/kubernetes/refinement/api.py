@@ -31,7 +31,6 @@ from kubeproof.conformance.systems.kubernetes.refinement.store import (
     build_store_mapping,
     format_object_path,
 )
-from kubeproof.impl.client.requests import collection_of
 from kubeproof.models import api as spec
 
 CLIENT = "client"
@@ -200,8 +199,8 @@ class ApiServers(StoreAbstraction):
         """Map the first events of a watch. It must deliver each change of its collection, and skips those of others."""
         if "Selector" in sent.url or "sendInitialEvents" in sent.url or any(event.type == "ERROR" for event in opened.first):
             return
-        resource, watched_namespace = collection_of(sent.to_request().path)
-        watched = f"{resource.plural}/{watched_namespace}"
+        *_, scope, watched_namespace, plural = sent.to_request().path.split("/")
+        watched = f"{plural}/{watched_namespace if scope == 'namespaces' else ''}"
         delivered = {event.version for event in opened.first}
         for version in self._written:
             is_due = version.revision > start_revision and (sent.server, version) in self._cached

@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     name,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import CLOUD_MANAGER, Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
     STUTTER,
     Elements,
@@ -48,12 +48,9 @@ from kubeproof.conformance.systems.kubernetes.refinement.store import (
     list_requests,
     sets_deletion_timestamp,
 )
+from kubeproof.conformance.systems.kubernetes.rules.cloud import FINALIZER, UNINITIALIZED
 from kubeproof.impl.client.requests import NODES, SERVICES
-from kubeproof.impl.cloud import USER_AGENT
-from kubeproof.impl.cloud.balancers import FINALIZER
-from kubeproof.impl.cloud.calls import InstanceExists
 from kubeproof.impl.cloud.cloud import State
-from kubeproof.impl.cloud.taints import UNINITIALIZED, has_taint
 from kubeproof.models import cloud as spec
 
 LEADER = {"c": CONTROLLER}
@@ -132,10 +129,10 @@ class Cloud(StoreAbstraction):
                 yield "write_range", node | {"r": cidr}
         if write.new:
             return
-        if write.request.headers.get("user-agent", "").startswith(USER_AGENT):
+        if write.request.headers.get("user-agent", "").startswith(CLOUD_MANAGER):
             seen = self._find_intended_uid(name(write.value), write.body)
             # The sender's step has shown that the cloud lacks the instance. That of an uninitialized node may yet appear.
-            if not has_taint(write.value, UNINITIALIZED):
+            if all(taint["key"] != UNINITIALIZED for taint in items(write.value, "spec", "taints")):
                 yield "terminate", {"i": seen}
             yield "look_up", {"c": CONTROLLER, "i": seen}
             yield "delete_node", {"c": CONTROLLER, "seen": seen} | node
@@ -159,7 +156,7 @@ class Cloud(StoreAbstraction):
             if ranges := _read_wanted_ranges(sent):
                 assert isinstance(after, Suspended)
                 return _explain_assignment(after, _get_target_name(sent), ranges)
-            if sent.agent.startswith(USER_AGENT) and sent.method == "DELETE" and sent.url.startswith(NODES.everywhere):
+            if sent.agent.startswith(CLOUD_MANAGER) and sent.method == "DELETE" and sent.url.startswith(NODES.everywhere):
                 assert isinstance(after, Suspended)
                 return self._explain_deletion(after, sent)
         if not isinstance(before, Suspended) or not isinstance(before.before, Managing) or not isinstance(after, Managing):
@@ -194,7 +191,9 @@ class Cloud(StoreAbstraction):
         versions = [version for version in self.list_versions("nodes") if uid(version) == meant]
         # The providerID cannot be changed once it is set.
         provider_id = max(at(version, "spec", "providerID") or "" for version in versions)
-        if InstanceExists(_get_target_name(deletion), provider_id).read(cloud.resources) is None:
+        instances = cloud.resources.instances
+        existing = {instance.provider_id if provider_id else instance.name for instance in instances}
+        if (provider_id or _get_target_name(deletion)) not in existing:
             return STUTTER
         return MappedStep.of({PartialRelation(spec.gone): [(meant, False)]}, [("look_up", {"c": CONTROLLER, "i": meant})], {})
 

@@ -29,10 +29,12 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     at,
     finalizers,
     is_deleted,
+    name,
+    namespace,
     owners,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write, identify_actor
+from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, Write, identify_actor
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
     STUTTER,
     MappedStep,
@@ -48,8 +50,6 @@ from kubeproof.conformance.systems.kubernetes.refinement.store import (
     list_requests,
 )
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.client.view import key_of
-from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 from kubeproof.impl.controllers.garbage_collector import Item
 from kubeproof.models.logic.structures import Structure
 from kubeproof.models.ownership import state as spec
@@ -196,25 +196,29 @@ def _read_collector(state: Any) -> _Collector | None:
     if managing.workers is None:
         return None
     cache = [(resource.everywhere, json.loads(text)) for resource, objects in managing.workers.view for _, text in objects]
-    stored = {(path, key_of(value)): value for path, value in cache}
+    stored = {(path, _identify(value)): value for path, value in cache}
     removals = set()
     for event in (event for events in managing.pending for event in events):
         value = json.loads(event.text)
         if event.type == "DELETED":
-            del stored[event.path, key_of(value)]
+            del stored[event.path, _identify(value)]
             removals.add(uid(value))
         elif event.type != "ERROR":
-            stored[event.path, key_of(value)] = value
+            stored[event.path, _identify(value)] = value
     cached_owners = {uid(value): _list_owners(value) for _, value in cache}
     stored_owners = {uid(value): _list_owners(value) for value in stored.values()}
     (worker,) = managing.workers.workers
     keys = [*worker.queue.due, *(key for key, _ in worker.queue.waiting)]
-    queued_keys = {(key.resource.everywhere, key.key) for key in keys if isinstance(key, Item)}
+    queued_keys = {(key.resource.everywhere, (key.key.namespace, key.key.name)) for key in keys if isinstance(key, Item)}
     queued = {uid(stored[queued_key]) for queued_key in queued_keys & stored.keys()}
     upcoming = {
         object_uid for object_uid, owner_uids in stored_owners.items() if owner_uids - cached_owners.get(object_uid, set())
     }
     return _Collector(stored_owners, removals, queued | upcoming)
+
+
+def _identify(value: Object) -> tuple[str, str]:
+    return namespace(value), name(value)
 
 
 def _list_owners(value: Object) -> set[str]:
@@ -302,7 +306,7 @@ def is_orphaning(value: Object | None) -> bool:
 
 def _stays_orphaning(write: Write) -> bool:
     """Whether an object has the policy Orphan after a write. Only the garbage collector removes it without changing that."""
-    return is_orphaning(write.value) and (write.new is not None or write.actor in (COLLECTOR, CONTROLLER_MANAGER))
+    return is_orphaning(write.value) and (write.new is not None or write.actor in (COLLECTOR, *MANAGERS))
 
 
 def is_waiting(value: Object | None) -> bool:

@@ -1,9 +1,10 @@
 """The refinement mapping from schedulers and API servers to models/scheduling/.
 
 The specification proves that a pod is bound once, and how full a node can get. To avoid arithmetic, a node is a set of
-"units", a pod takes a "share" of them, and pods fit if there is a "division" that gives each its own share. Here a unit is half
-a CPU; other resources are not compared. A node is identified by name, and has the most units that it ever has. While it is
-absent, it excludes all pods.
+"units", a pod takes a "share" of them, and pods fit if there is a "division" that gives each its own share. Here a share has
+a range of each resource that its pod requests. Two ranges overlap only if one has the start of the other, so these starts are the
+only units. A node is identified by name, and has the most of each resource that it ever has. While it is absent, it excludes all
+pods.
 
 From a scheduler's state the mapping (see abstraction.py) reads the cached pods and nodes, the pods that may be bound, and which
 others are queued or parked as unschedulable. From the API servers it reads which pods are bound or deleted, and which nodes
@@ -25,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.model.api import Got, Seen, Sent
 from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Program, Suspended
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
 from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, parse_amounts, take_maxima
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
@@ -37,28 +39,36 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
 )
 from kubeproof.conformance.systems.kubernetes.refinement.store import ApiServerStep, StoreAbstraction, build_store_mapping
 from kubeproof.conformance.systems.kubernetes.rules import placement
-from kubeproof.impl.apiserver.quantities import parse
+from kubeproof.conformance.systems.kubernetes.rules.pools import sum_pod_requests
 from kubeproof.impl.scheduler.binding import Binding, Point
 from kubeproof.impl.scheduler.cache import CacheState
 from kubeproof.models import scheduling as spec
 from kubeproof.models.logic.formulas import Symbol
 
-UNIT = 5 * 10**8
-"""Half a CPU, in nanos: no pod of the explored clusters requests less."""
-UNITS_MAX = 6
 WAKING = ("observe_node", "observe_labels", "forget", "observe_deletion")
 """These actions can queue all parked pods."""
 
 
-class Share(NamedTuple):
-    """The units of a node from `first` to `end`."""
+class Range(NamedTuple):
+    """The part of a resource from `first` to `end`, in billionths."""
 
-    node: str
+    resource: str
     first: int
     end: int
 
 
-NO_SHARE = Share("", 0, 0)
+class Share(NamedTuple):
+    """What a pod takes of a node."""
+
+    node: str
+    ranges: tuple[Range, ...]
+
+    def has(self, node: str, resource: str, unit: int) -> bool:
+        """Whether a unit is in one of the ranges."""
+        return node == self.node and any(part.resource == resource and part.first <= unit < part.end for part in self.ranges)
+
+
+NO_SHARE = Share("", ())
 """It belongs to no node."""
 Division = tuple[tuple[str, Share], ...]
 """The share of each pod that has one."""
@@ -97,15 +107,15 @@ class Schedulers(StoreAbstraction):
     def list_fixed_elements(self) -> Elements:
         """Return all elements. There is a division for each way to place some pods, so that "it fits nowhere" covers them all."""
         nodes = [*self._sizes]
-        shares = [Share(*bounds) for bounds in product(nodes, range(UNITS_MAX + 1), range(UNITS_MAX + 1))]
         placements = product([*nodes, ""], repeat=len(self._requests))
         divisions = [
             self._divide(dict(zip(self._requests, chosen_nodes, strict=True)), self._sizes) for chosen_nodes in placements
         ]
+        shares = sorted({share for division in divisions for _, share in division})
         return {
             spec.Pod: [*self._requests],
             spec.Node: nodes,
-            spec.Unit: [*product(nodes, range(UNITS_MAX))],
+            spec.Unit: sorted({(share.node, part.resource, part.first) for share in shares for part in share.ranges}),
             spec.Share: [NO_SHARE, *shares],
             spec.Division: divisions,
         }
@@ -117,7 +127,7 @@ class Schedulers(StoreAbstraction):
             spec.repels: [(fields.uid(one), fields.uid(two)) for one, two in product(pods, pods) if _repel(one, two)],
             spec.by_namespace: (),
             spec.starts_behind: (),
-            spec.has: [(share, (share.node, unit)) for share in shares for unit in range(share.first, share.end)],
+            spec.has: [(share, unit) for share in shares for unit in elements[spec.Unit] if share.has(*unit)],
             spec.node: [(share, share.node) for share in shares],
             spec.share: [
                 (division, pod, dict(division).get(pod, NO_SHARE))
@@ -211,18 +221,16 @@ class Schedulers(StoreAbstraction):
         return {fields.uid(pod): pod for pod in self.list_versions("pods")}
 
     @cached_property
-    def _requests(self) -> dict[str, int]:
-        """The units that each pod requests."""
-        containers = {uid: pod["spec"]["containers"] for uid, pod in self._pods.items()}
-        return {
-            pod: sum(_count_units(fields.at(container, "resources", "requests") or {}) for container in pod_containers)
-            for pod, pod_containers in containers.items()
-        }
+    def _requests(self) -> dict[str, Amounts]:
+        return {uid: sum_pod_requests(pod) for uid, pod in self._pods.items()}
 
     @cached_property
-    def _sizes(self) -> dict[str, int]:
-        """The most units that each node ever has."""
-        return {fields.name(node): _measure(node) for node in sorted(self.list_versions("nodes"), key=_measure)}
+    def _sizes(self) -> dict[str, Amounts]:
+        """The most of each resource that each node ever has."""
+        sizes: dict[str, Amounts] = {}
+        for node in self.list_versions("nodes"):
+            sizes[fields.name(node)] = take_maxima(sizes.get(fields.name(node), {}), _measure(node))
+        return sizes
 
     def _has_full_capacity(self, node: Mapping[str, Any] | None) -> bool:
         """Whether a node exists, with all the units that it ever has."""
@@ -255,15 +263,16 @@ class Schedulers(StoreAbstraction):
         sizes = self._sizes | {node.name: _measure(node.object) for node in cache.nodes}
         return self._divide({pod.uid: pod.node_name for pod in cache.pods}, sizes)
 
-    def _divide(self, nodes: Mapping[str, str], sizes: Mapping[str, int]) -> Division:
+    def _divide(self, nodes: Mapping[str, str], sizes: Mapping[str, Amounts]) -> Division:
         """Give each pod in turn a share of its node, if enough units are left."""
-        used: Counter[str] = Counter()
+        used: Counter[tuple[str, str]] = Counter()
         division = []
         for pod, node in sorted(nodes.items()):
-            share = Share(node, used[node], used[node] + self._requests[pod])
-            if node in sizes and share.end <= sizes[node]:
-                used[node] = share.end
-                division.append((pod, share))
+            requests = {resource: amount for resource, amount in sorted(self._requests[pod].items()) if amount}
+            ranges = [Range(name, used[node, name], used[node, name] + amount) for name, amount in requests.items()]
+            if node in sizes and all(part.end <= sizes[node].get(part.resource, 0) for part in ranges):
+                used.update({(node, resource): amount for resource, amount in requests.items()})
+                division.append((pod, Share(node, tuple(ranges))))
         return tuple(division)
 
 
@@ -436,12 +445,8 @@ def _is_withdrawn(pod: Object | None) -> bool:
     return fields.is_deleted(pod) and not fields.node_of(pod)
 
 
-def _measure(node: Mapping[str, Any]) -> int:
-    return _count_units(node["status"]["allocatable"])
-
-
-def _count_units(amounts: Any) -> int:
-    return int(parse(amounts.get("cpu", "0")).nanos // UNIT)
+def _measure(node: Mapping[str, Any]) -> Amounts:
+    return parse_amounts(node["status"]["allocatable"])
 
 
 SCHEDULING = build_store_mapping(Schedulers)

@@ -11,17 +11,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, finalizers, is_deleted, name, namespace
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import CLOUD_MANAGER, Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
 from kubeproof.conformance.systems.kubernetes.rules.cloud import FINALIZER
 from kubeproof.conformance.systems.kubernetes.scripted.caches import SenderCache
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CALL, CRASH, ERROR, Step
-from kubeproof.impl.cloud import USER_AGENT
 from kubeproof.impl.cloud.calls import EnsureLoadBalancer, EnsureLoadBalancerDeleted
 from kubeproof.models import cloud as spec
 
-LEADER = {"c": USER_AGENT}
+LEADER = {"c": CLOUD_MANAGER}
 
 
 class Balancers(Abstraction):
@@ -46,7 +45,7 @@ class Balancers(Abstraction):
 
     def compute_state(self) -> Tuples:
         return {
-            spec.leads: [USER_AGENT] if self._leads else [],
+            spec.leads: [CLOUD_MANAGER] if self._leads else [],
             spec.present: [key for key, service in self._services.items() if service],
             spec.deleting: [key for key, service in self._services.items() if is_deleted(service)],
             spec.finalizer: [key for key, service in self._services.items() if FINALIZER in finalizers(service)],
@@ -97,7 +96,7 @@ class Balancers(Abstraction):
 def _describe_cache(cache: SenderCache) -> Tuples:
     received = [body for body in cache.responses if body.get("kind") == "Service"]
     known = {_format_key(service): service for service in (*cache.services, *received)}
-    return {spec.protected: [(USER_AGENT, key) for key, service in known.items() if FINALIZER in finalizers(service)]}
+    return {spec.protected: [(CLOUD_MANAGER, key) for key, service in known.items() if FINALIZER in finalizers(service)]}
 
 
 def _format_key(service: Object) -> str:
