@@ -66,6 +66,9 @@ class Option(click.Option):
 class Command(click.Command):
     """A command of kubeproof. `manual` is the page of docs/ that describes it."""
 
+    reader_of_outputs: str | None = None
+    """The parameter with a program that runs once the outputs are written, and so may name them."""
+
     def __init__(self, *arguments: Any, manual: str, **attributes: Any) -> None:
         super().__init__(*arguments, **attributes)
         self.manual = manual
@@ -211,10 +214,12 @@ def list_inputs(context: click.Context) -> Iterator[Input]:
         is_output = parameter.opts[0] == "--out" or (isinstance(parameter, Option) and parameter.writes)
         if is_output or not (is_argument or re.search(PATH_METAVARS, parameter.metavar or "")):
             continue
+        is_named = not (isinstance(context.command, Command) and parameter.name == context.command.reader_of_outputs)
         given = context.params.get(str(parameter.name))
         for value in given if isinstance(given, tuple) else [given]:
             if isinstance(value, str | PathLike):
-                yield from list_mentioned(str(value), "" if is_argument else parameter.opts[0])
+                mentioned = list_mentioned(str(value), "" if is_argument else parameter.opts[0])
+                yield from (each._replace(is_named=is_named) for each in mentioned)
 
 
 def shows_all(context: click.Context) -> bool:

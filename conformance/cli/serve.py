@@ -114,6 +114,8 @@ def _explain_missing_extra() -> Iterator[None]:
 
 
 class _Serve(Command):
+    reader_of_outputs = "command"
+
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Run only what follows `--`: in `--apply *.yaml`, the second file is no command."""
         after = len(args) - args.index("--") - 1 if "--" in args else 0

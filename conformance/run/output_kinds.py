@@ -30,7 +30,9 @@ class OutputKind(NamedTuple):
 
 
 JUNIT = OutputKind("JUnit XML", _XML_PROLOG + rb"<testsuites?\b", (".xml", ".junit"))
-SARIF = OutputKind("SARIF", rb'(?s)\s*\{.*("\$schema"\s*:\s*"[^"]*sarif|"runs"\s*:\s*\[)', (".sarif", ".json"))
+SARIF = OutputKind(
+    "SARIF", rb'\s*\{\s*("[^"]*"\s*:\s*"[^"]*"\s*,\s*)*("\$schema"\s*:\s*"[^"]*sarif|"runs"\s*:\s*\[)', (".sarif", ".json")
+)
 PAGE = OutputKind("an HTML report", rb"<!doctype html>(\s*<[^>]*>)*?\s*<title>" + _TITLE, (".html", ".htm"), _HTML)
 SUMMARY = OutputKind("a summary", rb"### " + _TITLE, (".md", ".markdown"), rb"#{2,6} (?!.*\n[\w-]+:\s)")
 DIFF = OutputKind("a diff", rb"diff --git ", (".diff", ".patch"), rb"--- .*\n\+\+\+ ")
@@ -43,8 +45,10 @@ SIMULATION = OutputKind(
     _RUN,
 )
 ETCD_TRACE = OutputKind("a trace of etcd", _RUN + rb'|\{"meta":\s*\{"server":', RUN.suffixes)
-RESPONSES = OutputKind("a trace of responses", rb'\{.*"format":\s*"kubernetes-answers"(?s:.*)"(requests|code)":', RUN.suffixes)
-"""A script of requests has the same header, but neither a count nor responses."""
+RESPONSES = OutputKind(
+    "a trace of responses", rb'(?=\{.*"format":\s*"kubernetes-answers")(.*"kubernetes":\s*"|(?s:.*)"code":\s*\d)', RUN.suffixes
+)
+"""A script of requests has the same header, but neither the server's version nor responses."""
 WATCHES = OutputKind("a trace of watches", rb'\{"kind":"\w+","stream":', RUN.suffixes)
 TLA = OutputKind(
     "TLA+ that kubeproof has written",

@@ -46,6 +46,8 @@ USERS_FILES = {
     "accepted": '# Ticket 12.\n"same_answers: x" = "known"\n',
     "audit.ndjson": '{"kind":"Event","auditID":"1"}\n',
     "script.ndjson": TRACE.replace(',"code":500', ""),
+    "counted.ndjson": '{"format":"kubernetes-answers","version":1,"requests":1}\n{"body":{"resources":{"requests":{}}}}\n',
+    "pipeline.json": '{"kind": "Pipeline", "spec": {"runs": []}}',
     "audit.ndjson.gz": gzip.compress(b"{}").decode("latin-1"),
     "kubelet.txt": "I0102 10:00:00.000000 1 main.go:1] started\n",
     "model.py": "import kubeproof\n",
@@ -137,6 +139,8 @@ def test_no_kind_of_output_replaces_the_files_of_a_user():
         (kinds.JUNIT, "results.xml", "earlier"),
         (kinds.JUNIT, "a.yaml", ""),
         (kinds.SARIF, "trivy.json", '{\n  "version": "2.1.0",\n  "runs": [\n'),
+        (kinds.SARIF, "lint", '{"version":"2.1.0","$schema":"http://json.schemastore.org/sarif-2.1.0","properties":{'),
+        (kinds.RESPONSES, "long", '{"format":"kubernetes-answers","version":1,"kubernetes":"v1.34.3"}\n{"i":0,"body":'),
         (kinds.DIFF, "fix", "diff --git a/web.yaml b/web.yaml\n"),
         (kinds.SUMMARY, "summary.txt", "### kubeproof passed: 1 check\n\n"),
         (kinds.RESPONSES, "mine.ndjson", TRACE),
@@ -200,6 +204,15 @@ def test_commands_replace_what_they_have_written():
     }.items():
         assert [run(arguments.split(), Path.cwd()).returncode for _ in range(2)] == [code, code], arguments
     refuse("check a.ndjson --sarif 1", "it has JUnit XML, and not SARIF")
+
+
+def test_the_command_of_serve_may_name_what_the_server_writes():
+    write("config", kinds.KUBECONFIG_MARK)
+    write("run", "")
+    arguments = "serve --api-only --kubeconfig config --out run -- grep -q token config run"
+    assert run(arguments.split(), Path.cwd()).returncode == 0
+    write("run", "./operator")
+    refuse("serve --out run -- sh run", "it is the input run")
 
 
 def test_files_whose_names_a_command_chooses_are_kept():
