@@ -20,6 +20,7 @@ from typing import Any, BinaryIO
 
 from kubeproof.conformance.run.files import overwrite
 from kubeproof.conformance.run.outputs import SCRATCH_PREFIX
+from kubeproof.conformance.run.replacing import find_descriptor
 from kubeproof.conformance.run.verdict import InvalidInput
 
 
@@ -30,7 +31,11 @@ class CannotBeWritten(Exception):
 def open_output(path: str) -> FileIO:
     """Open a file, pipe or device; `-` is standard output. Raises CannotBeWritten."""
     try:
-        return _StandardOutput() if is_standard_output(path) else _NewRecording(path)
+        if is_standard_output(path):
+            return _StandardOutput()
+        descriptor = find_descriptor(path) if os.path.isfile(path) else None
+        # A file that the shell has opened may have the output of earlier commands.
+        return _NewRecording(path) if descriptor is None else _Unbuffered(os.dup(descriptor), "wb")
     except OSError as problem:
         raise CannotBeWritten(f"{path}: cannot be written: {problem.strerror}") from problem
 

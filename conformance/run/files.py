@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 from kubeproof.conformance.run.outputs import announce_output
-from kubeproof.conformance.run.replacing import names_descriptor
+from kubeproof.conformance.run.replacing import find_descriptor
 from kubeproof.conformance.run.verdict import InvalidInput
 
 OPEN_FILES = Path("/proc/self/fd")
@@ -84,14 +84,12 @@ def _report_errors(path: str, option: str) -> Iterator[None]:
 
 def _is_shared_log(path: str) -> bool:
     """Whether a path such as /dev/stdout leads to a file that has the output of earlier commands, as after `>> build.log`."""
-    return names_descriptor(path) and os.path.getsize(path) > 0
+    return find_descriptor(path) is not None and os.path.getsize(path) > 0
 
 
 def _open_device(path: str) -> tuple[BinaryIO, None]:
-    if not os.path.isfile(path):
-        return open(path, "wb"), None
-    name = os.path.basename(path)
-    return open(os.dup(int({"stdout": 1, "stderr": 2}.get(name, name))), "wb"), None  # It shares the position of the shell.
+    descriptor = find_descriptor(path) if os.path.isfile(path) else None
+    return open(path if descriptor is None else os.dup(descriptor), "wb"), None  # A copy shares the position of the shell.
 
 
 def _open_temporary(target: Path) -> tuple[BinaryIO, Path | None]:

@@ -37,7 +37,7 @@ class Input(NamedTuple):
     path: str
     source: str = ""
     is_named: bool = True
-    """False for what a pattern has matched, which may be an earlier output, as a file in a folder may."""
+    """False if it may be an earlier output, as a file in a folder may, or one that a pattern has matched."""
 
     def describe(self) -> str:
         """Return what a message calls it."""
@@ -62,9 +62,12 @@ def require_replaceable(outputs: Sequence[Output], inputs: Iterable[Input] = ())
         _require_earlier_output(output, listed)
 
 
-def names_descriptor(path: str) -> bool:
-    """Return whether a path stands for a file that the shell has opened, as /dev/stdout does."""
-    return path.startswith(("/dev/", "/proc/")) and bool(re.fullmatch(r"/dev/std(out|err)|/(dev|proc/self)/fd/\d+", path))
+def find_descriptor(path: str) -> int | None:
+    """Return the descriptor of the file that the shell has opened, if a path stands for one, as /dev/stdout does."""
+    folder, _, name = path.rpartition("/")
+    if folder in ("/dev/fd", "/proc/self/fd") and re.fullmatch("[0-9]{1,9}", name):
+        return int(name)
+    return {"/dev/stdout": 1, "/dev/stderr": 2}.get(path)
 
 
 def list_mentioned(text: str, source: str = "") -> Iterator[Input]:
@@ -75,7 +78,7 @@ def list_mentioned(text: str, source: str = "") -> Iterator[Input]:
 
 
 def _is_stream(path: str) -> bool:
-    return names_descriptor(path) or (os.path.exists(path) and not os.path.isfile(path))
+    return find_descriptor(path) is not None or (os.path.exists(path) and not os.path.isfile(path))
 
 
 def _require_earlier_output(output: Output, inputs: Sequence[Input]) -> None:

@@ -85,6 +85,16 @@ assert is_standard_output({name!r}) and not is_standard_output("other")
     assert out.read_text() == "old new"
 
 
+def test_a_log_that_the_shell_has_opened_keeps_its_lines(tmp_path: Path) -> None:
+    out = tmp_path / "out"
+    out.write_text("old ")
+    with out.open("ab") as log:
+        with open_output(f"/dev/fd/{log.fileno()}") as file:
+            file.write(b"new ")
+        log.write(b"later")
+    assert out.read_text() == "old new later"
+
+
 def test_what_cannot_be_written(tmp_path: Path) -> None:
     with pytest.raises(CannotBeWritten, match="nothing/out: cannot be written: No such file"):
         open_output(str(tmp_path / "nothing" / "out"))
