@@ -16,11 +16,10 @@ PAUSE_S = 0.25
 
 def remove_keys(client: Client, names_by_prefix: Mapping[str, Iterable[str]]) -> str:
     """Delete the names under each prefix. Returns why some may remain, or nothing if the store has confirmed that none does."""
-    deadline = time.monotonic() + PATIENCE_S
     problems = []
     for prefix, names in names_by_prefix.items():
         try:
-            if left := _remove_patiently(client, prefix, sorted(names), deadline):
+            if left := _remove_patiently(client, prefix, sorted(names)):
                 problems.append(f"{left} still exists")
         except Failed as failure:
             problems.append(f"a request failed: {failure}")
@@ -29,8 +28,9 @@ def remove_keys(client: Client, names_by_prefix: Mapping[str, Iterable[str]]) ->
     return shortened(problems[0]) if problems else ""
 
 
-def _remove_patiently(client: Client, prefix: str, names: list[str], deadline: float) -> str | None:
-    """Repeat the removal after transient failures, until the deadline. Raises Failed."""
+def _remove_patiently(client: Client, prefix: str, names: list[str]) -> str | None:
+    """Repeat the removal after transient failures, for as long as the patience lasts. Raises Failed."""
+    deadline = time.monotonic() + PATIENCE_S
     while True:
         try:
             return _remove(client, prefix, names)
