@@ -13,6 +13,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
+from benchmarks.exiting import run_and_exit
 from kubeproof.conformance.conform.real.client import API_SERVER
 from kubeproof.conformance.conform.real.control_plane import ETCD
 from kubeproof.conformance.conform.real.waiting import Inconclusive
@@ -78,6 +79,11 @@ def play(plane: Plane) -> None:
     report(plane, "killed")
 
 
+def main() -> None:
+    """Play the story on a new plane."""
+    with create_plane() as plane:
+        play(plane)
+
+
 if __name__ == "__main__":
-    with create_plane() as created:
-        play(created)
+    run_and_exit(main)

@@ -22,6 +22,7 @@ from pathlib import Path
 from random import uniform
 from statistics import median
 
+from benchmarks.exiting import run_and_exit
 from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.record.etcd.server import Cluster, Member, find_free_ports, read_etcd_version
 from kubeproof.impl.store.requests import PutRequest, RangeRequest
@@ -139,10 +140,15 @@ async def play(story: str, *, has_pre_vote: bool) -> dict[str, object]:
     return run | {"pre-vote": has_pre_vote}
 
 
-if __name__ == "__main__":
+def main() -> None:
+    """Print a line for each story."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("stories", nargs="+", metavar="FAULT:leader|follower|all|only:SECONDS")
     parser.add_argument("--no-pre-vote", action="store_true")
     arguments = parser.parse_args()
     for given in arguments.stories:
         print(json.dumps(asyncio.run(play(given, has_pre_vote=not arguments.no_pre_vote))), flush=True)
+
+
+if __name__ == "__main__":
+    run_and_exit(main)
