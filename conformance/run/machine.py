@@ -101,7 +101,9 @@ def reject_long_names() -> Iterator[None]:
     except OSError as error:
         if error.errno != errno.ENAMETOOLONG:
             raise
-        raise InvalidInput(shortened(str(error.filename), 80), None, f"expected a path: {error.strerror}") from None
+        raise InvalidInput(
+            shortened(max(Path(str(error.filename)).parts, key=len), 80), None, f"expected a path: {error.strerror}"
+        ) from None
 
 
 def find_system_fix(complaint: str) -> str | None:

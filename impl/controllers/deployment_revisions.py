@@ -177,7 +177,7 @@ def _history(text: str, revision: str) -> str:
 
 
 def _following(deployment: Object, newest: Object) -> Object:
-    return _with_annotations(deployment, annotations_of(deployment) | {REVISION: annotations_of(newest)[REVISION]})
+    return _with_annotations(deployment, annotations_of(deployment) | {REVISION: annotations_of(newest).get(REVISION, "")})
 
 
 def _with_annotations(value: Object, annotations: dict[str, str]) -> Object:

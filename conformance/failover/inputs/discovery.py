@@ -29,8 +29,9 @@ from kubeproof.conformance.failover.inputs.readers import (
     talos,
 )
 from kubeproof.conformance.failover.inputs.readers.facts import Facts, name_program
-from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
+from kubeproof.conformance.failover.inputs.readers.texts import Field, Text, reject
 from kubeproof.conformance.failover.inputs.records import ETCD, KUBE_PROXY, SERVING, Source
+from kubeproof.conformance.run.invisible import REPLACE_IT, has_no_break_space
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.outputs import is_output, walk_input_folders
@@ -250,6 +251,8 @@ class _Discovery:
             facts, document.within
         ):
             facts.recognised.append(document.source)
+        elif not is_embedded and (key := next(filter(has_no_break_space, document.list_keys()), None)):
+            raise reject(document.get(key).source, REPLACE_IT)
         else:
             self._unknown[document.source] = document.within
 

@@ -143,6 +143,8 @@ def _require_files(description: Field) -> None:
     for key in ("from", "workloads"):
         for item in description.get(key).list_items():
             path = os.path.join(os.path.dirname(description.origin.file), str(item.value))
+            if item.value == "":
+                raise reject(item.source, reject_key(item.keys, "expected a path, got an empty text").describe())
             if is_missing(path):
                 error = reject_key(item.keys, f"{path}: cannot be read: No such file or directory")
                 raise reject(item.source, error.describe())

@@ -29,7 +29,9 @@ Shape: TypeAlias = "Leaf | Mapping[str, Shape] | list[Shape] | tuple[Shape, ...]
 """A mapping has the shapes of its keys, a list that of its elements, and a tuple has alternatives."""
 
 SCALAR, SWITCH, ANY = Leaf.SCALAR, Leaf.SWITCH, Leaf.ANY
-ENTRIES: Shape = ({}, [{"name": SCALAR, "value": SCALAR, "valueFrom": {}}], SCALAR)
+OTHERS = "*"
+"""In a mapping, this stands for each key that it does not name."""
+ENTRIES: Shape = ({OTHERS: (SCALAR, [SCALAR])}, [{"name": SCALAR, "value": SCALAR, "valueFrom": {}}], SCALAR)
 """What `Field.read_entries` takes. It rejects a single value itself, unless that is a variable."""
 TAINTS: Shape = [{"key": SCALAR, "value": SCALAR, "effect": SCALAR}]
 POD_SPEC: Shape = {
@@ -60,27 +62,31 @@ _SWITCHES = ("true", "false")
 
 def check(facts: Facts, field: Field, shape: Shape) -> None:
     """Note each part of a field that does not fit its shape."""
-    for name, problem in _list_problems(field, shape, {}):
+    for name, problem in _list_problems(field, shape, {}, "the value"):
         facts.add_gap(name, problem)
 
 
-def _list_problems(field: Field, shape: Shape, outer: Mapping[str, Shape]) -> Iterator[tuple[str, str]]:
-    """`outer` is the shape of the enclosing mapping."""
+def _list_problems(field: Field, shape: Shape, outer: Mapping[str, Shape], name: str) -> Iterator[tuple[str, str]]:
+    """`outer` is the shape of the enclosing mapping, and `name` is what messages call the field."""
     if not field or "$patch" in field.list_keys():  # A directive of a patch may stand for a list, too.
         return
     alternatives = shape if isinstance(shape, tuple) else (shape,)
     fitting = next((alternative for alternative in alternatives if _fits(field, alternative)), None)
     if isinstance(fitting, list):
         for item in field.list_items():
-            yield from _list_problems(item, fitting[0], outer)
+            yield from _list_problems(item, fitting[0], outer, f"an element of {name}")
     elif isinstance(fitting, Mapping):
         for key in field.list_keys():
-            if key in fitting:
-                yield from _list_problems(field.get(key), fitting[key], fitting)
+            if "\xa0" in key:
+                yield MALFORMED, f"the key at {field.get(key).source}, which has {NO_BREAK_SPACE}"
+            elif key in fitting:
+                yield from _list_problems(field.get(key), fitting[key], fitting, f"`{key}`")
+            elif OTHERS in fitting:
+                yield from _list_problems(field.get(key), fitting[OTHERS], fitting, f"an entry of {name}")
             elif slip := _explain_slip(key, fitting, outer):
                 yield MALFORMED, f"the key at {field.get(key).source}, which {slip}"
     elif fitting is None:
-        place = f"{_name(field)} at {field.source}"
+        place = f"{name} at {field.source}"
         if isinstance(field.value, str) and has_variable(field.value):
             yield "template", f"{place}, which is a variable (give the rendered file)"
         else:
@@ -100,12 +106,11 @@ def _fits(field: Field, shape: Shape) -> bool:
 
 def _explain_slip(key: str, shape: Mapping[str, Shape], outer: Mapping[str, Shape]) -> str:
     """Return why a key that is not read may be meant as one that is, or "" if nothing suggests that."""
-    if "\xa0" in key:
-        return f"has {NO_BREAK_SPACE}"
     for known, inner in shape.items():
         if is_misspelling(key, known):
             return f"may be a misspelling of `{known}`"
-        if key in _list_keys(inner):
+        # Only the names of flags and variables have hyphens and underscores.
+        if key in _list_keys(inner) or (inner is ENTRIES and not {"-", "_"}.isdisjoint(key)):
             return f"may belong inside `{known}`"
     return "may be indented too far" if _list_keys(outer.get(key, ANY)) else ""
 
@@ -114,13 +119,6 @@ def _list_keys(shape: Shape) -> list[str]:
     if isinstance(shape, list | tuple):
         return [key for inner in shape for key in _list_keys(inner)]
     return [*shape] if isinstance(shape, Mapping) else []
-
-
-def _name(field: Field) -> str:
-    key = next((key for key in reversed(field.keys) if isinstance(key, str)), None)
-    if key is None:
-        return "the value"
-    return f"`{key}`" if key == field.keys[-1] else f"an element of `{key}`"
 
 
 def _describe(shape_or_value: object) -> str:

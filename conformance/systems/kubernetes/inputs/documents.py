@@ -117,9 +117,9 @@ class Origin:
         if self.owner:
             problem = f"{self.owner}, read as {problem}"
         advice = ""
-        if found := "\\u00a0" in self.text and KEY_WITH_NO_BREAK_SPACE.search(self.text):
+        if found := "\\u00a0" in self.text and NO_BREAK_SPACE not in problem and KEY_WITH_NO_BREAK_SPACE.search(self.text):
             line = self.first_line + self.text.count("\n", 0, found.start())
-            advice = f"{'it' if self.is_rendered else f'at or after line {line}, the file'} has {NO_BREAK_SPACE}"
+            advice = f"{'it' if self.is_rendered else f'line {line}'} has {NO_BREAK_SPACE}"
         problem = self.format_problem(problem)
         return InvalidInput(self.file, self.find_line(*keys), problem, source=self.foreign_source, advice=advice)
 

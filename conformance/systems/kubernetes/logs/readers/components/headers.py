@@ -52,6 +52,8 @@ _OWN_TIME = re.compile(r'\b(?:time|ts|t|timestamp)(?:=|": ?)(?:"([^"]{1,64})|([^
 _OWN_LEVEL = re.compile(r"(?<=\d) [CEWNID] \| |(?<=[\dZ]) \[[A-Z]{3,5}\] ")
 _AFTER_TIME = re.compile(rf" \{{[^{{}}]{{0,2048}}\}}|(?! (?i:{LEVELS})\b)(?: [\w.-]{{1,255}}){{1,2}}(?:\[\d{{1,10}}\])?: ")
 """The labels of logcli, or the machine and the program in a line of syslog."""
+_CUT_KLOG = re.compile(r"[IWEF](?:\d{1,4}(?: [\d :.]{0,40})?)?")
+"""What is left of a record whose write was cut off within its header. It names no process."""
 _ABOUT_OBJECTS = (Kind.WORKS, Kind.HINT, Kind.CRASHES, Kind.ERROR, Kind.COMPLAINS, Kind.ALIVE)
 """In these messages, the fields `pod` and `node` name what the message is about, not who has logged it."""
 
@@ -151,7 +153,7 @@ def _read_text(line: str, *, is_envelope: bool = False) -> Message:
     at = min(at, LONGEST_HEADER)
     if klog := KLOG.search(line, 0, at + len("F0102 03:04:05.000000 1234567 ")):
         own = Message(found, read_klog(klog), Origin(file=file, pid=klog["pid"]))
-        end = klog.start()
+        end = 0 if _CUT_KLOG.fullmatch(line, 0, klog.start()) else klog.start()
     elif structured := _OWN_FIELDS.search(line, 0, at):
         time = _OWN_TIME.search(line, structured.start())
         own = Message(found, read_value(time[1] or time[2]) if time else None, Origin(file=file))

@@ -9,6 +9,8 @@ from __future__ import annotations
 import re
 from itertools import pairwise
 
+LONGEST_ENVELOPE = 256
+
 _ISO = r"\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d{1,9})?(?:Z|[+-]\d\d:?\d\d)?"
 _HEADER = re.compile(
     r"[IWEF](?P<klog>\d{4} \d\d:\d\d:\d\d(?:\.\d{1,9})?) {1,8}(?P<pid>\d{1,10}) "
@@ -20,7 +22,7 @@ _HEADER = re.compile(
 _END_OF_HEADER = re.compile(r':\d\d:\d\d[\d.,:Z+-]{0,16}(?: {1,8}\d{1,10} | \w \| | [A-Z]{4,5}: | \[[A-Z]|\t|" level=)')
 """Every line is searched for this, which starts with a literal and is therefore fast."""
 _BEFORE_QUOTE = (" ", "\t", '"', "'", "`", "=", ":", "(", "[", "<", ",", "\\n", "\\t")
-_DIGITS = str.maketrans("123456789", "0" * 9)
+_PART = re.compile(r"(?P<word>[\w.-]+)| +|.")
 
 
 def split_records(line: str, objects: range | None) -> list[str]:
@@ -34,16 +36,24 @@ def split_records(line: str, objects: range | None) -> list[str]:
     starts = [(0, "")]
     for previous, header in pairwise(headers):
         at = header.start()
-        if _repeats(envelope, line[max(previous.end(), at - len(envelope)) : at]):
-            starts.append((at - len(envelope), ""))
+        if own := _find_envelope(envelope, line, previous.end(), at):
+            starts.append((own.start(), ""))
         elif not line.endswith(_BEFORE_QUOTE, 0, at) or _continues(previous, header):
             starts.append((at, envelope))
     return [prefix + line[start:end] for (start, prefix), (end, _) in pairwise([*starts, (len(line), "")])]
 
 
-def _repeats(envelope: str, text: str) -> bool:
-    """Whether a text is what a collector has put before the first record, with another time."""
-    return ":" in envelope and envelope.translate(_DIGITS) == text.translate(_DIGITS)
+def _find_envelope(first: str, line: str, start: int, end: int) -> re.Match[str] | None:
+    """Find what a collector has put before a record. It has the punctuation of the `first` one, with other times and names."""
+    if len(first) > LONGEST_ENVELOPE or {*":[|"}.isdisjoint(first):
+        return None
+
+    def generalize(part: re.Match[str]) -> str:
+        if part["word"]:  # Only its length tells the first word from the end of the record before it.
+            return r"[\w.-]{1,255}" if part.start() else rf"[\w.-]{{{part.end()}}}"
+        return " {1,8}" if part[0].isspace() else re.escape(part[0])
+
+    return re.compile(f"{_PART.sub(generalize, first)}$").search(line, max(start, end - 2 * LONGEST_ENVELOPE), end)
 
 
 def _continues(previous: re.Match[str], header: re.Match[str]) -> bool:
