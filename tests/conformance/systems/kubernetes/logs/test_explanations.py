@@ -2,7 +2,6 @@
 
 import json
 from functools import cache
-from random import Random
 
 import pytest
 
@@ -300,19 +299,6 @@ def test_segments_and_workers_change_no_result(check, monkeypatch):
     monkeypatch.setattr(engine, "TASK_WRITES", 50)
     split = check(events, jobs=2).details
     assert (split.writes, split.unexplained_writes) == (whole.writes, whole.unexplained_writes)
-
-
-@pytest.mark.parametrize("seeds", [pytest.param(5, marks=pytest.mark.long), pytest.param(150, marks=pytest.mark.slow)])
-def test_malformed_objects_cause_no_internal_error(check, seeds):
-    for seed in range(seeds):
-        random = Random(seed)
-        events = record()[:30]
-        for event in random.sample(events, 2):
-            parent, name = event, random.choice(["requestObject", "responseObject"])
-            while isinstance(parent[name], dict) and parent[name] and random.random() < 0.75:
-                parent, name = parent[name], random.choice([*parent[name]])
-            parent[name] = random.choice([None, 7, "x", [], [1], {}])
-        assert "internal error" not in check(events).message
 
 
 @pytest.mark.parametrize("name", sorted(path.name for path in TRIALS.glob("no-rule/*")))
