@@ -120,6 +120,11 @@ def _leaves_volumes_to_binder(step: Step) -> bool:
     return not (write and write.creates and get_claim_uid(write.new))
 
 
+def _delays_no_watch(step: Step) -> bool:
+    """Whether a step keeps the hypothesis that the route controller has cached each node that has a route."""
+    return step.name != DELAY
+
+
 def _leaves_cloud_alone(step: Step) -> bool:
     """Whether a step is no change of the cloud's behaviour, after which a call may be refused without a step."""
     return step.name != "change"
@@ -138,7 +143,7 @@ NODES = _build_mapping(Nodes)
 OWNERSHIP = _build_mapping(Ownership, _never)
 REPLICA_SET = _build_mapping(ReplicaSetWrites, _never)
 ROLLING_UPDATE = _build_mapping(RollingUpdate, _never)
-ROUTES = _build_mapping(Routes)
+ROUTES = _build_mapping(Routes, _delays_no_watch)
 STATEFUL_SET = _build_mapping(StatefulSet)
 SURGE = _build_mapping(Surge, _never)
 TAINT_EVICTION = _build_mapping(TaintEviction)

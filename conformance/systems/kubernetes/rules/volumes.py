@@ -107,6 +107,12 @@ def may_bind(claim: Object, volume: Object) -> bool:
     return not is_deleted(volume) and satisfies(volume, claim)
 
 
+def _name_claimant(volume: Object | None) -> str:
+    """Return the namespace and the name in a volume's claimRef, or ""."""
+    reference = at(volume, "spec", "claimRef") or {}
+    return f"{reference.get('namespace', '')}/{reference['name']}" if reference.get("name") else ""
+
+
 @on_binding(VOLUMES, by=(BINDER, SCHEDULER), reads=CLAIMS)
 def volumes_keep_their_claim(write: Write, history: History) -> Check:
     """A volume is given to a claim only if it is free and satisfies it, and is taken only from a claim that has another, or to
@@ -116,6 +122,9 @@ def volumes_keep_their_claim(write: Write, history: History) -> Check:
     if write.old is None or old == new:
         return None
     if not old:
+        reserved, given = (_name_claimant(value) for value in (write.old, write.new))
+        if reserved not in ("", given):
+            return Mismatch(f"the claim {reserved}, for which it is reserved", given)
         is_suited = any(may_bind(claim, write.old) for claim in history.list_cached_versions(CLAIMS, new))
         return expect(is_suited, "a claim that it satisfies", at(write.new, "spec", "claimRef", "name"))
     if new:

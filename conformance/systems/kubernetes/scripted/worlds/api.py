@@ -113,26 +113,23 @@ def _draw_addresses(draw: Draw) -> Sequence[Action]:
             spec |= draw.one({}, local, {"allocateLoadBalancerNodePorts": False})
         return spec
 
-    def draw_request() -> Send:
-        name = draw.one("p", "q", "r", "other/p")
+    def create_service(name: str) -> Send:
         spec = draw_spec()
-        addresses = "10.96.0.9", "10.96.0.9", "10.96.0.10", *(["None"] if spec["type"] == "ClusterIP" else ())
-        address = draw.fields(0.6, clusterIP=addresses) | draw.fields(0.3, ipFamilyPolicy=["PreferDualStack"])
-        external = patch(SERVICES, name, spec={"type": "ExternalName", "externalName": "example.com"})
-        ends = delete(SERVICES, name, **draw.fields(0.5, dryRun=[["All"]]))
-        lingers = together(patch(SERVICES, name, metadata=HOLD), ends)
-        return draw.choice(
-            [
-                *[create(SERVICES, name, spec=spec | address)] * 7,
-                *[patch(SERVICES, name, spec=spec)] * 2,
-                ends,
-                ends,
-                lingers,
-                external,
-            ]
-        )
+        addresses = "10.96.0.9", "10.96.0.9", "None" if spec["type"] == "ClusterIP" else "10.96.0.10"
+        spec |= draw.fields(0.7, clusterIP=addresses) | draw.fields(0.3, ipFamilyPolicy=["PreferDualStack"])
+        return create(SERVICES, name, spec=spec)
 
-    return _race(draw, 10, draw_request)
+    def draw_request() -> Send:
+        """Return a change of the first Service, or a rival that may want what that one has or has had."""
+        if draw.chance(0.5):
+            return create_service(f"{draw.one('default', 'other')}/rival-{draw.randrange(99)}")
+        ends = delete(SERVICES, "first", **draw.fields(0.5, dryRun=[["All"]]))
+        lingers = together(patch(SERVICES, "first", metadata=HOLD), delete(SERVICES, "first"))
+        external = {"type": "ExternalName", "externalName": "example.com"}
+        changes = [patch(SERVICES, "first", spec=spec) for spec in (draw_spec(), draw_spec(), external)]
+        return draw.choice([ends, ends, lingers, add_label(SERVICES, "first", "changed"), *changes])
+
+    return [create_service("first"), *_race(draw, 5, draw_request)]
 
 
 _OF_REQUESTS = *ATOMICITY_RULES, api.accepted_writes_take_effect, api.bound_once, api.deletions_are_final

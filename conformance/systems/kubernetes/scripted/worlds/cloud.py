@@ -115,11 +115,15 @@ def _draw_instances(draw: Draw) -> Sequence[Action]:
 
 
 def _draw_ranges(draw: Draw) -> Sequence[Action]:
-    joins = [create(NODES, name) for name in "abcde"]
-    leaves = [delete(NODES, name) for name in "abc"]
-    lingers = together(patch(NODES, "a", metadata=HOLD), leaves[0])
-    changes = draw.changes(3, 6, *joins, *joins[3:], *leaves, lingers, together(leaves[1], joins[1]))
-    return [*draw.disturb(draw.hurry([*joins[:3], *changes]), Fail("PATCH", "nodes"), Delay(["nodes"])), Converge(5)]
+    # More nodes join than there are ranges, so the search for a free one wraps around.
+    names = draw.sample("abcdef", 6)
+    first = [create(NODES, name) for name in names[: draw.randint(3, 4)]]
+    changes: list[Action] = []
+    for leaving, joining in zip(draw.sample(names[:3], 2), names[4:], strict=True):
+        leaves = delete(NODES, leaving)
+        lingers = together(patch(NODES, leaving, metadata=HOLD), leaves)
+        changes += [draw.one(leaves, leaves, lingers), create(NODES, draw.one(joining, joining, leaving))]
+    return [*draw.disturb(draw.hurry([*first, *changes]), Fail("PATCH", "nodes"), Delay(["nodes"])), Converge(5)]
 
 
 def _make_route_controllers(provider: Cloud) -> list[Controller]:

@@ -127,18 +127,19 @@ def _draw_stateful_set(draw: Draw) -> Sequence[Action]:
         limits = {"partition": draw.one(0, 1, 1, 2)} | draw.fields(0.3, maxUnavailable=(1, 2, "60%"))
         return (
             {"type": "RollingUpdate", "rollingUpdate": limits}
-            if draw.chance(0.8)
+            if draw.chance(0.7)
             else {"type": "OnDelete", "rollingUpdate": None}
         )
 
     edits: dict[str, Sequence[Any]] = {
         "ordinals": [{"start": start} for start in (0, 1, 1, 2)],
         "updateStrategy": [draw_strategy(), draw_strategy()],
-        "minReadySeconds": (0, 5),
+        "minReadySeconds": (0, 0, 5),
         identities.POLICY: [{"whenScaled": policy} for policy in ("Delete", "Delete", "Retain")],
     }
     claims = [{"metadata": {"name": "data"}, "spec": claim_spec()}]
     spec = draw.fields(0.6, **edits, volumeClaimTemplates=[claims]) | draw.fields(0.4, podManagementPolicy=["Parallel"])
+    spec |= draw.fields(0.6, updateStrategy=[draw_strategy()])
     size = draw.randint(1, 3)
     waits = [Wait(6)] if spec.get("minReadySeconds") else []
     rounds = 1 if "podManagementPolicy" in spec else draw.one(size, size, size - 1)
@@ -146,7 +147,10 @@ def _draw_stateful_set(draw: Draw) -> Sequence[Action]:
     resized = _edit(STATEFUL_SETS, {"replicas": range(4)})
     updated = one_of(*[new_image(STATEFUL_SETS, image) for image in ("app", "app:2", "app:2", "app:3")])
     of_user = *[_edit(STATEFUL_SETS, edits), resized, updated] * 2, Wait(6)
-    changes = [*draw.changes(1, 1, updated, resized), *draw.changes(2, 5, *of_user, *POD_MOVES, *[kubelets_catch_up] * 4)]
+    changes = [
+        *draw.changes(1, 1, updated, updated, resized),
+        *draw.changes(2, 5, *of_user, *POD_MOVES, *[kubelets_catch_up] * 4),
+    ]
     return [workload(STATEFUL_SETS, serviceName="web", replicas=size, **spec), *started, *changes]
 
 
