@@ -60,6 +60,16 @@ LASTING = {
     "403 for deletions": Trouble(refuse=lambda method, *_: 403 if method == "DELETE" else None),
     "403 for all": Trouble(refuse=lambda *_: 403),
 }
+SLOW_FOR_CLUSTER = ("SIGINT", "a lost response", "429 for each first deletion", "403 during a restart", "403 for all")
+"""`conform cluster` costs as much as the other two together."""
+
+
+def combine(troubles):
+    return [
+        pytest.param(command, trouble, marks=[pytest.mark.slow] * (command == "cluster" and trouble in SLOW_FOR_CLUSTER))
+        for command in COMMANDS
+        for trouble in troubles
+    ]
 
 
 class Cluster(NamedTuple):
@@ -125,8 +135,7 @@ def run_manual(cluster, folder, front):
     run_kubectl(cluster, folder, read_block("docs/conform.md", "kubeproof.io/run=").replace("kubeproof-1a2b3c", prefix))
 
 
-@pytest.mark.parametrize("trouble", PASSING)
-@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize(("command", "trouble"), combine(PASSING))
 def test_a_signal_stops_the_writes_and_nothing_remains(cluster, tmp_path, command, trouble):
     front, done = run_behind_front(cluster, tmp_path, command, PASSING[trouble])
     assert (done.returncode, front.late, list_left(cluster, front.created)) == (130, [], []), done.stderr
@@ -137,14 +146,13 @@ def test_a_signal_stops_the_concurrent_clients_while_a_fault_ends(cluster, tmp_p
     def is_start(path, _):
         return "-load" in path and (tmp_path / "started").exists()
 
-    options = ["--duration", "0s", "--custom-fault", "long=touch started; sleep 8"]
+    options = ["--custom-fault", "long=touch started; sleep 8"]
     front, done = run_behind_front(cluster, tmp_path, "apiserver", Trouble(), is_start, options)
     assert (done.returncode, front.late, list_left(cluster, front.created)) == (130, [], []), done.stderr
 
 
 @needs_kubectl
-@pytest.mark.parametrize("trouble", LASTING)
-@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize(("command", "trouble"), combine(LASTING))
 def test_what_remains_is_named_with_its_command(cluster, tmp_path, command, trouble):
     front, done = run_behind_front(cluster, tmp_path, command, LASTING[trouble], times={"REFUSAL_S": 0})
     assert list_left(cluster, front.created)
