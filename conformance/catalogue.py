@@ -191,11 +191,25 @@ SUBJECTS = (
             "taint_eviction": "conformance.systems.kubernetes.refinement.failover.taint_eviction:TAINT_EVICTION",
         },
     ),
+    Subject(
+        "worlds",
+        model="conformance.systems.kubernetes.scripted.worlds.model:model",
+        maps={
+            name: f"conformance.systems.kubernetes.oracles.worlds:{name.upper()}"
+            for name in (
+                *("filters", "conditional_binding", "volume_binding"),
+                *("replica_set", "surge", "availability", "rolling_update", "stateful_set", "job"),
+                *("disruption", "endpoints", "ownership", "accounts", "nodes", "taint_eviction"),
+                *("cloud", "load_balancers", "routes"),
+            )
+        },
+    ),
     Subject("cluster", simulation="conformance.systems.kubernetes.simulation"),
     # Third-party Raft nodes. Scenario files call them `cluster`, too.
     Subject("cluster", model="conformance.nodes.models.cluster:model"),
     Subject("raft-nodes", model="conformance.nodes.models.raft_nodes:model"),
     Subject("follower", model="conformance.systems.raft.follower:model"),
+    Subject("slow-follower", model="conformance.systems.raft.slow_follower:model"),
     Subject(
         "raft-clocks",
         model="conformance.systems.raft.clocks:model",

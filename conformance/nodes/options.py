@@ -23,7 +23,7 @@ ENVIRONMENT_SETTINGS = (
 """Settings that no node depends on."""
 BUDGETS = ("terms", "proposals", "crashes", "heartbeats", "endless_heartbeats", "transfers", "changes", "compactions")
 """Budgets, which the harness counts. Only a node that is compared with the reference needs them, to offer the same events."""
-REFERENCE_ONLY = ("vote_request_after_write", "comeback", "unaware")
+REFERENCE_ONLY = ("vote_request_after_write", "comeback", "unaware", "leaving", "opening")
 """Options that only the reference has."""
 
 Options = dict[str, int | bool]

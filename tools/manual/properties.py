@@ -12,7 +12,9 @@ from tools.manual.rows import parse_entries
 
 EXPLORED = ("raft", "election", "coordinated-election", "store", "watch", "lease", "etcd", "backup", "monitored")
 PROPERTIES: dict[str, Callable[[], str]] = {system: partial(scenarios.properties, system) for system in EXPLORED} | {
-    "Smaller systems": partial(scenarios.properties, "follower", "operator-lease", "raft-clocks", "register", "two-phase-commit"),
+    "Smaller systems": partial(
+        scenarios.properties, "follower", "operator-lease", "raft-clocks", "register", "slow-follower", "two-phase-commit"
+    ),
     "Kubernetes": guarantees.guarantees,
     "Witnesses": ids.tabulate_witnesses,
     "Liveness": ids.tabulate_theorems,

@@ -120,7 +120,8 @@ def run_with_fault(fault: Fault, *, check_quorum: bool = True) -> Iterator[list[
         if tick == fault.tick and fault.restarts:
             members[fault.restarts].restart()
         turns = [member.handle(None) for member in members.values()]
-        messages = deque(message for turn in turns for message in turn.sent)
+        # A request for votes comes before the leader's heartbeat, when the lease of its receiver is oldest.
+        messages = deque(message for turn in reversed(turns) for message in turn.sent)
         while messages:
             message = messages.popleft()
             if tick < fault.tick or {message.from_, message.to} not in fault.cut:

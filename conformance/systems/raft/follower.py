@@ -1,9 +1,9 @@
-"""A model that tests one follower of impl/raft against every append that the specification allows a leader to send.
+"""A model that tests one follower of impl/raft against every append and snapshot that the specification allows a leader to send.
 
 The leader of impl/raft sends only some of these appends: the first one that is accepted always reaches the entry at which the
 logs diverge. So exploring a whole cluster cannot tell whether a follower is also safe with a leader that probes differently.
-Here the follower starts with any plausible log, and receives slices of a fixed leader's log in any order. It must commit and
-acknowledge only entries that match the leader's.
+Here the follower starts with any plausible log, and receives slices and snapshots of a fixed leader's log in any order. It
+must commit and acknowledge only entries that match the leader's, and keep them.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from kubeproof.impl.raft import Config, ConfState, Entry, HardState, MemoryStora
 
 LEADER = 1
 FOLLOWER = 2
+MEMBERSHIP = ConfState((LEADER, FOLLOWER, 3))
 TERM = 4
 LOG = 1, 1, 3, TERM
 """The terms of the leader's entries. The first one is in a snapshot."""
@@ -54,7 +55,7 @@ class Appends:
         return (Follower(),)
 
     def events(self, _component: int, state: Any) -> Iterator[Event]:
-        """Yield the logs, and then each slice of the leader's log with each commit index."""
+        """Yield the logs, and then each slice of the leader's log with each commit index, and each snapshot of it."""
         if not state.log:
             yield from (Event("start", log) for log in _generate_earlier_logs())
             return
@@ -62,21 +63,29 @@ class Appends:
         for (after, last), commit in product(combinations_with_replacement(indexes, 2), indexes):
             entries = _build_entries(LOG[:last], after)
             yield Event("append", Message(MessageType.MsgApp, FOLLOWER, LEADER, TERM, LOG[after - 1], after, entries, commit))
+        for index in indexes:
+            snapshot = Snapshot(index, LOG[index - 1], MEMBERSHIP)
+            yield Event("snapshot", Message(MessageType.MsgSnap, FOLLOWER, LEADER, TERM, snapshot=snapshot))
 
     def step(self, _component: int, state: Any, event: Event) -> Step:
-        """Let the follower handle an append, and store what it must."""
+        """Let the follower handle a message, and store what it must. It compacts its log before it gets a snapshot."""
         argument: Any = event.argument
         if event.name == "start":
             return Step(Follower(argument))
         storage = MemoryStorage()
-        storage.apply_snapshot(Snapshot(1, LOG[0], ConfState((LEADER, FOLLOWER, 3))))
-        storage.append(_build_entries(state.log, 1))
+        compacted = state.commit if event.name == "snapshot" else 1
+        storage.apply_snapshot(Snapshot(compacted, LOG[compacted - 1], MEMBERSHIP))
+        storage.append(_build_entries(state.log, compacted))
         storage.set_hard_state(HardState(TERM, commit=state.commit))
         node = RawNode(Config(id=FOLLOWER, election_tick=10, heartbeat_tick=1, storage=storage, draw_election_timeout=int))
         node.step(argument)
         ready = node.ready()
+        if ready.snapshot is not None:
+            compacted = ready.snapshot.index
+            storage = MemoryStorage()
+            storage.apply_snapshot(ready.snapshot)
         storage.append(ready.entries)
-        log = tuple([storage.term(index) for index in range(1, storage.last_index() + 1)])
+        log = (*LOG[:compacted], *map(storage.term, range(compacted + 1, storage.last_index() + 1)))
         acknowledged = max([state.acknowledged, *(response.index for response in ready.messages if not response.reject)])
         return Step(Follower(log, node.raft.log.committed, acknowledged))
 

@@ -101,6 +101,8 @@ NOT_REFINING = {
     "register": "it has no specification",
     "two-phase-commit": "likewise",
     "follower": "its leader is no implementation, but sends whatever the specification allows",
+    "slow-follower": "likewise",
+    "raft-unwritten-snapshot": "no specification has both compacted logs and asynchronous writes",
     "election-timing-safe-release": "a release before the context has ended is no step of election.py, though harmless there",
     "election-timing-operators": "its time is symbolic; the same steps are judged at durations of up to 64 ticks",
     "election-pauses": "the lease is shorter than the axiom `timing` asks for",
@@ -112,7 +114,8 @@ NOT_REFINING = {
     "etcd-snapshot-crash": "mvcc.py has no snapshots, which are the hypothesis faithful_snapshots",
     "etcd-two-snapshots-full": "likewise",
     **dict.fromkeys(
-        [f"monitored-{name}" for name in ("candidates", "electors", "etcd-cluster", "etcd-server", "etcd-store")],
+        [f"monitored-{name}" for name in ("candidates", "electors", "etcd-cluster", "etcd-server", "etcd-store")]
+        + ["monitored-etcd-transactions"],
         "a whole execution is one transition, whose steps are checked by rules",
     ),
 }

@@ -25,7 +25,7 @@ from kubeproof.impl.etcd.member import Member, MemberOptions
 from kubeproof.impl.etcd.requests import ClusterMemberAttrSetResponse
 from kubeproof.impl.etcd.server import EtcdServer
 from kubeproof.impl.etcd.state import Disk, PeerAnswer
-from kubeproof.impl.raft.errors import RaftPanic
+from kubeproof.impl.raft.errors import RaftError, RaftPanic
 from kubeproof.impl.raft.types import NO_LIMIT, EntryType, Message, MessageType, Snapshot
 from kubeproof.impl.sim.streams import Stream
 from kubeproof.impl.store import Backend, StorePanic
@@ -37,6 +37,7 @@ RULES = (
     rules.LOG,
     rules.STATE,
     rules.DURABLE,
+    rules.COUNTED,
     rules.SNAPSHOTS,
     rules.VOTERS,
     rules.RESPONSES,
@@ -86,6 +87,7 @@ class Cluster:
             snapshot_count=stream.choose((3, 8)),
             catch_up_entries=stream.choose((0, 2)),
             applies_apart=stream.chance(0.7),
+            syncs_in_parallel=stream.chance(0.5),
         )
         self._clients = Clients(monitor, self._options.server.store)
         self._history = self._clients.history
@@ -107,7 +109,7 @@ class Cluster:
         tasks += [self._deliver] * min(3, len(self._in_flight))
         try:
             self._stream.choose(tasks if tasks and self._stream.chance(0.85) else self._events)()
-        except (StorePanic, RaftPanic) as panic:
+        except (StorePanic, RaftPanic, RaftError) as panic:
             raise Violated(rules.NO_PANIC, str(panic)) from panic
         self._monitor.witness(rules.NO_PANIC)
 
@@ -274,6 +276,12 @@ class Cluster:
         led = [term for term in (raft.term - 1, raft.term) if member.leads(term)]
         expected = [raft.term] if raft.lead == member.id else []
         self._monitor.expect(rules.PRIMARY, "the terms that it leads", led, expected)
+        # Explorations cannot see a count that survives from an earlier term, as only a leader's state has the counts.
+        for id_, match in member.match().items():
+            peer = self._processes.get(id_)
+            if id_ != member.id and peer is not None and peer.term <= raft.term:
+                acknowledged = peer.acknowledged if peer.term == raft.term else 0
+                self._monitor.require(rules.COUNTED, match <= acknowledged, f"it counts entry {match} for {peer.name}")
 
     def _check_restart(self, process: Process) -> None:
         restarted = process.restarted

@@ -13,6 +13,7 @@ STATE = Rule(
 )
 LOG = Rule("one_committed_log", "All members commit the same entries, and each request at most once, as it was sent.")
 DURABLE = Rule("sent_is_durable", "A crash loses no term, vote or entry that a member has revealed in a message or applied.")
+COUNTED = Rule("leaders_count_what_is_acknowledged", "A leader counts only entries that a member has acknowledged in its term.")
 SNAPSHOTS = Rule("snapshots_are_whole", "A snapshot has the state, the term and the membership of its index.")
 VOTERS = Rule("raft_counts_the_members", "Consensus counts the voters and learners that the applied entries leave.")
 RESPONSES = Rule("responses_follow_from_the_log", "A write gets the result of its entry, and a rejected one is never committed.")
@@ -31,6 +32,7 @@ BACKUPS = Rule(
     "backups_restore", "A restore has all applied writes and only the new members. A bump hides all earlier revisions."
 )
 KEYS = Rule("keys_are_as_written", "A range has the keys that were put and not deleted, each until its lease expires.")
+COMPARES = Rule("compares_choose_the_branch", "A transaction succeeds exactly if all its compares hold for the state before it.")
 
 MANY_KEYS = Rule("many_keys", "The store has more keys than two chunks of its index can hold.")
 A_REJECTED_CHANGE = Rule("a_rejected_change", "A committed membership change is rejected when it is applied.")

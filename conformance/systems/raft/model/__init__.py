@@ -48,11 +48,16 @@ Messages arrive in any order. Everything else is an event, in most cases with a 
 The menu of changes: `add`, `add_learner`, `promote`, `demote`, `remove`, `remove_two`, `remove_leader`, `replace` (a joint
 change: the last voter is removed, a learner or spare votes instead) with `explicit` (left by a proposal instead of the leader),
 and `as_v2` (single changes in the newer form). Of `members` the last `spares` are not members at first, and of the others the
-last `learners` do not vote. All arguments are in setup.py.
+last `learners` do not vote. With `leaving` the first membership is joint, and so many voters are only in its outgoing half. All
+arguments are in setup.py.
 
 With `elected` a search begins in a state where member 1 leads term 1 and its first entry is committed everywhere. The
 implementation has executed the steps that lead there, and they are in the Run of each counterexample. Bugs are injected only
-from that state on.
+from that state on. An `opening` continues that history, so that a small search reaches what would be deep in a large one:
+
+- `diverged`: member 1 has appended two entries that no other member has received. The last voter leads term 2, and has committed
+  another entry at the index of the first. Member 1 knows nothing of that, and still acts as leader.
+- `inherited`: member 1 has appended an entry that only the last voter has received, and no member knows it to be committed.
 
 `election_safety`, `log_matching`, `state_machine_safety` and `leader_completeness` are figure 3 of the paper. `log_matching` is
 about members that have written all their entries, and `commit_quorum` about times in which the membership does not change.

@@ -22,7 +22,14 @@ from kubeproof.conformance.systems.raft.model.process import ELECTION_TICK, Proc
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Panicked, Running, Stopped, convert_to_conf_state
 from kubeproof.impl.raft.confchange import ConfChange, ConfChangeV2
-from kubeproof.impl.raft.errors import ErrProposalDropped, ErrStepPeerNotFound, RaftPanic
+from kubeproof.impl.raft.errors import (
+    ErrCompacted,
+    ErrProposalDropped,
+    ErrSnapOutOfDate,
+    ErrStepPeerNotFound,
+    ErrUnavailable,
+    RaftPanic,
+)
 from kubeproof.impl.raft.storage import StorageState
 from kubeproof.impl.raft.tracker import StateSnapshot
 from kubeproof.impl.raft.types import EMPTY_HARD_STATE, NO_ID, Entry, Message, MessageType, Snapshot
@@ -49,6 +56,9 @@ APPLY = "apply"
 TIMEOUTS = "timeouts"
 QUORUM_CHECKS = "quorum_checks"
 """Budgets without a limit. Recovery properties exclude events by their budgets."""
+
+_FATAL = (RaftPanic, ErrCompacted, ErrSnapOutOfDate, ErrUnavailable)
+"""An application panics, too, if its storage rejects what the node asks of it."""
 
 
 @dataclass(frozen=True)
@@ -147,7 +157,7 @@ class Members:
         try:
             process.start(stored)
             process.settle()
-        except RaftPanic as panic:
+        except _FATAL as panic:
             return system.Step(Panicked(str(panic)))
         return system.Step(*process.export())
 
@@ -160,7 +170,7 @@ class Members:
             with suppress(ErrProposalDropped, ErrStepPeerNotFound):
                 effect(process)
             process.settle()
-        except RaftPanic as panic:
+        except _FATAL as panic:
             return system.Step(Panicked(str(panic)))
         reached, sends = process.export()
         return system.Step(reached, sends, label_step(state, cause, reached, sends))

@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.raft.model.prepare import prepare_initial_sta
 from kubeproof.conformance.systems.raft.model.properties import list_invariants, list_witnesses
 from kubeproof.conformance.systems.raft.model.record import record
 from kubeproof.conformance.systems.raft.model.recovery import list_recovery_properties
-from kubeproof.conformance.systems.raft.model.setup import Setup
+from kubeproof.conformance.systems.raft.model.setup import OPENINGS, Setup
 from kubeproof.conformance.systems.raft.model.state import Running
 from kubeproof.conformance.systems.raft.model.symmetry import build_symmetry
 from kubeproof.impl.raft.types import Message
@@ -100,6 +100,7 @@ def _make_model_function(setup: Callable[P, Setup]) -> Callable[P, Model]:
 
 
 model = _make_model_function(Setup)
+vars(model)["choices"] = {"opening": ("", *OPENINGS)}
 
 
 def describe(value: object) -> str:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass
+from itertools import combinations
 
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -32,6 +33,11 @@ EXPLORED_APPLICATION_BUGS = (
 )
 """The bugs of impl/cluster/bugs.py that the model supports, as it replaces the application."""
 
+DIVERGED = "diverged"
+INHERITED = "inherited"
+OPENINGS = (DIVERGED, INHERITED)
+"""The histories with which a search can begin after the first election (prepare.py)."""
+
 
 @dataclass(frozen=True, slots=True)
 class Setup:
@@ -54,6 +60,7 @@ class Setup:
 
     learners: int = 0
     spares: int = 0
+    leaving: int = 0  # the first membership is joint, and these voters are only in its outgoing half
     candidates: int = 0  # members that campaign without a leader transfer
     fragile: int = 0  # members that crash
     stops: int = 0  # a leader stops permanently
@@ -97,6 +104,7 @@ class Setup:
     as_v2: bool = False  # single changes are proposed as ConfChangeV2
 
     elected: bool = False  # start with member 1 as leader of term 1, its first entry committed everywhere
+    opening: str = ""  # one of OPENINGS: what has happened after that election
     comeback: bool = False  # member 1 may campaign as well as the last `candidates`
     symmetry: bool = False
     recovery: bool = False  # check that the cluster can recover from every state
@@ -107,6 +115,14 @@ class Setup:
         require_known("bugs", self.bugs, (*KNOWN_BUGS, *EXPLORED_APPLICATION_BUGS))
         if self.learners + self.spares >= self.members:
             raise InvalidInput("size", None, "expected more members than learners and spares")
+        voters = len(self.voter_ids)
+        if self.leaving >= voters:
+            raise InvalidInput("size", None, f"leaving: expected 0 to {voters - 1}, got {self.leaving}")
+        if self.opening:
+            require_known("opening", (self.opening,), OPENINGS)
+            if not self.elected or voters < 3 or self.terms < 2 or self.check_quorum or self.leaving:
+                needs = "elected, at least three voters and two terms, and neither check_quorum nor leaving"
+                raise InvalidInput("options", None, f"opening: expected {needs}")
 
     @property
     def library(self) -> Bugs:
@@ -123,9 +139,23 @@ class Setup:
     @property
     def conf_state(self) -> ConfState:
         """The first membership, which every member knows from the start, including spares."""
-        present = self.ids[: self.members - self.spares]
-        voters = len(present) - self.learners
-        return ConfState(present[:voters], present[voters:])
+        voters = self.voter_ids
+        learners = self.ids[len(voters) : self.members - self.spares]
+        return ConfState(voters[: len(voters) - self.leaving], learners, voters if self.leaving else ())
+
+    @property
+    def voter_ids(self) -> tuple[int, ...]:
+        """The voters of the first membership, in either half."""
+        return self.ids[: self.members - self.spares - self.learners]
+
+    @property
+    def quorums(self) -> list[frozenset[int]]:
+        """The smallest sets that have a majority of each half of the first membership."""
+        voters = self.voter_ids
+        halves = voters, self.conf_state.voters
+        sets = [frozenset(ids) for size in range(len(voters)) for ids in combinations(voters, size + 1)]
+        deciding = {ids for ids in sets if all(2 * len(ids.intersection(half)) > len(half) for half in halves)}
+        return [ids for ids in sets if ids in deciding and not any(ids - {member} in deciding for member in ids)]
 
     @property
     def spare_ids(self) -> tuple[int, ...]:
@@ -166,7 +196,7 @@ class Setup:
         return member in among[len(among) - count :] if count else False
 
     def may_campaign(self, member: int) -> bool:
-        voters = self.conf_state.voters if self.candidates else self.ids
+        voters = self.voter_ids if self.candidates else self.ids
         return self.is_among_last(member, self.candidates or len(voters), voters) or (self.comeback and member == self.ids[0])
 
     def may_crash(self, member: int) -> bool:

@@ -39,9 +39,10 @@ def build_symmetry(setup: Setup) -> Symmetry | None:
     if not setup.symmetry:
         return None
     # Each of these options singles out the last so many members, unless it covers them all.
-    counts = (setup.learners + setup.spares, setup.fragile, setup.slow_writes, setup.slow_answers, setup.slow_applies)
+    outsiders = setup.leaving + setup.learners + setup.spares
+    counts = (outsiders, setup.fragile, setup.slow_writes, setup.slow_answers, setup.slow_applies)
     special = max([count for count in counts if count < setup.members], default=0)
-    voters = setup.conf_state.voters
+    voters = setup.voter_ids
     candidates = voters[len(voters) - setup.candidates :] if setup.candidates else ()
     first = setup.ids[:1] if setup.comeback or setup.unaware else ()
     alike = [

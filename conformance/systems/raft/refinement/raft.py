@@ -26,7 +26,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
-from itertools import combinations, pairwise
+from itertools import pairwise
 from typing import Any
 
 from kubeproof.conformance.explore import system
@@ -141,7 +141,7 @@ def _describe_progress(setup: Setup, world: World) -> Progress:
         show,
         unneeded=frozenset({"campaign", "campaign_after_pre_vote", "terms_remain", "base_matches", "appends_remain"}),
         settled=is_unled & can_retry if has_faults else is_unled,
-        values={spec.favorite: setup.conf_state.voters[-1], spec.base: 0, LAST_TERM: setup.terms},
+        values={spec.favorite: setup.voter_ids[-1], spec.base: 0, LAST_TERM: setup.terms},
     )
 
 
@@ -179,8 +179,7 @@ def build_world(setup: Setup, first: Iterable[Running], steps: Iterable[Step]) -
     states = [*first, *(state for step in steps for state in (step.before, step.after))]
     terms = max(state.term for state in states) + 2
     indexes = max(state.log[-1].index for state in states) + 2
-    voters = setup.conf_state.voters
-    quorums = [frozenset(ids) for ids in combinations(voters, len(voters) // 2 + 1)]
+    quorums = setup.quorums
     payloads = {NOTHING, *(get_payload(entry) for state in states for entry in state.log)}
     return World(
         universes={

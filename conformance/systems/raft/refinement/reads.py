@@ -14,7 +14,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from itertools import combinations
 from typing import Any
 
 from kubeproof.conformance.explore import system
@@ -102,8 +101,7 @@ def build_world(setup: Setup, first: Iterable[Running], steps: Sequence[Transiti
     asked = [state.asked for state in states if isinstance(state, Client)]
     # A recording of members has no client.
     asked += [r for _, _, cause, _ in steps if isinstance(cause, system.Message) for r in _find_arriving_read(cause.body)]
-    voters = setup.conf_state.voters
-    quorums = [frozenset(ids) for ids in combinations(voters, len(voters) // 2 + 1)]
+    quorums = setup.quorums
     return World(
         universes={
             Node: setup.ids,

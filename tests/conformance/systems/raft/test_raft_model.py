@@ -95,6 +95,38 @@ def test_a_prepared_beginning_is_one_of_the_implementation() -> None:
     check(cast(list[raft_events.Event], model.record([])))
 
 
+@pytest.mark.parametrize(
+    ("opening", "logs", "leaders", "commits"),
+    [
+        ("diverged", [[1, 1, 1], [1, 2], [1, 2]], [1, 3], [1, 2, 2]),
+        ("inherited", [[1, 1], [1], [1, 1]], [1], [1, 1, 1]),
+    ],
+)
+def test_an_opening_is_a_run_of_the_implementation(
+    opening: str, logs: list[list[int]], leaders: list[int], commits: list[int]
+) -> None:
+    model = raft.model(3, elected=True, opening=opening)
+    members = [state for state in model.system.initial() if isinstance(state, Running)]
+    assert [[entry.term for entry in member.log[1:]] for member in members] == logs
+    assert [member.id for member in members if member.leads] == leaders
+    assert [member.commit for member in members] == commits
+    assert model.record is not None
+    check(cast(list[raft_events.Event], model.record([])))
+
+
+@pytest.mark.parametrize(
+    ("setup", "quorums"),
+    [
+        (Setup(3), [{1, 2}, {1, 3}, {2, 3}]),
+        (Setup(3, learners=1), [{1, 2}]),
+        (Setup(3, leaving=1), [{1, 2}]),
+        (Setup(3, leaving=2), [{1, 2}, {1, 3}]),
+    ],
+)
+def test_a_quorum_has_a_majority_of_each_half(setup: Setup, quorums: list[set[int]]) -> None:
+    assert setup.quorums == quorums
+
+
 def check(events: list[raft_events.Event]) -> None:
     checker = RaftChecker({})
     for line, event in enumerate(events, 2):
@@ -169,6 +201,12 @@ def test_unknown_bugs_and_impossible_sizes_are_refused() -> None:
         raft.model(bugs=("flood",))
     with pytest.raises(InvalidInput, match="expected more members"):
         raft.model(3, learners=2, spares=1)
+    with pytest.raises(InvalidInput, match="leaving: expected 0 to 1, got 2"):
+        raft.model(3, learners=1, leaving=2)
+    with pytest.raises(InvalidInput, match="expected one of"):
+        raft.model(elected=True, opening="split")
+    with pytest.raises(InvalidInput, match="opening: expected elected, at least three voters"):
+        raft.model(2, elected=True, opening="diverged")
 
 
 def test_a_panic_is_a_state_of_its_own() -> None:
