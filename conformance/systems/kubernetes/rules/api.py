@@ -100,9 +100,11 @@ def preconditions_are_kept(write: Write, history: History) -> Check:
 
 
 @on_request(*KINDS)
-def no_update_is_lost(write: Write, _history: History) -> Check:
-    """A request that does not replace an object keeps the labels that it does not name, and its UID.
-    Otherwise it undoes a concurrent write."""
+def no_update_is_lost(write: Write, history: History) -> Check:
+    """A request that does not replace an object keeps the labels that it does not name, and its UID. No request brings a removed
+    object back. Otherwise it undoes a concurrent write."""
+    if write.creates and any(uid(earlier.value) == uid(write.value) for earlier in history.writes[:-1]):
+        return Mismatch("a new UID", f"{uid(write.value)}, which a removed object had")
     replaces = write.request.method == "PUT" and write.request.path.endswith(name(write.value))
     if write.old is None or write.new is None or replaces:
         return None
@@ -158,6 +160,8 @@ def deletions_wait(write: Write, history: History) -> Check:
         return deletions_are_final.holds(write, history)
     old = write.old or {}
     pending_finalizers = finalizers(write.old)
+    if write.request.method == "DELETE" and write.body.keys() & {"propagationPolicy", "orphanDependents"}:
+        pending_finalizers = [each for each in pending_finalizers if each not in COLLECTOR_FINALIZERS]
     if write.new is not None:
         return expect(
             {*pending_finalizers} <= {*finalizers(write.new)}, f"the finalizers {pending_finalizers}", finalizers(write.new)

@@ -133,6 +133,26 @@ def colliding_evictions() -> Script:
     return Script([api.evictions_are_counted, api.accepted_writes_take_effect], [ACCOUNT, budget, *pods], actions)
 
 
+def overtaken_evictions() -> Script:
+    """A pending or unready pod, which needs no allowance, becomes healthy or is replaced at each point of its eviction."""
+    status = {"observedGeneration": 1, "currentHealthy": 1, "desiredHealthy": 1, "disruptionsAllowed": 0}
+    setup = [
+        *(ACCOUNT, create(POD_DISRUPTION_BUDGETS, "web", spec={"selector": {"matchLabels": WEB}, "minAvailable": 1})),
+        patch(POD_DISRUPTION_BUDGETS, "web", status=status),
+    ]
+    pending = pod("it", WEB, nodeName="a")
+    rivals = report("it"), together(remove("it"), pending, report("it"))
+    actions = [
+        action
+        for new, accesses in ((pending, 4), (together(pending, report("it", "False")), 5))
+        for access, rival in product(range(1, accesses + 1), rivals)
+        for action in (new, Interrupt(evict("it"), {access: rival}), remove("it"))
+    ]
+    allowance = patch(POD_DISRUPTION_BUDGETS, "web", status={"currentHealthy": 2, "disruptionsAllowed": 1})
+    actions += allowance, pending, Interrupt(evict("it"), {1: report("it")})
+    return Script([api.evictions_are_counted, api.accepted_writes_take_effect], setup, actions)
+
+
 def allocations() -> Script:
     """A Service changes from each type to each other, also invalidly and as a dry run.
 
@@ -207,4 +227,7 @@ def stale_cache() -> Script:
     return Script([api.reads_are_fresh, api.forbidden_requests_fail], setup, actions)
 
 
-SCRIPTS = colliding_updates, colliding_bindings, colliding_deletions, colliding_evictions, allocations, stale_cache
+SCRIPTS = (
+    *(colliding_updates, colliding_bindings, colliding_deletions, colliding_evictions, overtaken_evictions),
+    *(allocations, stale_cache),
+)

@@ -86,6 +86,15 @@ def late_heartbeats() -> Script:
     return fixed.as_released(rules, controllers=[node_lifecycle(OPTIONS, AS_RELEASED)])
 
 
+def unseen_renewals() -> Script:
+    """One of two kubelets renews its Lease, while the watch of the node controller lags beyond the grace period."""
+    actions = set_connection("b", is_cut_off=True), Wait(5), Delay(["leases"]), Wait(60), Converge()
+    rules = [nodes.only_silent_nodes_are_unknown]
+    controllers = [node_lifecycle(OPTIONS, Bugs())]
+    fixed = Script(rules, [], actions, controllers, kubelets="ab", has_heartbeats=True, disturbed=["leases"])
+    return fixed.as_released(rules, controllers=[node_lifecycle(OPTIONS, AS_RELEASED)])
+
+
 def zones() -> Script:
     """Most nodes of a small and a large zone fail, two of a third one, and all of a fourth. One recovers, and one is new."""
     # For each zone, the number of its nodes and of those that fail.
@@ -313,6 +322,6 @@ def reporting_nodes() -> Script:
 
 
 SCRIPTS = (
-    *(silent_nodes, late_heartbeats, taints, stranded_pods, ended_pods, ranges, zones),
+    *(silent_nodes, late_heartbeats, unseen_renewals, taints, stranded_pods, ended_pods, ranges, zones),
     *(condition_walk, unseen_nodes, reporting_nodes, outage, lost_nodes, ended_outage, second_taint, changing_taints),
 )

@@ -91,6 +91,14 @@ def adoption() -> Script:
     return fixed.as_released([replicas.released_pods_stay], controllers=[controller(AS_RELEASED)])
 
 
+def contested_orphan() -> Script:
+    """A user gives an orphan to another controller while a ReplicaSet adopts it."""
+    foreign = {"ownerReferences": [owner(SERVICE_ACCOUNTS, "ServiceAccount", "default", controller=True)]}
+    actions = pod("orphan", WEB), racing(patch(PODS, "orphan", metadata=foreign)), Converge(1)
+    setup = ACCOUNT, workload(REPLICA_SETS, replicas=0)
+    return Script([replicas.only_orphans_are_adopted], setup, actions, [controller(AS_RELEASED)])
+
+
 def stale_owners() -> Script:
     """ReplicaSets are deleted or replaced while their watch lags. Only a fresh read keeps them from adopting new orphans."""
     setup = [ACCOUNT, *[create_empty_set(app, app) for app in ("web", "db", "cache")], patch(REPLICA_SETS, "db", metadata=HOLD)]
@@ -119,4 +127,4 @@ def replication() -> Script:
     return Script(COUNTING_RULES, setup, actions, [replication_controller(AS_RELEASED)])
 
 
-SCRIPTS = replica_set, ended_replicas, adoption, stale_owners, scheduled_replicas, replication
+SCRIPTS = replica_set, ended_replicas, adoption, contested_orphan, stale_owners, scheduled_replicas, replication

@@ -1,0 +1,7 @@
+# With their fixes, controllers delete no pod for a taint or a missing node that only their stale caches show.
+system: scripted
+options: {script: unseen-nodes, fixed: true}
+expected: holds
+distinct:
+  - {size: {}, states: 36, since: 1.34}
+  - {size: {}, states: 36, release: mixed}
