@@ -4,6 +4,7 @@
 """
 
 from contextlib import suppress
+from functools import partial
 
 import pytest
 
@@ -11,10 +12,13 @@ from kubeproof.conformance.catalogue import load_first_mapping, load_model_facto
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.refine import refine
+from kubeproof.conformance.systems.kubernetes.model import objects
+from kubeproof.conformance.systems.kubernetes.model.clusters import scheduler
 from kubeproof.impl.apiserver import reads
 from kubeproof.impl.cloud import balancers, node_lifecycle
 from kubeproof.impl.cloud.calls import GetLoadBalancer, InstanceExists
 from kubeproof.impl.controllers import deployment
+from kubeproof.impl.scheduler.plugins import requests
 from tests.conformance.refinement.inductive import hold_in_every_state
 from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
 from tests.sampling import sample_first
@@ -83,24 +87,34 @@ def test_an_initial_event_is_rejected_unless_its_version_was_written(monkeypatch
     assert find_rejections("api", explore_unchecked(model)) == reasons
 
 
-def find_reasons_of_cloud(cluster):
+def find_reasons(specification, cluster):
     model = load_model_factory("control-plane")(cluster=cluster)
     exploration = Exploration(model, Limits())
     with suppress(Broken):
         exploration.run()
-    return {each.why.reason for each in refine(load_first_mapping("cloud"), model, exploration.taken_steps()).refused}
+    return {each.why.reason for each in refine(load_first_mapping(specification), model, exploration.taken_steps()).refused}
 
 
 def test_the_deletion_of_a_node_is_rejected_if_the_cloud_has_its_instance(monkeypatch):
-    assert find_reasons_of_cloud("stopped-instance") == set()
+    assert find_reasons("cloud", "stopped-instance") == set()
     monkeypatch.setattr(node_lifecycle, "InstanceExists", lambda name, _provider_id: InstanceExists(name, "demo://other"))
-    assert find_reasons_of_cloud("stopped-instance") == {"look_up.not_found"}
+    assert find_reasons("cloud", "stopped-instance") == {"look_up.not_found"}
 
 
 def test_the_removal_of_a_finalizer_is_rejected_if_the_cloud_keeps_the_load_balancer(monkeypatch):
-    assert find_reasons_of_cloud("load-balancer") == set()
+    assert find_reasons("cloud", "load-balancer") == set()
     monkeypatch.setattr(balancers, "GetLoadBalancer", lambda _name: GetLoadBalancer("default/other"))
-    assert find_reasons_of_cloud("load-balancer") == {"remove_finalizer.balancer_is_deleted"}
+    assert find_reasons("cloud", "load-balancer") == {"remove_finalizer.balancer_is_deleted"}
+
+
+def test_a_pod_is_rejected_if_its_sidecar_lacks_a_resource_other_than_processors(monkeypatch):
+    sidecar = {"name": "s", "image": "app", "restartPolicy": "Always", "resources": {"requests": {"memory": "1Gi"}}}
+    status = {"allocatable": {"cpu": "9", "memory": "1Gi", "pods": "9"}, "conditions": objects.READY}
+    monkeypatch.setattr(scheduler, "create_pod", partial(objects.create_pod, initContainers=[sidecar]))
+    monkeypatch.setattr(scheduler, "create_node", partial(objects.create_node, status=status))
+    assert find_reasons("scheduling", "two-profiles") == set()
+    monkeypatch.setattr(requests, "_effective", lambda *_: {})
+    assert find_reasons("scheduling", "two-profiles") == {"assume.fits"}
 
 
 def test_a_deployment_that_takes_wanted_pods_for_available_ones_is_rejected(monkeypatch):
