@@ -19,7 +19,7 @@ class Part(NamedTuple):
     """What its specifications are about."""
     specifications: tuple[str, ...]
     recordings: tuple[str, ...]
-    """Patterns of its files in traces/real. A file belongs to the last part that matches it."""
+    """Patterns of its files in traces/real. A file belongs to the part with the longest pattern that matches it."""
     replayed: tuple[str, ...]
     """Those of these files that `--quick` replays on the reference, without their suffixes."""
     scenario: str
@@ -77,21 +77,27 @@ PARTS = (
         "its leader fails over",
     ),
     Part(
+        "workloads",
+        "workloads",
+        "replicas, rollouts, StatefulSets, Jobs",
+        ("replica_set", "surge", "rolling_update", "availability", "stateful_set", "job"),
+        tuple([f"controllers/{kind}*" for kind in ("replica", "deployment", "statefulset", "daemonset", "job", "cronjob")]),
+        ("controllers/deployment-math-3-default", "controllers/statefulset-adopt", "controllers/job-index-limit"),
+        "failover-scaling",
+        "their leader fails over",
+    ),
+    Part(
         "controllers",
-        "controllers",
-        "replicas, rollouts, Jobs, owners",
-        (
-            *("replica_set", "surge", "rolling_update", "availability", "stateful_set", "job"),
-            *("disruption", "volume_binding", "ownership", "endpoints", "accounts"),
-        ),
+        "other controllers",
+        "budgets, volumes, owners, endpoints, accounts",
+        ("disruption", "volume_binding", "ownership", "endpoints", "accounts"),
         ("controllers/*",),
         (
-            *("controllers/deployment-math-3-default", "controllers/statefulset-adopt", "controllers/job-index-limit"),
             *("controllers/pdb-min", "controllers/pv-claim-names-volume", "controllers/gc-circle"),
             *("controllers/endpoints-named-ports", "controllers/token-secret-referenced"),
         ),
-        "failover-scaling",
-        "their leader fails over",
+        "failover-orphaning",
+        "their leader pauses",
     ),
     Part(
         "cloud",
@@ -116,10 +122,10 @@ PARTS = (
 )
 PAUSED_LEADERS = {
     "failover-binding": "scheduler",
-    "failover-paused-replicas": "controllers",
-    "failover-paused-rollout": "controllers",
-    "failover-statefulset-paused": "controllers",
-    "failover-job-pause": "controllers",
+    "failover-paused-replicas": "workloads",
+    "failover-paused-rollout": "workloads",
+    "failover-statefulset-paused": "workloads",
+    "failover-job-pause": "workloads",
     "failover-orphaning": "controllers",
     "failover-paused-eviction": "nodes",
     "failover-paused-slices": "controllers",
@@ -137,7 +143,5 @@ def select_parts(id_: str | None) -> tuple[Part, ...]:
 
 def find_part_of_recording(file: str) -> Part | None:
     """Return the part that a file of traces/real is about."""
-    for part in reversed(PARTS):
-        if any(fnmatch(file, f"traces/real/{pattern}") for pattern in part.recordings):
-            return part
-    return None
+    matching = {pattern: part for part in PARTS for pattern in part.recordings if fnmatch(file, f"traces/real/{pattern}")}
+    return matching[max(matching, key=len)] if matching else None

@@ -24,8 +24,8 @@ from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 HEADS = ("part", "proven", "checked on the reference", "searches", "states", "single runs", "real traces")
-WORLDS = "worlds"
-"""The bound of a scenario that runs generated clusters, each once."""
+SAMPLE_SIZES = ("worlds", "seeds")
+"""The bounds of the scenarios that run once for each of some seeds."""
 NAMED_MAX = 12
 """The screen names so many unchecked properties. `-v` and JSON name all."""
 
@@ -175,9 +175,10 @@ class Totals:
 
 
 def _count_single_runs(details: ExplorationDetails) -> int:
-    """Return the number of generated worlds, 1 for an exploration that never has a choice, and 0 for an exhaustive search."""
-    if worlds := (details.bounds or {}).get(WORLDS):
-        return worlds.value
+    """Return the number of seeds of a sample, 1 for an exploration that never has a choice, and 0 for an exhaustive search."""
+    for name, bound in (details.bounds or {}).items():
+        if name in SAMPLE_SIZES:
+            return bound.value
     return int(details.distinct == (details.depth or 0) + 1)
 
 

@@ -98,7 +98,7 @@ def test_a_part_says_what_it_has_not_run(capsys):
     skipped = describe_skipped(is_quick=True, parts=parts).splitlines()
     print_groups([("proofs", [prove("filters")])], Report(as_json=False), skipped=skipped, parts=parts)
     text = capsys.readouterr().out
-    assert "not run: the parts raft, elections, apiserver, controllers, cloud, nodes" in text
+    assert "not run: the parts raft, elections, apiserver, workloads, controllers, cloud, nodes" in text
     assert "API server" not in text
 
 
@@ -258,7 +258,7 @@ def get_cells(name, results):
 def test_a_row_counts_only_what_has_passed_and_is_about_its_part():
     assert get_cells("Raft and etcd", RESULTS) == ["3 of 4", "1 of 2", "2", "3,000,200", "7", "2"]
     assert get_cells("API server", RESULTS) == ["1 of 1", "1 of 1", "1", "30", "1", "1"]
-    assert get_cells("controllers", RESULTS) == ["1 of 1", "0 of 1", "0", "0", "40", "0"]
+    assert get_cells("workloads", RESULTS) == ["1 of 1", "0 of 1", "0", "0", "40", "0"]
     assert get_cells("cloud", RESULTS) == ["0 of 0", "0 of 0", "0", "0", "0", "1"]
 
 
@@ -282,6 +282,14 @@ def test_a_script_is_a_search_only_with_its_faults():
     runs = checks.list_faultless_runs()[f"{checks.FAULTLESS}/{name}"], *checks.list_explorations([name]).values()
     totals = [Totals([run(Limits())], PARTS, rows).all for run in runs]
     assert [(total.runs, len(total.searches)) for total in totals] == [(1, 0), (0, 1)]
+
+
+@pytest.mark.parametrize(("name", "size"), [("worlds-ranges", "worlds"), ("monitored-candidates", "seeds")])
+def test_a_sample_of_seeds_is_no_search(name, size):
+    rows = [Row("cloud.safe", f"explore/x/{name}", "file", "old", "new", 2)]
+    [run] = checks.list_explorations([name]).values()
+    total = Totals([run(Limits())], PARTS, rows).all
+    assert (total.runs, total.searches) == (checks.load_smallest(name).size[size], [])
 
 
 def test_a_search_that_has_ended_at_an_expected_violation_has_no_states():
