@@ -3,4 +3,4 @@ system: slow-follower
 size: {appends: 3}
 expected: holds
 distinct:
-  - {size: {}, states: 1802}
+  - {size: {}, states: 541}

@@ -48,14 +48,14 @@ class Overwrites:
         return (SlowFollower(self._members.initial()[FOLLOWER - 1]),)
 
     def events(self, _component: int, state: Any) -> Iterator[Event]:
-        """Yield the pending work, and each append of the present leader or a later one that starts at the commit index."""
+        """Yield the pending work, and appends of the present leader or a later one: of no entry, or of all uncommitted ones."""
         member = state.member
         if not isinstance(member, Running):
             return
         yield from (event for event in self._members.events(FOLLOWER - 1, member) if event.name in (WRITE, ANSWER))
         for term, log in LOGS.items():
             if term >= member.term:
-                yield from (Event("append", (term, last), APPENDS) for last in range(member.commit, len(log) + 1))
+                yield from (Event("append", (term, last), APPENDS) for last in sorted({member.commit, len(log)}))
 
     def step(self, _component: int, state: Any, event: Event) -> Step:
         """Let the follower handle an append, or complete a piece of work."""
