@@ -192,7 +192,8 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     if not how.keeps_result or scenario.system not in KEPT_SYSTEMS or has_other_inputs:
         return _search_scenario(name, scenario, limits, how)
     entry = Entry[PackedResult](
-        (name, scenario, how.exact, how.refines, how.forbids, how.explains, how.skips_covered, how.guards), PackedResult
+        (name, scenario, how.exact, how.refines, how.forbids, how.explains, how.skips_covered, how.guards, how.locates),
+        PackedResult,
     )
     if kept := entry.recall():
         return unpack_result(kept)
@@ -223,9 +224,9 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
     recalled = known_steps.recall(key, tables.steps) if key and tables and not resumed else 0
     specs = [*dict.fromkeys((*scenario.refines, *how.refines))]
     account = SearchAccount(outside=coverage.find_inapplicable(scenario, model))
+    account.expects_rejection = scenario.property is not None and scenario.expects(Verdict.VIOLATED, NOT_REFINED)
     answers = _prepare_answers(scenario, exploration, limits) if how.explains and not how.skips_covered else None
     is_finished = True
-    violation = None
     try:
         violation = _explore(exploration, limits)
         if violation is not None and recalled and tables and tables.stored is not None:
@@ -248,6 +249,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
             if answers and (forbidden := account.details.violation) and forbidden.prevention and violation.way:
                 forbidden.answer, _ = answers.find(violation.property, violation.way)
             account.findings.append(make_finding(model, violation))
+            account.counterexample = [*violation.way, *violation.loop]
             if isinstance(exploration, WholeExploration):
                 _conclude_independent(account, exploration)
         check_refinement(account, exploration, limits)
@@ -274,8 +276,10 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
             is_finished = False
         else:
             account.gaps.append(make_gap(stop, properties=account.list_open(specs)))
-    if how.locates and account.findings:
-        _locate_first_finding(account, scenario, model, violation, limits)
+    if how.locates and _has_surprise_in_reference(scenario, account):
+        from kubeproof.conformance.scenarios.locating import locate_first_finding  # It loads the API server.
+
+        locate_first_finding(account, model, scenario.model, limits)
     if checkpoint is not None and is_finished:
         checkpoint.forget()
     computed = tables.steps.computed if tables else exploration.statistics.generated
@@ -312,29 +316,12 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
     return replace(result, details=result.details | ExplorationDetails(as_expected=as_expected))
 
 
-def _locate_first_finding(
-    account: SearchAccount, scenario: Scenario, model: Model, violation: Counterexample | None, limits: Limits
-) -> None:
-    """Say where in impl/ an unexpected finding arises. A rejected step is nearer to the mistake than what follows from it."""
+def _has_surprise_in_reference(scenario: Scenario, account: SearchAccount) -> bool:
+    """Return whether the first finding is not the expected one, and the explored code is that of impl/."""
+    if scenario.node or not account.findings:
+        return False
     first = account.findings[0]
-    if scenario.node or scenario.expects(Verdict.VIOLATED, first.code or first.property):
-        return
-    from kubeproof.conformance.scenarios.locating import locate_rejection, locate_violation  # It loads the API server.
-
-    wording = f"{first.property} {first.message}"
-    message = first.message
-    with suppress(LimitReached):  # The violation stands without it.
-        if account.rejections:
-            located = locate_rejection(model, scenario.model, account.rejections[0], wording, limits)
-            message = "" if first.code == NOT_REFINED else message
-        elif violation is not None and violation.property == first.property:
-            located = locate_violation(model, scenario.model, [*violation.way, *violation.loop], wording)
-        elif account.missed_goal:
-            located = locate_violation(model, scenario.model, account.missed_goal, wording)
-        else:
-            return
-        account.findings[0] = first._replace(message=located.extend(message))
-        account.details |= located.details
+    return not scenario.expects(Verdict.VIOLATED, first.code or first.property)
 
 
 def _accept_former_count(scenario: Scenario, distinct: int, limits: Limits) -> Scenario:
@@ -574,9 +561,8 @@ def _make_refinement_check(
                 summary = f"the specification {name} forbids {format_step_count(len(refined.refused))}: {lines[-1]}."
                 message = " ".join([summary, *explain_hypotheses(mapping.specification, refined)])
                 sentences += [message, *lines]
-                account.add_rejection(
-                    Finding(name, message, NOT_REFINED), Rejection(mapping.specification, refined.refused, list_taken())
-                )
+                rejection = Rejection(mapping.specification, refined.refused, list_taken(), exploration.statistics.depth)
+                account.add_rejection(Finding(name, message, NOT_REFINED), rejection)
             elif account.details.complete and not account.gaps:
                 account.checked.append(name)
         if refines:
@@ -659,7 +645,7 @@ def _check_goals(
                 ending = "the steps after them can repeat forever" if violation.loop else "the system can then stay as it is"
                 message = f"{theorem.sentence} Violated after {format_step_count(len(violation.way))}: {ending}."
                 account.findings.insert(0, Finding(id_, message, step=len(violation.way)))
-                account.missed_goal = [*violation.way, *violation.loop]
+                account.counterexample = [*violation.way, *violation.loop]
 
 
 def _find_hazard(mapping: RefinementMap | StateMapping, theorem: str, model: Model) -> str | None:

@@ -33,9 +33,12 @@ class SearchAccount(Account):
         default_factory=lambda: ExplorationDetails(complete=False, counterexample=None, steps=None)
     )
 
+    expects_rejection: bool = False
+    """Whether the scenario names a rejected step as its outcome."""
     rejections: list[Rejection] = field(default_factory=list)
-    missed_goal: Way = field(default_factory=list)
-    """The run that misses the goal of a theorem, if that is the first finding."""
+    """Those that the scenario does not expect."""
+    counterexample: Way | None = None
+    """The path of the first finding, if that is a violated property or a missed goal."""
 
     @property
     def is_clean(self) -> bool:
@@ -43,7 +46,13 @@ class SearchAccount(Account):
         return not (self.findings or self.gaps)
 
     def add_rejection(self, finding: Finding, rejection: Rejection) -> None:
-        """Add a rejected step. It explains another number of states or a missing witness, so it comes before these."""
+        """Add a rejected step. It explains another number of states or a missing witness, so it comes before these.
+
+        One that is expected explains neither, and would hide them.
+        """
+        if self.expects_rejection:
+            self.findings.append(finding)
+            return
         symptoms = (at for at, each in enumerate(self.findings) if each.property == NOT_AS_PINNED or each.code == NOT_WITNESSED)
         self.findings.insert(next(symptoms, len(self.findings)), finding)
         self.rejections.append(rejection)

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import re
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -17,19 +18,34 @@ from msgspec import UNSET
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.graph import Way, replay_states, way_to
 from kubeproof.conformance.explore.plain import make_initial_state
-from kubeproof.conformance.explore.system import Event, Local, Message, Model, Property, Retaking, Step, System, Transition
+from kubeproof.conformance.explore.system import (
+    Action,
+    Event,
+    Local,
+    Message,
+    Model,
+    Property,
+    Retaking,
+    Step,
+    System,
+    Taken,
+    Transition,
+)
 from kubeproof.conformance.run.details.evidence import FailedGuard
 from kubeproof.conformance.run.details.exploration import CodePlace, ExplorationDetails
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import format_step_count
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.executed import Executed, Line, Steps, record_path
+from kubeproof.conformance.scenarios.findings import NOT_REFINED, SearchAccount
 from kubeproof.conformance.scenarios.refine import Refused, Rejection
 from kubeproof.conformance.scenarios.suspects import rank_files
 from kubeproof.models.guards import get_guard_sentence
 
 SENTENCE_MAX = 400
 """A step may be described by whole states."""
+ARGUMENT_MAX = 80
+"""A longer argument of an action is no name, but a whole message, which the sentence of the step describes."""
 
 
 class Located(NamedTuple):
@@ -44,30 +60,48 @@ class Located(NamedTuple):
         return _rename(f"{message} {self.sentences}".strip(), self.names)
 
 
-def locate_violation(model: Model, rebuild: Callable[[], Model], way: Way, wording: str) -> Located:
-    """Locate the violation at the end of a path. `rebuild` returns the model anew, and `wording` describes the property."""
+def locate_first_finding(account: SearchAccount, model: Model, rebuild: Callable[[], Model], limits: Limits) -> None:
+    """Add to the first finding where in impl/ it arises. `rebuild` returns the model anew."""
+    first = account.findings[0]
+    wording = f"{first.property} {first.message}"
+    try:
+        if account.rejections:  # A rejected step is nearer to the mistake than what follows from it.
+            located = _locate_rejection(model, rebuild, account.rejections[0], wording, limits)
+        elif account.counterexample is not None:
+            located = _locate_violation(model, rebuild, account.counterexample, wording)
+        else:
+            return
+    except Exception as error:  # This runs code that is known to be wrong, in other ways than the search. The verdict stands.
+        account.findings[0] = first._replace(message=f"{first.message} No line of impl/ is named, as tracing raised {error!r}.")
+        return
+    account.findings[0] = first._replace(message=located.extend("" if first.code == NOT_REFINED else first.message))
+    account.details |= located.details
+
+
+def _locate_violation(model: Model, rebuild: Callable[[], Model], way: Way, wording: str) -> Located:
+    """Locate the violation at the end of a path. `wording` describes the property."""
     step = recorded.describe_steps(model, way, marks_loop=False)[-1] if way else ""
     executed = record_path(model, _list_steps(model, way), rebuild)
     return _describe(executed, f"{wording} {step}", [f"The last step: {_shorten(step)}."] if step else [])
 
 
-def locate_rejection(model: Model, rebuild: Callable[[], Model], rejection: Rejection, wording: str, limits: Limits) -> Located:
-    """Locate the rejected step that the shortest path reaches. Raises LimitReached."""
-    find = _find_among_taken if isinstance(model.system, Retaking) else _search_again
-    refused, path, step = find(model, rejection.refused, rejection.taken, limits)
+def _locate_rejection(model: Model, rebuild: Callable[[], Model], rejection: Rejection, wording: str, limits: Limits) -> Located:
+    """Locate the rejected step that the shortest path reaches."""
+    is_one = isinstance(model.system, Retaking)
+    refused, path, step = _find_among_taken(model, rejection) if is_one else _search_again(model, rejection, limits)
     spec = rejection.specification
     why = refused.why
-    reason = f"There, {why}."
     guard = FailedGuard(spec.name, why.action, why.guard) if why.action and why.guard else None
-    if why.call and why.call.arguments:
-        reason = f"There, {why} for {', '.join(f'{name} = {value}' for name, value in why.call.arguments)}."
+    arguments = [f"{name} = {value}" for name, value in why.call.arguments] if why.call else []
+    named = ", ".join(argument for argument in arguments if len(argument) <= ARGUMENT_MAX)
+    reason = f"There, {why} for {named}." if named else f"There, {why}."
     sentences = [
         f"The specification {spec.name} forbids {format_step_count(len(rejection.refused))}.",
         f"The earliest: {_shorten(step)}.",
         _rename(reason, model.name_elements([each for action in path for each in action])),
     ]
     if guard and (required := get_guard_sentence(guard.spec, guard.action, guard.guard)):
-        sentences.append(f'It requires: "{required}"')
+        sentences.append(f'The guard requires: "{required}"')
     if hypothesis := spec.find_hypothesis(why.reason):
         sentences.append(f"That guard is the hypothesis {hypothesis.name}: {hypothesis}.")
     if why.symbol is not None and why.symbol.says:
@@ -86,7 +120,7 @@ def _describe(executed: Executed, wording: str, sentences: Sequence[str]) -> Loc
     sentences = [*sentences]
     if first:
         places.insert(0, CodePlace(*first, "sent" if executed.sender else "stepped"))
-        opening = "Its last request was sent at" if executed.sender else "It has executed"
+        opening = "The step's last request was sent at" if executed.sender else "The step has executed"
         sentences.append(f"{opening} {_format_line(first)}.")
     if others := [_format_line(line) for line in ranked if line != first]:
         sentences.append(f"Code that has run on the path, the most suspicious first (a guess): {', '.join(others)}.")
@@ -132,11 +166,12 @@ class _Found(NamedTuple):
     sentence: str
 
 
-def _find_among_taken(model: Model, refused: Sequence[Refused], taken: Iterable[Transition], _limits: Limits) -> _Found:
+def _find_among_taken(model: Model, rejection: Rejection) -> _Found:
     """Search the steps of a system that has one component. They are its whole graph."""
+    refused = rejection.refused
     rejected = {(each.step[1], each.step[3].state): each for each in reversed(refused)}
     leaving: dict[Local, list[Local]] = {}
-    for _, before, _, step in taken:
+    for _, before, _, step in rejection.taken:
         leaving.setdefault(before, []).append(step.state)
     first = make_initial_state(model)
     paths = {first.locals[0]: [first]}
@@ -147,10 +182,11 @@ def _find_among_taken(model: Model, refused: Sequence[Refused], taken: Iterable[
             states = [*paths[before], first._replace(locals=(after,))]
             if found := rejected.get((before, after)):
                 way = replay_states(model, iter(states))
-                path = _list_steps(model, way)
                 if model.is_whole:  # Several moves can lead to one state.
-                    path[-1] = [found.step]
-                return _Found(found, path, recorded.describe_steps(model, way, marks_loop=False)[-1])
+                    component, _, cause, step = found.step
+                    assert isinstance(cause, Event)
+                    way[-1] = Action(cause.name, None, (Taken(component, cause, step),)), states[-1]
+                return _Found(found, _list_steps(model, way), recorded.describe_steps(model, way, marks_loop=False)[-1])
             if after not in paths:
                 paths[after] = states
                 waiting.append(after)
@@ -158,26 +194,41 @@ def _find_among_taken(model: Model, refused: Sequence[Refused], taken: Iterable[
     return _Found(refused[0], [[refused[0].step]], model.describe(refused[0].step[3].state))
 
 
-def _search_again(model: Model, refused: Sequence[Refused], taken: Iterable[Transition], limits: Limits) -> _Found:
-    """Search a copy of the model in which a rejected step violates an invariant."""
-    found = refused[0]
+def _search_again(model: Model, rejection: Rejection, limits: Limits) -> _Found:
+    """Search a copy of the model in which a rejected step violates an invariant. If that fails, the path is the step alone."""
+    found = rejection.refused[0]
     path = _take_alone(model.system, found.step)
     wanted = _identify(*found.step)
-    if any(_identify(*step) == wanted for step in taken):  # Otherwise it has prepared the initial state.
-        allowed = Property("allowed", "", lambda state: not isinstance(state, _AfterRejection))
-        bare = replace(model, symmetry=None, sometimes=(), observable=(), may_end=None, recoverable=(), eventually=())
-        search = Exploration(replace(bare, system=_Stopping(model.system, refused), always=(allowed,)), limits, numbered=True)
-        try:
-            search.search()  # It finds nothing if the step is a part of a joint event that is never enabled as a whole.
-        except Broken as broken:
-            path = _list_steps(model, way_to(search, broken.state))
-            states = [step.state for *_, step in path[-1]]
-            stop = next(state for state in states if isinstance(state, _AfterRejection))
-            found = refused[stop.number]
-            del path[-1][states.index(stop) + 1 :]
+    is_taken = any(_identify(*step) == wanted for step in rejection.taken)  # Otherwise it has prepared the initial state.
+    if is_taken and (way := _find_way_to_rejection(model, rejection, limits)):
+        path = _list_steps(model, way)
+        states = [step.state for *_, step in path[-1]]
+        stop = next(state for state in states if isinstance(state, _AfterRejection))
+        found = rejection.refused[stop.number]
+        del path[-1][states.index(stop) + 1 :]
     component, _, cause, step = found.step
     what = f"takes the step {cause.name}" if isinstance(cause, Event) else f"receives {model.describe(cause.body)}"
     return _Found(found, path, f"{model.component_names[component]} {what} -> {model.describe(step.state)}")
+
+
+def _find_way_to_rejection(model: Model, rejection: Rejection, limits: Limits) -> Way | None:
+    """Return None at a limit, or if the step is a part of a joint event that is never enabled as a whole."""
+
+    def require_known_depth(search: Exploration) -> None:
+        # The first search may have ended only at a violation, and this one has no such invariant.
+        if search.statistics.depth > rejection.depth + 1:
+            raise LimitReached
+
+    allowed = Property("allowed", "", lambda state: not isinstance(state, _AfterRejection))
+    bare = replace(model, symmetry=None, sometimes=(), observable=(), may_end=None, recoverable=(), eventually=())
+    stopping = replace(bare, system=_Stopping(model.system, rejection.refused), always=(allowed,))
+    search = Exploration(stopping, limits, numbered=True, progress=require_known_depth)
+    try:
+        with suppress(LimitReached):
+            search.search()
+    except Broken as broken:
+        return way_to(search, broken.state)
+    return None
 
 
 def _take_alone(system: System, transition: Transition) -> list[list[Transition]]:

@@ -39,11 +39,12 @@ class Refused:
 
 @dataclass(frozen=True, slots=True)
 class Rejection:
-    """The steps that a specification does not allow, of those that a search has `taken`."""
+    """The steps that a specification does not allow, of those that a search has `taken` down to its `depth`."""
 
     specification: Specification
     refused: list[Refused]
     taken: list[Transition]
+    depth: int
 
 
 @dataclass(slots=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from types import CodeType, FunctionType
 
 import pytest
@@ -12,12 +13,14 @@ from msgspec import structs
 from benchmarks.mutants.mutations import ROOT, Mutation, apply
 from kubeproof.conformance.commands.verify.checks import explore_with_refinements, list_explorations, list_faultless_runs
 from kubeproof.conformance.explore.compiled.compiling import postpone_machine_code
+from kubeproof.conformance.explore.system import Model, Property
 from kubeproof.conformance.run.details.evidence import FailedGuard
 from kubeproof.conformance.run.details.exploration import CodePlace, ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.scenarios import locating
-from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.scenarios import executed, explore, locating
+from kubeproof.conformance.scenarios.refine import Rejection
+from kubeproof.conformance.scenarios.scenario import Scenario, load
 from kubeproof.conformance.scenarios.suspects import FILES_MAX
 from kubeproof.models.guards import get_guard_sentence
 
@@ -50,7 +53,7 @@ def test_a_rejected_step_comes_before_the_count_and_names_its_object_guard_and_l
     assert "p = Pod web" in result.message
     guard = FailedGuard("taint_eviction", "evict", "toleration_has_ended")
     assert guard.guard in result.message
-    assert f'It requires: "{get_guard_sentence(guard.spec, guard.action, guard.guard)}"' in result.message
+    assert f'The guard requires: "{get_guard_sentence(guard.spec, guard.action, guard.guard)}"' in result.message
     assert result.get_details(ExplorationDetails).guard == guard
     sender, suspect, *_ = get_code(result)
     assert sender.role == "sent"
@@ -119,6 +122,51 @@ def test_nothing_is_traced_if_the_outcome_is_the_expected_one(monkeypatch: pytes
     monkeypatch.setattr(locating, "record_path", lambda *_: pytest.fail("it has traced a path"))
     assert verify("cluster/cluster-taint").message == "holds as expected"
     assert verify("election/election-release-first").message == "violated as expected"
+
+
+def explore_early_release() -> Result:
+    """Explore a scenario with a rejected step as if it had to hold, and with another count than the pinned one."""
+    scenario = structs.replace(load("election-release-first"), expected=Verdict.HOLDS, property=None)
+    scenario.distinct = [structs.replace(pinned, states=1) for pinned in scenario.distinct]
+    with postpone_machine_code():
+        return explore_with_refinements("early-release", scenario, Limits(), locates=True)
+
+
+def test_an_error_while_tracing_leaves_the_violation_and_no_tracer(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(executed, "_retake", lambda *_: {}["lease"])
+    tracer = sys.gettrace()
+    result = explore_early_release()
+    assert (result.verdict, result.property) == (Verdict.VIOLATED, "refinement")
+    assert "the specification election forbids" in result.message
+    assert "tracing raised KeyError('lease')" in result.message
+    assert sys.gettrace() is tracer
+
+
+def test_the_search_for_a_path_goes_no_deeper_than_the_first_and_the_step_is_still_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    paths: list[int] = []
+
+    def record_path(model: Model, path: executed.Steps, rebuild: Callable[[], Model]) -> executed.Executed:
+        paths.append(len(path))
+        return executed.record_path(model, path, rebuild)
+
+    monkeypatch.setattr(locating, "record_path", record_path)
+    whole = explore_early_release()
+    monkeypatch.setattr(explore, "Rejection", lambda *known: Rejection(*known[:-1], depth=0))
+    alone = explore_early_release()
+    assert paths[0] > 2
+    assert paths[1] == 1
+    assert alone.get_details(ExplorationDetails).guard == whole.get_details(ExplorationDetails).guard
+    assert get_code(alone)
+    assert "does not hold for n = a. " in alone.message
+
+
+def test_an_expected_rejection_hides_no_missing_witness(monkeypatch: pytest.MonkeyPatch) -> None:
+    build = Scenario.model
+    impossible = Property("impossible", "No state is like this.", lambda _: False)
+    monkeypatch.setattr(Scenario, "model", lambda scenario: replace(build(scenario), sometimes=(impossible,)))
+    result = verify("election/election-release-first")
+    assert result.verdict is Verdict.VIOLATED
+    assert "no explored state reaches impossible" in result.message
 
 
 def test_objects_are_named_in_place_of_their_uids() -> None:
