@@ -131,6 +131,15 @@ def unobserved_claim() -> Script:
     return Script([volumes.data_is_retained], [], [*actions, delete(PERSISTENT_VOLUME_CLAIMS, "data")], CONTROLLERS)
 
 
+def unobserved_namesake() -> Script:
+    """A volume is provisioned for a claim while the controller's cache still has an earlier claim of that name."""
+    reference = {"namespace": "default", "name": "data", "uid": metadata_of(PERSISTENT_VOLUME_CLAIMS, "data", "uid")}
+    unprotected = patch(PERSISTENT_VOLUME_CLAIMS, "data", metadata={"finalizers": None})
+    replaced = together(unprotected, delete(PERSISTENT_VOLUME_CLAIMS, "data"), claim("data"))
+    actions = Delay(["persistentvolumeclaims"]), replaced, volume("new", claimRef=reference), Converge(16)
+    return Script([volumes.data_is_retained], [claim("data")], [*actions, delete(PERSISTENT_VOLUME_CLAIMS, "data")], CONTROLLERS)
+
+
 def namesake_claims() -> Script:
     """Claims are replaced by namesakes: one that a backup restores as bound, and one that is observed after its new volume."""
 
@@ -161,4 +170,4 @@ def namesake_claims() -> Script:
     return Script(rules, setup, actions, CONTROLLERS)
 
 
-SCRIPTS = two_claims, reclaiming, volume_walk, unobserved_claim, namesake_claims
+SCRIPTS = two_claims, reclaiming, volume_walk, unobserved_claim, unobserved_namesake, namesake_claims
