@@ -38,7 +38,10 @@ from kubeproof.models.logic import Hypothesis
 
 
 class FailoverStep(NamedTuple):
-    """A step with the states before and after it, as far as they are in sight, in a model with these kinds of fault."""
+    """A step with the states before and after it, as far as they are in sight, in a model with these kinds of fault.
+
+    The states have no budgets, `past` or `marks`, and the move has no `after` or `renamings` of its own.
+    """
 
     before: State
     move: Move
@@ -149,6 +152,7 @@ def build_failover_mapping(
     The restore of a backup is no step of a specification. It starts another run, to which only theorems from any state apply.
     With `stops_at_rejections`, it omits the states that only rejected steps lead to. Other guards fail there as a consequence.
     """
+    assert sight.collections is None or {*(mapping_class.kinds or ())} <= {*sight.collections}, "it follows what it does not see"
     # Each fault of this model takes from a budget. Other moves with such an action have to happen, as when a kubelet reports that
     # a terminating pod is not ready.
     faults_of_theorems = {
