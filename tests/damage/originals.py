@@ -167,6 +167,8 @@ def _list_planes() -> dict[str, Original]:
     talhelper += f"  inlinePatch:\n    cluster:\n    {slow_manager}"
     description = _read(EXAMPLES / "cluster.yaml").replace("workloads: [chart.yaml]\n", "").replace(", pods-replaced: 8m", "")
     flags = {"kube-controller-manager": "--leader-elect-lease-duration=2m"}
+    saved_pod = yaml.safe_load(_read(MANUAL / "web.yaml")) | {"status": {"phase": "Running"}}
+    saved_pod["spec"] = {"nodeName": "m1", "tolerations": [{"operator": "Exists"}], "containers": [{"name": "a", "image": "a"}]}
     alone = "failover cluster.yaml --seeds 0 --jobs 1"
     return {
         "description": Original(Syntax.YAML, {"cluster.yaml": description}, alone, 1, 2),
@@ -189,6 +191,7 @@ def _list_planes() -> dict[str, Original]:
         "members": _make_plane(Syntax.TEXT, planes.MEMBERS, "endpoint: balancer", 1, 2),
         "kubeconfig": _make_plane(Syntax.YAML, KUBECONFIG, zones + leader, 0, 2),
         "dump": _make_plane(Syntax.JSON, dump(flags=flags), leader, 2, 2),
+        "dump-with-pod": _make_plane(Syntax.JSON, dump(saved_pod), leader, 1, 1),
         "described": _make_plane(Syntax.YAML, cluster_api, "", 0, 2)._replace(command="failover given --describe"),
     }
 

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from tests.commands import run
+from tests.commands import ROOT, run
 from tests.impl.apiserver.client import MAPS, Client
 
 LONG = "x" * 300
@@ -61,3 +61,10 @@ def test_a_saved_pod_needs_no_containers(tmp_path):
 def test_a_repeated_empty_type_is_that_of_the_address(again):
     code, body = Client().send("POST", MAPS, f'{{"apiVersion":"v1","kind":"ConfigMap","metadata":{{"name":"a"}},{again}}}')
     assert (code, body["apiVersion"], body["kind"]) == (201, "v1", "ConfigMap")
+
+
+def test_an_owner_without_a_name_is_an_invalid_object(tmp_path):
+    events = [json.loads(line) for line in (ROOT / "conformance/cli/examples/ports/audit.log").read_text().splitlines()]
+    del events[2]["responseObject"]["metadata"]["ownerReferences"][0]["name"]
+    (tmp_path / "a").write_text("".join(f"{json.dumps(event)}\n" for event in events))
+    assert "ownerReferences[0].name: expected a value" in run(["check", "a", "--json", "--jobs", "1"], tmp_path).stdout

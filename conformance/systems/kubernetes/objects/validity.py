@@ -92,7 +92,7 @@ def find_stored_problem(value: Any, api_version: str, kind: str, fields: Collect
     """Return why no API server has stored an object, or "". The caller may have kept only some of its top-level `fields`."""
     type_ = type_of(api_version, kind)
     if fields is not None and type_ and not type_.fields.keys() <= {*fields}:
-        return find_type_problem(value, api_version, kind)
+        return find_type_problem(value, api_version, kind) or next(_list_omissions_of_owners(value), "")
     if problem := find_form_problem(value, api_version, kind):
         return problem
     if value.get("kind") != kind or value.get("apiVersion") != api_version:
@@ -110,6 +110,13 @@ def find_stored_problem(value: Any, api_version: str, kind: str, fields: Collect
     if not value["metadata"]["resourceVersion"].isdecimal():
         return "metadata.resourceVersion: expected a number"
     return next((f"{cause.field}: {cause.message}" for cause in list_rejections(value, api_version, kind)), "")
+
+
+def _list_omissions_of_owners(value: Object) -> Iterator[str]:
+    for index, reference in enumerate(at(value, "metadata", "ownerReferences") or ()):
+        for field in ("kind", "name", "uid"):
+            if not at(reference, field):
+                yield f"metadata.ownerReferences[{index}].{field}: expected a value"
 
 
 def _get_kind(api_version: str, kind: str) -> Kind:

@@ -36,6 +36,7 @@ SOUND = {"cp-b": [(2, ATTEMPTS), (40, ACQUIRES), (100, FAILS)], "cp-c": [(3, ATT
         [(0, ATTEMPTS), (60, FAILS)],
         [(0, ATTEMPTS), (60, RENEWS)],
         [(0, ATTEMPTS), (60, BINDS)],
+        [(0, ATTEMPTS), (1, ACQUIRES.replace(LEASE, "kube-system/k3s")), (60, BINDS)],
         [(0, ATTEMPTS), (60, EXITS)],
         [(0, ATTEMPTS), (1, ACQUIRES), (10, FAILS), (60, FAILS)],
         [(0, ATTEMPTS), (1, ACQUIRES), (10, FAILS), (12, ATTEMPTS), (60, FAILS)],
@@ -81,8 +82,8 @@ def test_a_lost_line_of_etcd_puts_only_its_property_in_doubt(tmp_path, lines, do
     )
 
 
-@pytest.mark.parametrize("lost", [1, 2])
-def test_a_lost_line_of_hashicorp_raft_hides_no_second_leader(tmp_path, lost):
+@pytest.mark.parametrize(("at", "kept"), [(1, 0), (2, 0), (1, -2)])
+def test_a_lost_line_of_hashicorp_raft_hides_no_second_leader(tmp_path, at, kept):
     def elected(address, term):
         node = f"Node at {address}:8300"
         return [
@@ -93,7 +94,7 @@ def test_a_lost_line_of_hashicorp_raft_hides_no_second_leader(tmp_path, lost):
         ]
 
     lines = elected("a", 2)
-    del lines[lost]
+    lines[at] = lines[at][0], lines[at][1][:kept]
     result = saved(tmp_path, {"a": lines, "b": elected("b", 2), "c": elected("c", 3)}, hclog)
     assert result.verdict is Verdict.UNKNOWN
     assert "a.log has a gap" in result.message

@@ -6,8 +6,10 @@ line counts as lost only if the log has an earlier state of the same process, wh
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right, insort
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
+from math import inf
 
 from kubeproof.conformance.run.names import is_misspelling
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S
@@ -20,19 +22,21 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes i
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.raft import find_leader_witnesses
 
 _OF_A_LEASE = (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS)
-_BUILT_IN = (f"kube-system/{MANAGER}", f"kube-system/{SCHEDULER}")
-"""These programs have one Lease, and do nothing without it. Others also say that they have lost it when a standby is stopped."""
+_BUILT_IN = {f"kube-system/{MANAGER}", f"kube-system/{SCHEDULER}"}
+"""The programs of other Leases also say that they have lost the election when a standby is stopped."""
+_IN_NAME_OF_LEASE = {MANAGER: MANAGER, SCHEDULER: "scheduler"}
 
 
 def doubt_lost_lines(logs: Sequence[Log], clusters: Sequence[Cluster], outcomes: Outcomes) -> None:
     """Put each property in doubt that a lost line could violate."""
     lost = [(ONE_LEADER, *found) for entries in join_rotated(logs) for found in _find_lost_of_leases(entries)]
     for cluster in clusters:
-        led: dict[str, set[int]] = defaultdict(set)
+        led: dict[str, list[int]] = defaultdict(list)
         for witness in find_leader_witnesses(cluster):
-            led[witness.leader].add(witness.term)
+            insort(led[witness.leader], witness.term)
+        has_terms = bool(led)
         for process in (process for processes in cluster.members.values() for process in processes):
-            lost += _find_lost_of_etcd(process, led) if process.is_etcd else _find_lost_of_hashicorp(process)
+            lost += _find_lost_of_etcd(process, led) if process.is_etcd else _find_lost_of_hashicorp(process, has_terms)
     for id_, entry, what in lost:
         why = f"{entry.log.path} has a gap: before line {entry.line}, {what} is lost or damaged; save the log again"
         outcomes.doubts.setdefault(id_, why)
@@ -51,12 +55,11 @@ def _find_lost_of_leases(entries: Sequence[Entry]) -> Iterator[tuple[Entry, str]
         lease = entry.other
         if entry.kind is Kind.STOPS:
             stopped.add(entry.pid)
-        elif entry.kind in (Kind.WORKS, Kind.EXITS) and len(own) == 1 and entry.pid not in stopped:
-            [(lease, last)] = own.items()
-            is_its_work = entry.kind is Kind.EXITS or lease.endswith(entry.hint)
+        elif entry.kind in (Kind.WORKS, Kind.EXITS) and entry.pid not in stopped:
+            last = _find_needed(entry, own)
             # A request of the previous process with this pid may be logged a moment after the start of the next.
-            if lease in _BUILT_IN and is_its_work and last.kind is Kind.ATTEMPTS and entry.time > last.time + CLOCKS_DIFFER_S:
-                yield entry, f"the acquisition of Lease {lease}"
+            if last and last.kind is Kind.ATTEMPTS and entry.time > last.time + CLOCKS_DIFFER_S:
+                yield entry, f"the acquisition of Lease {last.other}"
         elif entry.kind in _OF_A_LEASE:
             if entry.kind is Kind.ATTEMPTS:
                 stopped.discard(entry.pid)
@@ -67,12 +70,21 @@ def _find_lost_of_leases(entries: Sequence[Entry]) -> Iterator[tuple[Entry, str]
             own[lease] = entry
 
 
+def _find_needed(entry: Entry, own: dict[str, Entry]) -> Entry | None:
+    """Return the last line about the Lease that a line without any name presupposes. k3s has several in one process."""
+    if entry.kind is Kind.EXITS:
+        names = [*own] if len(own) == 1 and own.keys() <= _BUILT_IN else []
+    else:
+        names = [name for name in own if _IN_NAME_OF_LEASE[entry.hint] in name.partition("/")[2]]
+    return own[names[0]] if len(names) == 1 else None
+
+
 def _has_not_held(entry: Entry, states: dict[str, dict[str, Entry]], ends: dict[str, Entry]) -> bool:
     """Whether a log says that a process was no holder, or reaches back to before its start."""
     if last := states[entry.pid].get(entry.other):
         # A line that is not later belongs to a second copy of the log.
         return last.kind in (Kind.ATTEMPTS, Kind.FAILS) and entry.time > last.time
-    former = [(own[entry.other], ends[pid]) for pid, own in states.items() if entry.other in own]
+    former = ((own[entry.other], ends[pid]) for pid, own in reversed(states.items()) if entry.other in own)
     return any(last.kind is not Kind.ATTEMPTS and end.log is entry.log and _precedes(end, entry) for last, end in former)
 
 
@@ -85,16 +97,16 @@ def _is_garbled(name: str, known: str) -> bool:
     return name != known and (known.startswith(name) or name.startswith(known) or is_misspelling(name, known))
 
 
-def _find_lost_of_etcd(process: Process, led: dict[str, set[int]]) -> Iterator[tuple[str, Entry, str]]:
-    """`led` has the terms in which some log names each member as leader. Any such line makes up for a lost one."""
+def _find_lost_of_etcd(process: Process, led: dict[str, list[int]]) -> Iterator[tuple[str, Entry, str]]:
+    """`led` has the sorted terms in which some log names each member as leader. Any such line makes up for a lost one."""
     role: Entry | None = None
     leader: Entry | None = None
     for entry in process.entries:
         if entry.kind is Kind.NO_QUORUM and role and role.other != "leader":
-            if not any(term >= (role.term or 0) for term in led[process.member]):
+            if not _has_term(led[process.member], role.term or 0, inf):
                 yield ELECTION_SAFETY, entry, f"the election that {process.name} has won"
         elif entry.kind is Kind.LOSES and leader:
-            if not any((leader.term or 0) <= term <= (entry.term or 0) for term in led[entry.other]):
+            if not _has_term(led[entry.other], leader.term or 0, entry.term or 0):
                 yield ELECTION_SAFETY, entry, f"the election of the leader that {process.name} loses"
         elif entry.kind is Kind.REQUESTS and role and (role.term or 0) < (entry.term or 0):
             yield ONE_VOTE, entry, f"the vote of {process.name} for itself in term {entry.term}"
@@ -107,14 +119,24 @@ def _find_lost_of_etcd(process: Process, led: dict[str, set[int]]) -> Iterator[t
             leader = entry
 
 
-def _find_lost_of_hashicorp(process: Process) -> Iterator[tuple[str, Entry, str]]:
-    """A server becomes a candidate, wins, and becomes leader. A win counts only with its term, which older versions omit."""
+def _has_term(terms: list[int], first: int, last: float) -> bool:
+    return bisect_left(terms, first) < bisect_right(terms, last)
+
+
+def _find_lost_of_hashicorp(process: Process, has_terms: bool) -> Iterator[tuple[str, Entry, str]]:
+    """A server becomes a candidate, wins, and becomes leader. A win counts only with its term, which older versions omit.
+
+    The oldest ones omit that of a candidacy, too. Then no line of the cluster `has_terms`, and no election is checked.
+    """
     state = ""
+    term = None
     for entry in process.entries:
         is_leader = (entry.kind, entry.other) == (Kind.ENTERS, "leader") or entry.kind is Kind.NO_QUORUM
-        if entry.kind is Kind.WINS and entry.term is None and state not in ("", "candidate", "won"):
+        lacks_term = state in ("follower", "leader") or (state == "candidate" and has_terms and not term)
+        if entry.kind is Kind.WINS and entry.term is None and lacks_term:
             yield ELECTION_SAFETY, entry, f"the term that {process.name} wins"
         elif is_leader and state in ("follower", "candidate"):
             yield ELECTION_SAFETY, entry, f"the election that {process.name} has won"
         if entry.kind in (Kind.ENTERS, Kind.WINS):
             state = "won" if entry.kind is Kind.WINS else entry.other
+            term = entry.term
