@@ -168,8 +168,11 @@ def _draw_job(draw: Draw) -> Sequence[Action]:
         )
     )
     of_pods = *[SUCCEEDS] * 5, vanishes, FAILS, IS_DELETED, BECOMES_READY, Wait(11)
-    changes = draw.changes(3, 6, *of_pods, *[edited] * draw.one(0, 0, 0, 4))
-    faults = *[Fail("PATCH", "pods")] * 3, Fail("PUT", "jobs/status"), Fail("POST", "pods"), Delay(["pods"])
+    edits = [edited] * draw.one(0, 0, 0, 4)
+    changes = draw.changes(3, 6, *of_pods, *edits)
+    # As in Kubernetes, a Job that shrinks loses the success of a pod that it dismisses by a stale cache.
+    lag = Fail("DELETE", "pods") if edits else Delay(["pods"])
+    faults = *[Fail("PATCH", "pods")] * 3, Fail("PUT", "jobs/status"), Fail("POST", "pods"), lag
     created = create(JOBS, "web", spec={"template": template(restartPolicy="Never")} | spec)
     return [created, *draw.disturb([*changes, Wait(2)], *faults), Converge(60)]
 
