@@ -60,7 +60,8 @@ CONCEPTS = "reference/using-api/api-concepts/"
 QUOTAS = "concepts/policy/resource-quotas/"
 ADMISSION = "reference/access-authn-authz/admission-controllers/"
 STATUS = "concepts/overview/working-with-objects/#object-spec-and-status"
-COLLECTOR_FINALIZERS = {"orphan", "foregroundDeletion"}
+POLICY_FINALIZERS = {"Orphan": "orphan", "Foreground": "foregroundDeletion"}
+COLLECTOR_FINALIZERS = {*POLICY_FINALIZERS.values()}
 """Each deletion may add and remove these, by its propagation policy."""
 on_request = partial(on, needs=SCRIPT, source=CONCEPTS)
 """Declares a rule that reads the bodies of requests, in the forms that scripts send."""
@@ -160,8 +161,8 @@ def deletions_wait(write: Write, history: History) -> Check:
         return deletions_are_final.holds(write, history)
     old = write.old or {}
     pending_finalizers = finalizers(write.old)
-    if write.request.method == "DELETE" and write.body.keys() & {"propagationPolicy", "orphanDependents"}:
-        pending_finalizers = [each for each in pending_finalizers if each not in COLLECTOR_FINALIZERS]
+    if write.request.method == "DELETE":
+        pending_finalizers = [each for each in pending_finalizers if each not in _find_dropped_finalizers(write.body)]
     if write.new is not None:
         return expect(
             {*pending_finalizers} <= {*finalizers(write.new)}, f"the finalizers {pending_finalizers}", finalizers(write.new)
@@ -175,6 +176,13 @@ def deletions_wait(write: Write, history: History) -> Check:
     return expect(
         not pending_finalizers and not has_grace, "no finalizer and no grace period", pending_finalizers or "a grace period"
     )
+
+
+def _find_dropped_finalizers(options: Object) -> set[str]:
+    """Return the finalizers of the garbage collector that a deletion removes: those of other policies than the one it names."""
+    orphans = options.get("orphanDependents")
+    policy = options.get("propagationPolicy") if orphans is None else "Orphan" if orphans else "Background"
+    return {finalizer for other, finalizer in POLICY_FINALIZERS.items() if policy and other != policy}
 
 
 def _get_grace_period_s(value: Object | None) -> int:

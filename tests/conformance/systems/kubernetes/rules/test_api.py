@@ -1,10 +1,13 @@
 """The rules about the API server, in cases of real clusters that no script has."""
 
+import json
+
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules import api
+from kubeproof.impl.apiserver.messages import Request
 
 
 def make(name, namespace="shop", **parts):
@@ -41,3 +44,31 @@ def test_only_a_second_deletion_adds_a_finalizer(finalizer, is_right):
     old = {"metadata": {"name": "web", "deletionTimestamp": "2026-01-01T00:00:00Z"}}
     new = {"metadata": old["metadata"] | {"finalizers": [finalizer]}}
     assert bool(api.deletions_are_final.holds(Write("admin", "replicasets", old, new), History())) == is_right
+
+
+@pytest.mark.parametrize(
+    ("options", "dropped"),
+    [
+        ({}, []),
+        ({"propagationPolicy": None}, []),
+        ({"propagationPolicy": "Background"}, ["orphan", "foregroundDeletion"]),
+        ({"propagationPolicy": "Foreground"}, ["orphan"]),
+        ({"propagationPolicy": "Orphan"}, ["foregroundDeletion"]),
+        ({"orphanDependents": True}, ["foregroundDeletion"]),
+        ({"orphanDependents": False}, ["orphan", "foregroundDeletion"]),
+    ],
+)
+def test_a_deletion_drops_only_the_finalizers_of_other_policies(options, dropped):
+    request = Request("DELETE", "/api/v1/namespaces/shop/configmaps/map", body=json.dumps(options).encode())
+    for finalizer in "orphan", "foregroundDeletion", "example.com/hold":
+        removal = Write("admin", "configmaps", {"metadata": {"name": "map", "finalizers": [finalizer]}}, None, request)
+        assert bool(api.deletions_wait.holds(removal, History())) == (finalizer in dropped)
+
+
+@pytest.mark.parametrize(("uid", "is_revived"), [("shop/map", True), ("other", False)])
+def test_a_removed_object_does_not_come_back(uid, is_revived):
+    history = History()
+    first = make("map")
+    for old, new in (None, first), (first, None), (None, {"metadata": first["metadata"] | {"uid": uid}}):
+        history.add(write := Write("admin", "configmaps", old, new))
+    assert (api.no_update_is_lost.holds(write, history) is not None) == is_revived
