@@ -20,8 +20,9 @@ was already terminating.
 """
 SCHEDULER = "kube-scheduler"
 KUBELET = "kubelet"
+CONTROLLER_MANAGER = "kube-controller-manager"
 CLOUD_MANAGER = "cloud-controller-manager"
-MANAGERS = ("kube-controller-manager", CLOUD_MANAGER)
+MANAGERS = (CONTROLLER_MANAGER, CLOUD_MANAGER)
 WORKLOADS = {
     "replicaset-controller": "replicasets",
     "replication-controller": "replicationcontrollers",
@@ -121,7 +122,7 @@ def identify_actor(user_agent: str, user: str = "") -> str:
         return KUBELET
     if product == SCHEDULER or user == f"system:{SCHEDULER}":
         return SCHEDULER
-    if product in MANAGERS or user == f"system:{MANAGERS[0]}":
+    if product in MANAGERS or user == f"system:{CONTROLLER_MANAGER}":
         # client-go appends the name of the controller, or of its service account (rest.AddUserAgent).
         return suffix.rpartition("/")[2].rpartition(":")[2] or product
     return f"user {user}" if user else product

@@ -34,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     owners,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, Write, identify_actor
+from kubeproof.conformance.systems.kubernetes.objects.writes import CONTROLLER_MANAGER, Write, identify_actor
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
     STUTTER,
     MappedStep,
@@ -306,7 +306,7 @@ def is_orphaning(value: Object | None) -> bool:
 
 def _stays_orphaning(write: Write) -> bool:
     """Whether an object has the policy Orphan after a write. Only the garbage collector removes it without changing that."""
-    return is_orphaning(write.value) and (write.new is not None or write.actor in (COLLECTOR, *MANAGERS))
+    return is_orphaning(write.value) and (write.new is not None or write.actor in (COLLECTOR, CONTROLLER_MANAGER))
 
 
 def is_waiting(value: Object | None) -> bool:

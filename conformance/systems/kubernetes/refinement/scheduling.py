@@ -250,7 +250,7 @@ class Schedulers(StoreAbstraction):
         if not isinstance(state, Scheduling):
             return _Queue(set(), set(), set())
         scheduler = state.scheduler
-        waiting = {pod.uid for pod in scheduler.pods if not pod.node_name and not pod.is_terminating}
+        waiting = {pod.uid for pod in scheduler.pods if not pod.node_name and not fields.is_deleted({**pod.object})}
         waiting -= {pod.uid for pod in scheduler.cache.pods}
         kept = {entry.pod.uid for subqueue in scheduler.queue for entry in subqueue} & waiting
         parked = set()
