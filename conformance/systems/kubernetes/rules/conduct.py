@@ -57,7 +57,8 @@ def writes_are_conditional(write: Write, _history: History) -> Check:
         # A strategic merge patch merges most lists by key, but replaces the taints as a whole.
         replaces_list = at(body, "spec", "taints") is not None
     wanted = "resourceVersion" if request.method == "PUT" or replaces_list else "uid"
-    return expect(wanted in given, f"a {wanted} in the request", "none")
+    # The version 0 makes an update unconditional.
+    return expect(given.get(wanted, "0") != "0", f"a {wanted} in the request", "none")
 
 
 def _collect_foreign_keys(value: Object | None) -> set[str]:

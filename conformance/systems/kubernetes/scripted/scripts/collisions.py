@@ -116,6 +116,12 @@ def colliding_deletions() -> Script:
     return Script(RULES, [ACCOUNT], actions)
 
 
+def similar_names() -> Script:
+    """An object is removed whose name is a prefix of that of another, which has a finalizer."""
+    setup = create(CONFIG_MAPS, "map"), create(CONFIG_MAPS, "map-2", metadata=HOLD)
+    return Script([api.deletions_wait], setup, [delete(CONFIG_MAPS, "map")])
+
+
 def colliding_evictions() -> Script:
     """Evictions compete for what a budget allows, while it is changed and deleted."""
     status = {"observedGeneration": 1, "currentHealthy": 6, "desiredHealthy": 1}
@@ -229,5 +235,5 @@ def stale_cache() -> Script:
 
 SCRIPTS = (
     *(colliding_updates, colliding_bindings, colliding_deletions, colliding_evictions, overtaken_evictions),
-    *(allocations, stale_cache),
+    *(similar_names, allocations, stale_cache),
 )

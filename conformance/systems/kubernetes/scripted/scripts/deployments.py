@@ -13,6 +13,7 @@ from typing import Any
 from kubeproof.conformance.systems.kubernetes.objects.fields import controller, name
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import replicas
+from kubeproof.conformance.systems.kubernetes.rules.conduct import writes_are_conditional
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
@@ -82,7 +83,8 @@ def slow_rollout() -> Script:
 def longer_wait() -> Script:
     """A Deployment gets minReadySeconds, which starts no rollout. Its ReplicaSet must have that when it is enlarged."""
     actions = patch(DEPLOYMENTS, "web", spec={"minReadySeconds": 5}), Converge(1), scale(DEPLOYMENTS, 2), Wait(10)
-    return _make_script([replicas.new_pods_wait_as_specified, replicas.rollouts_complete], *actions, replicas=1)
+    rules = replicas.new_pods_wait_as_specified, replicas.rollouts_complete, writes_are_conditional
+    return _make_script(rules, *actions, replicas=1)
 
 
 def recreation() -> Script:

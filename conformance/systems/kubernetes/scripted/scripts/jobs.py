@@ -16,7 +16,12 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules import jobs
-from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, what_is_foreign_stays, workloads_keep_to_their_pods
+from kubeproof.conformance.systems.kubernetes.rules.conduct import (
+    BYSTANDER,
+    what_is_foreign_stays,
+    workloads_keep_to_their_pods,
+    writes_are_conditional,
+)
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.execution import START
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, nth_pod, remove, report, template
@@ -78,6 +83,11 @@ def job() -> Script:
     return Script(
         [*COUNTING_RULES, jobs.backoff_limit_is_kept], setup, actions, [with_events(JOB)], disturbed=("pods", "jobs/status")
     )
+
+
+def starting_job() -> Script:
+    """A Job starts its pod. Its status must name a version, or that of a former leader could overwrite later counts."""
+    return Script([writes_are_conditional], [ACCOUNT], [_create_job(), Converge(1)], [JOB])
 
 
 def failing_job() -> Script:
@@ -303,6 +313,6 @@ def expiring_jobs() -> Script:
 
 
 SCRIPTS = (
-    *(job, failing_job, indexed_job, suspended_job, work_queue, job_policies),
+    *(job, starting_job, failing_job, indexed_job, suspended_job, work_queue, job_policies),
     *(late_cron_job, cron_job, job_walk, unseen_cron_jobs, stale_job, expiring_jobs, uncounted_pods),
 )

@@ -162,6 +162,14 @@ def strange_owners() -> Script:
     return _make_collector_script([*COLLECTOR_RULES[:2], what_is_foreign_stays], setup, *shared, delete(SECRETS, "a"))
 
 
+def misplaced_owner() -> Script:
+    """An object of the whole cluster names an owner in a namespace. The collector cannot look that up, so the object stays."""
+    role = create(CLUSTER_ROLES, "owned", metadata=_make_owner_references("a") | BYSTANDER)
+    setup = create(SECRETS, "a"), create(SECRETS, "b"), create(CONFIG_MAPS, "garbage", metadata=_make_owner_references("b"))
+    rules = ownership.owned_objects_stay, what_is_foreign_stays
+    return Script(rules, setup, [role, delete(SECRETS, "b"), Converge(1)], [garbage_collector(AS_RELEASED)])
+
+
 def deleted_workloads() -> Script:
     """A finalizer keeps a deleted workload of each kind. They lose their pods, one gets another image, and a schedule is due."""
     once = {"template": template(restartPolicy="Never") | {"metadata": {}}}
@@ -382,6 +390,6 @@ def lookalikes() -> Script:
 
 
 SCRIPTS = (
-    *(two_owners, propagation, strange_owners, deleted_workloads, reused_namespace),
+    *(two_owners, propagation, strange_owners, misplaced_owner, deleted_workloads, reused_namespace),
     *(namespaces, accounts, default_account, collector_walk, lingering_namespace, lookalikes, generations),
 )
