@@ -29,6 +29,7 @@ _OF_CONSENSUS = {
 }
 _OF_RAFT = _OF_CONSENSUS | {
     "spares": "{n} member{s} yet to join",
+    "leaving": "{n} voter{s} only in the outgoing half of a joint membership",
     "fragile": "crashes only of {n} member{s}",
     "stops": "{n} permanent failure{s} of a leader",
     "partitions": "{n} partition{s}",
@@ -122,6 +123,7 @@ AMOUNTS: Mapping[str, Mapping[str, str]] = {
     "scripted": {"faults": "{n} fault{s} in a run"},
     "worlds": {"worlds": "{n} random world{s}", "first": "seeds from {n} on"},
     "monitored": {"seeds": "{n} random run{s}", "steps": "{n} step{s} in a run"},
+    "slow-follower": {"appends": "{n} append{s}"},
     "register": {"servers": "{n} server{s}", "clients": "{n} client{s}"},
     "two-phase-commit": {"managers": "{n} resource manager{s}"},
 }
