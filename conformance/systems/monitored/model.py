@@ -31,6 +31,7 @@ class Subject(NamedTuple):
 
 SUBJECTS = {
     "etcd-cluster": Subject(lambda *given: cluster.Cluster(*given).step, cluster.RULES, cluster.SITUATIONS),
+    "etcd-parallel-syncs": Subject(lambda *given: cluster.Cluster(*given, syncs_in_parallel=True).step, cluster.RULES, ()),
     "etcd-server": Subject(lambda *given: server.Server(*given).step, server.RULES, server.SITUATIONS),
     "etcd-store": Subject(lambda *given: store.Store(*given).step, store.RULES, store.SITUATIONS),
     "etcd-transactions": Subject(lambda *given: transactions.Transactions(*given).step, transactions.RULES, ()),

@@ -75,7 +75,7 @@ class Process:
 class Cluster:
     """An execution of one to five members."""
 
-    def __init__(self, monitor: Monitor, stream: Stream) -> None:
+    def __init__(self, monitor: Monitor, stream: Stream, *, syncs_in_parallel: bool = False) -> None:
         self._monitor = monitor
         self._stream = stream
         self._starts = count(1)
@@ -87,7 +87,7 @@ class Cluster:
             snapshot_count=stream.choose((3, 8)),
             catch_up_entries=stream.choose((0, 2)),
             applies_apart=stream.chance(0.7),
-            syncs_in_parallel=stream.chance(0.5),
+            syncs_in_parallel=syncs_in_parallel,
         )
         self._clients = Clients(monitor, self._options.server.store)
         self._history = self._clients.history

@@ -15,7 +15,7 @@ from kubeproof.impl.sim.streams import Stream
 from kubeproof.impl.store import KeyValue, Server, requests
 from kubeproof.impl.store.requests import Compare, CompareResult, CompareTarget, TxnRequest
 
-RULES = (rules.COMPARES,)
+RULES = rules.COMPARES, rules.KEYS
 KEYS = b"a", b"b", b"c"
 END = b"d"
 VALUES = b"", b"x", b"y"
@@ -71,7 +71,7 @@ class Transactions:
         else:
             self._pairs.pop(second, None)
         stored = list(self._send(requests.RangeRequest(KEYS[0], END)).kvs)
-        self._monitor.expect(rules.COMPARES, "the keys", stored, sorted(self._pairs.values()))
+        self._monitor.expect(rules.KEYS, "the keys", stored, sorted(self._pairs.values()))
 
     def _send(self, request: requests.Request) -> Any:
         return self._server.answer(request, 0)
