@@ -2,7 +2,7 @@
 
 These run the reference implementation, impl/raft:
 
-- `model/` is a small cluster for `kubeproof explore`. `clocks` and `follower` are two special models that cover what it cannot.
+- `model/` is a small cluster for `kubeproof explore`. `clocks`, `follower` and `slow_follower` cover what it cannot.
 - `refinement/` maps the steps of these models to the specifications in models/.
 - `simulation/` runs larger clusters under random faults, for `kubeproof simulate`.
 - `interaction/` runs the datadriven test files of etcd-io/raft.

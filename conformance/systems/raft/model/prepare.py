@@ -45,7 +45,7 @@ def prepare_initial_state(setup: Setup) -> tuple[Sequence[system.Local], list[Ac
     actions: list[Action] = []
     state = make_initial_state(world)
     for episode in _list_episodes(setup):
-        # A mistake in the implementation may leave the member without this event. The search then has to show that mistake.
+        # A mistake in the implementation may leave the member without this event. The opening's witness is then missed.
         move = next((move for move in generate_moves(world, state) if _begins(move, episode)), None)
         while move is not None:
             reached = take(world, state, move)

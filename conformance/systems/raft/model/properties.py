@@ -14,7 +14,7 @@ from functools import wraps
 
 from kubeproof.conformance.explore.system import Local, Property
 from kubeproof.conformance.systems.raft.model.client import Client, Contradicted
-from kubeproof.conformance.systems.raft.model.setup import Setup
+from kubeproof.conformance.systems.raft.model.setup import DIVERGED, INHERITED, Setup
 from kubeproof.conformance.systems.raft.model.state import Panicked, Running
 from kubeproof.impl.raft.types import Entry, EntryType, StateType
 
@@ -216,15 +216,26 @@ def is_joint(state: Local) -> bool:
     return isinstance(state, Running) and state.config.is_joint
 
 
-def has_installed_snapshot(state: Local) -> bool:
-    """A follower's log begins after a snapshot."""
-    return isinstance(state, Running) and not state.leads and state.storage.snapshot.index > 0
+def has_diverged(former: Local, new: Local) -> bool:
+    """Two members act as leaders, and the one of the earlier term has the longer log."""
+    if not (isinstance(former, Running) and isinstance(new, Running)):
+        return False
+    return former.leads and new.leads and former.term < new.term and former.log[-1].index > new.log[-1].index
+
+
+def has_inherited(state: Local) -> bool:
+    """A leader has an uncommitted entry of an earlier term."""
+    if not (isinstance(state, Running) and state.leads):
+        return False
+    return any(entry.index > state.commit and entry.term < state.term for entry in state.log)
 
 
 def list_witnesses(setup: Setup) -> tuple[Property, ...]:
     """Return the witnesses: the states that a meaningful search with this setup must reach."""
     first = setup.conf_state
     replaced = first.voters[-1]
+    # What an opening leaves behind must not pass for a transfer or an installed snapshot.
+    first_leader, first_term = (setup.voter_ids[-1], 2) if setup.opening == DIVERGED else (1, 1)
 
     def has_left_joint(state: Local) -> bool:
         return (
@@ -243,11 +254,16 @@ def list_witnesses(setup: Setup) -> tuple[Property, ...]:
         return isinstance(state, Client) and state.asked > len(state.waiting)
 
     def has_transferred(state: Local) -> bool:
-        return isinstance(state, Running) and state.leads and state.id != 1 and state.term > 1
+        return isinstance(state, Running) and state.leads and state.id != first_leader and state.term > first_term
+
+    def has_installed_snapshot(state: Local) -> bool:
+        return isinstance(state, Running) and not state.leads and state.storage.snapshot.term >= first_term
 
     changes_to_leave_joint = 2 if setup.explicit else 1
     choices = (
         (True, Property("elected", "A leader is elected.", is_elected)),
+        (setup.opening == DIVERGED, Property(DIVERGED, "A deposed leader has a longer log than the new one.", has_diverged, 2)),
+        (setup.opening == INHERITED, Property(INHERITED, "A leader has an uncommitted entry of an earlier term.", has_inherited)),
         (setup.proposals > 0, Property("committed", "A proposal is committed.", has_committed_proposal)),
         (setup.changes > 0 and setup.replace, Property("joint", "The membership becomes joint.", is_joint)),
         (

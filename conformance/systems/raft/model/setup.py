@@ -116,7 +116,7 @@ class Setup:
         if self.learners + self.spares >= self.members:
             raise InvalidInput("size", None, "expected more members than learners and spares")
         voters = len(self.voter_ids)
-        if self.leaving >= voters:
+        if not 0 <= self.leaving < voters:
             raise InvalidInput("size", None, f"leaving: expected 0 to {voters - 1}, got {self.leaving}")
         if self.opening:
             require_known("opening", (self.opening,), OPENINGS)
