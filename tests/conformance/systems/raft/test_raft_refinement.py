@@ -31,9 +31,13 @@ from tests.conformance.refinement.weight import require_weight
 from tests.sampling import sample
 
 LEFT_OUT = {
-    "raft-membership": "changes",
-    "raft-asynchronous-writes": "slow_writes",
-    "raft-asynchronous-writes-as-in-etcd": "slow_writes",
+    "raft-membership": ["changes"],
+    "raft-joint-change": ["changes"],
+    "raft-unapplied-changes": ["changes"],
+    "raft-asynchronous-writes": ["slow_writes"],
+    "raft-asynchronous-writes-as-in-etcd": ["slow_writes"],
+    "raft-overwritten-writes": ["slow_writes", "slow_answers"],
+    "raft-unwritten-snapshot": ["slow_writes"],
 }
 """Quick scenarios that raft.py does not speak of, with what they have that it leaves out."""
 
@@ -60,8 +64,17 @@ def model_of(name: str) -> Model:
 
 REFINING = [*(name for name in named("quick") if name not in LEFT_OUT), *(name for name in SIZES if " " in name)]
 
-STEPS_MIN = {"raft-read-alone": 10, "raft-live": 100}
-"""The least numbers of local steps in scenarios that have only a few hundred states, or fewer."""
+STEPS_MIN = {
+    "raft-read-alone": 10,
+    "raft-reads-lagging": 80,
+    "raft-live": 100,
+    "raft-joint-quorums": 150,
+    "raft-joint-reads": 150,
+    "raft-reads-with-learner": 150,
+    "raft-diverged-reads": 200,
+    "raft-read-at-new-leader": 300,
+}
+"""The least numbers of local steps in the smallest scenarios."""
 
 BUGS: dict[str, tuple[str, Symbol]] = {
     "raft-truncate-without-conflict": ("receive_known_append", spec.log),
@@ -112,7 +125,7 @@ def test_every_local_step_is_one_of_the_specification(name: str) -> None:
 
 def test_every_scenario_is_judged_or_has_what_raft_leaves_out() -> None:
     left_out = {name: RAFT.leaves_out(model_of(name)) for name in named("quick")}
-    assert {name: what for name, what in left_out.items() if what} == {name: [what] for name, what in LEFT_OUT.items()}
+    assert {name: what for name, what in left_out.items() if what} == LEFT_OUT
 
 
 def test_every_action_is_used() -> None:
