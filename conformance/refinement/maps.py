@@ -66,6 +66,8 @@ class Reading:
     placed: Callable[[Abstract, Structure], Abstract] = lambda step, _: step
     """Replaces the relative order of elements within a step by their position in the specification's state."""
     progress: Progress = field(default_factory=Progress)
+    worlds: int = 0
+    """In a sample of random worlds, the number that the steps are from."""
 
 
 class OtherSystems(str):

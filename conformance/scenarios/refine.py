@@ -56,6 +56,7 @@ class Refinement:
     refused: list[Refused] = field(default_factory=list)
     without: list[str] = field(default_factory=list)
     reached_guards: list[str] = field(default_factory=list)
+    worlds: int = 0
 
     def make_details(self) -> RefinementCounts:
         """Return the numbers of steps checked and rejected, of steps by action, and of rejections by reason."""
@@ -67,6 +68,7 @@ class Refinement:
             dict(refused_by),
             self.without or UNSET,
             self.reached_guards or UNSET,
+            self.worlds or UNSET,
         )
 
     def describe_rejection(self, model: Model) -> list[str]:
@@ -136,7 +138,7 @@ def _check_steps(
     steps = [*reading.prepared, *reading.steps]
     if not steps:
         raise InvalidInput("--refines", None, f"expected steps that the specification {name} covers, found none")
-    result = Refinement(len(steps), Counter(dict.fromkeys(mapping.specification.actions, 0)))
+    result = Refinement(len(steps), Counter(dict.fromkeys(mapping.specification.actions, 0)), worlds=reading.worlds)
     sequences: Counter[tuple[str, ...]] = Counter()
     check = IdentityCache(checker.check)  # A mapping may return one object for many steps.
     for step in steps:

@@ -42,7 +42,8 @@ def state_rejections(details: ExplorationDetails) -> Iterator[str]:
 
 def _state_comparison(spec: str, counts: RefinementCounts) -> str:
     verdict = f"rejects {counts.refused:,} of the" if counts.refused else "allows all"
-    line = f"the specification {spec} {verdict} {counts.local_steps:,} distinct steps of this search"
+    extent = f"that it covers, in {counts.worlds:,} of the random worlds" if counts.worlds else "of this search"
+    line = f"the specification {spec} {verdict} {counts.local_steps:,} distinct steps {extent}"
     if counts.without:
         line += f", without assuming {', '.join(counts.without)}"
     if reasons := [f"{count:,} by {reason}" for reason, count in counts.refused_by.items()]:

@@ -36,6 +36,8 @@ class RefinementCounts(Struct):
     """The hypotheses that the explored system breaks. The properties that need one of them do not carry over to it."""
     reached_guards: list[str] | UnsetType = UNSET
     """Of the guards that `verify --shipped` has looked for here, those that alone stop a step in some state, as action.guard."""
+    worlds: int | UnsetType = UNSET
+    """In a sample of random worlds, the number that have a checked step. Only rules check the others."""
 
 
 class LastStep(Struct):

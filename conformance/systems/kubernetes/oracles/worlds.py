@@ -2,7 +2,8 @@
 
 If a mapping of scripts covers a world, it follows that world from the empty store to its end. Some worlds break a hypothesis of
 that mapping, as when a user binds a pod, and some specifications have none. Then each write of the controller is checked by
-itself, as that of a real one would be (deciding.py). A world with neither is checked only by its rules.
+itself, as that of a real one would be (deciding.py). A world with neither is checked only by its rules, so the
+result says how many worlds the checked steps are from.
 
 A world ends after its last change, wherever the components then are. So no theorem about progress applies to it.
 """
@@ -76,7 +77,13 @@ def _build_mapping(abstraction: type[Abstraction], may_follow: Callable[[Step], 
                     after = Position(seed, number + 1)
                     translated[after] = abstract
                     transitions.append((0, Position(seed, number), Event(steps[number].name), Taken(after)))
-        return Reading(abstraction([]).build_world(), first, transitions, lambda step: translated[step[3].state])  # type: ignore[index]
+        return Reading(
+            abstraction([]).build_world(),
+            first,
+            transitions,
+            lambda step: translated[step[3].state],  # type: ignore[index]
+            worlds=len({position.seed for position in translated}),
+        )
 
     return RefinementMap(
         abstraction.specification,

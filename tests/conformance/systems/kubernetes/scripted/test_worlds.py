@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from kubeproof.conformance.commands.explore.coverage import state_refinements
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
@@ -153,3 +154,12 @@ def test_a_rejected_step_names_a_seed_that_repeats_it(monkeypatch: pytest.Monkey
 def test_a_specification_about_other_components_is_not_said_to_hold() -> None:
     with pytest.raises(InvalidInput, match="expected steps that the specification stateful_set covers"):
         explore("worlds-ranges", ["worlds=1"], Limits(), How(refines=("stateful_set",)))
+
+
+def test_a_result_counts_only_the_worlds_that_a_specification_has_checked() -> None:
+    """The mapping of routes leaves out the worlds in which a watch lags."""
+    result = explore("worlds-routes", (), Limits())
+    checked = result.details.refines["routes"].worlds
+    assert 20 <= checked < load("worlds-routes").size["worlds"]
+    [sentence] = state_refinements(result.details)
+    assert sentence.endswith(f"distinct steps that it covers, in {checked} of the random worlds")
