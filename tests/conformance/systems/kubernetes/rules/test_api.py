@@ -65,6 +65,23 @@ def test_a_deletion_drops_only_the_finalizers_of_other_policies(options, dropped
         assert bool(api.deletions_wait.holds(removal, History())) == (finalizer in dropped)
 
 
+@pytest.mark.parametrize(
+    ("method", "body", "is_right"),
+    [
+        ("PUT", {"metadata": {"resourceVersion": "7"}}, True),
+        ("PUT", {"metadata": {"resourceVersion": "6"}}, False),
+        ("PUT", {"metadata": {"resourceVersion": "0", "uid": "map"}}, True),
+        ("PUT", {"metadata": {"resourceVersion": "0", "uid": "former"}}, False),
+        ("DELETE", {"preconditions": {"resourceVersion": "0"}}, False),
+    ],
+)
+def test_the_version_0_lifts_only_the_version_precondition_of_an_update(method, body, is_right):
+    request = Request(method, "/api/v1/namespaces/shop/configmaps/map", body=json.dumps(body).encode())
+    old = {"metadata": {"name": "map", "uid": "map", "resourceVersion": "7"}}
+    write = Write("admin", "configmaps", old, old | {"data": {}} if method == "PUT" else None, request)
+    assert bool(api.preconditions_are_kept.holds(write, History())) == is_right
+
+
 @pytest.mark.parametrize(("uid", "is_revived"), [("shop/map", True), ("other", False)])
 def test_a_removed_object_does_not_come_back(uid, is_revived):
     history = History()

@@ -37,6 +37,8 @@ def check(rule, kind, old, new, **others):
         ({"size": "950Mi"}, False),
         ({"storageClassName": "fast"}, False),
         ({"storageClassName": "fast"} | RESERVED, True),
+        ({"claimRef": {"namespace": "other", "name": "db-data"}}, False),
+        ({"claimRef": {"namespace": "shop", "name": "logs"}}, False),
     ],
 )
 def test_a_volume_must_satisfy_its_claim(spec, is_right):
