@@ -15,7 +15,6 @@ from kubeproof.conformance.conform.cluster import (
     kubelets,
     player,
     repeating,
-    retries,
     steps,
     survey,
 )
@@ -25,6 +24,7 @@ from kubeproof.conformance.conform.generated import excusing, shrinking, trial
 from kubeproof.conformance.conform.store import concurrency, leases, progress
 from kubeproof.conformance.conform.whole import replay
 from kubeproof.conformance.operators.limits import HarnessLimit
+from kubeproof.conformance.record.kubernetes import retries
 
 OF_COMPONENTS = (
     HarnessLimit(

@@ -45,7 +45,7 @@ class SearchAccount(Account):
         """Whether there is neither a finding nor a gap so far."""
         return not (self.findings or self.gaps)
 
-    def add_rejection(self, finding: Finding, rejection: Rejection) -> None:
+    def add_rejection(self, finding: Finding[str, object], rejection: Rejection) -> None:
         """Add a rejected step. It explains another number of states or a missing witness, so it comes before these.
 
         One that is expected explains neither, and would hide them.

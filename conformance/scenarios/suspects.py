@@ -74,7 +74,7 @@ def _weigh_lines(steps: Sequence[Sequence[Line]]) -> dict[Line, float]:
     """Return the product of how rare each line is, and how recently it has run."""
     steps = [step for step in steps if step]
     counts = Counter(line for step in steps for line in {*step})
-    weights = {}
+    weights: dict[Line, float] = {}
     for distance, step in zip(range(len(steps) - 1, -1, -1), steps, strict=True):
         recency = max(OLD_STEP, PREVIOUS_STEP * DECAY ** (distance - 1)) if distance else 1
         weights |= {line: recency * log((len(steps) + 1) / counts[line]) for line in step}

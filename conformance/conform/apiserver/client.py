@@ -218,7 +218,7 @@ def is_written(plural: str, value: Object, journal: Journal) -> bool:
 
 def _conceal(value: Object, resource: Resource) -> None:
     """Keep only the identity of an object, and the fields by which the test selects."""
-    kept = {key: value[key] for key in ("apiVersion", "kind") if key in value}
+    kept: Object = {key: value[key] for key in ("apiVersion", "kind") if key in value}
     kept["metadata"] = {key: child for key, child in value["metadata"].items() if key in IDENTITY}
     for *parents, last in (field.split(".") for field in resource.selectable_fields):
         if (selected := at(value, *parents, last)) is not None:

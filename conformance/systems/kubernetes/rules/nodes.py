@@ -118,8 +118,7 @@ def only_silent_nodes_are_unknown(write: Write, history: History) -> Check:
     if _get_ready_status(write.new) != "Unknown" or _get_ready_status(write.old) == "Unknown":
         return None
     renewals = [
-        at(state.get("leases", name(write.value), LEASE_NAMESPACE), "spec", "renewTime")
-        for state in history.iter_fresh_states()
+        at(state.get("leases", name(write.value), LEASE_NAMESPACE), "spec", "renewTime") for state in history.iter_fresh_states()
     ]
     heartbeats = [
         parse_epoch_seconds(time) for time in (condition(write.old, "Ready").get("lastHeartbeatTime"), renewals[-1]) if time

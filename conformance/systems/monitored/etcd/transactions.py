@@ -88,8 +88,9 @@ class Transactions:
         pairs = [pair for key, pair in self._pairs.items() if key == compare.key or compare.key < key < compare.range_end]
         if not pairs and compare.target is CompareTarget.VALUE:
             return False
-        field = FIELDS[compare.target]
-        return all(RELATIONS[compare.result](getattr(pair, field), getattr(compare, field)) for pair in pairs or [KeyValue(b"")])
+        field = FIELDS[CompareTarget(compare.target)]
+        relation = RELATIONS[CompareResult(compare.result)]
+        return all(relation(getattr(pair, field), getattr(compare, field)) for pair in pairs or [KeyValue(b"")])
 
     def _put(self, put: requests.PutRequest) -> None:
         before = self._pairs.get(put.key, KeyValue(put.key, self._revision))

@@ -54,7 +54,8 @@ def _draw_requests(draw: Draw) -> Sequence[Action]:
     def draw_conditions() -> Object:
         # The version 1 is that of an earlier write.
         current = make_preconditions(resource, name, *draw.sample(("uid", "resourceVersion"), draw.one(0, 0, 1, 1, 2)))
-        return current | draw.one(*[{}] * 8, {"uid": "former"}, {"resourceVersion": "1"})
+        outdated: Object = draw.one(*[{}] * 8, {"uid": "former"}, {"resourceVersion": "1"})
+        return current | outdated
 
     def draw_request() -> Send:
         released = patch(resource, name, metadata={"finalizers": None})

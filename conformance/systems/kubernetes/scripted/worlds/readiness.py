@@ -80,8 +80,9 @@ def _draw_endpoints(draw: Draw) -> Sequence[Action]:
         return together(created, patch(PODS, name, status=status), _draw_fate(draw, name))
 
     selectors = WEB, WEB, FRONT, {"tier": "a"}
-    kinds = {}, {}, {"type": "NodePort"}, {"clusterIP": "None"}, {"type": "ExternalName", "externalName": "example.com"}
-    spec = {"selector": draw.choice(selectors), "ports": [{"port": 80}]} | draw.one(*kinds, *kinds[:4])
+    selecting: list[Object] = [{}, {}, {"type": "NodePort"}, {"clusterIP": "None"}]
+    kinds = [*selecting, {"type": "ExternalName", "externalName": "example.com"}]
+    spec = {"selector": draw.choice(selectors), "ports": [{"port": 80}]} | draw.one(*kinds, *selecting)
     spec |= draw.fields(0.2, publishNotReadyAddresses=[True])
     start = [create(SERVICES, "web", spec=spec), together(*map(create_pod, ("p", "q", draw.one("r", "other/r")), (1, 2, 3)))]
     draw.shuffle(start)

@@ -104,7 +104,7 @@ def _draw_deployment(draw: Draw) -> Sequence[Action]:
     is_rolling = draw.chance(0.75)
     if is_rolling:
         edits["strategy"] = strategies
-    spec = {"replicas": draw.randint(2, 4), "strategy": draw.choice(strategies)} if is_rolling else {}
+    spec: Object = {"replicas": draw.randint(2, 4), "strategy": draw.choice(strategies)} if is_rolling else {}
     spec = spec or {"replicas": draw.randint(1, 2), "strategy": {"type": "Recreate"}}
     spec |= draw.fields(0.15, minReadySeconds=[5], revisionHistoryLimit=[0])
     actions: list[Action] = [workload(DEPLOYMENTS, **spec), draw.action(kubelets_catch_up), Wait(6)]
@@ -146,7 +146,7 @@ def _draw_stateful_set(draw: Draw) -> Sequence[Action]:
     started = [action for _ in range(rounds) for action in (draw.action(kubelets_catch_up), *waits)]
     resized = _edit(STATEFUL_SETS, {"replicas": range(4)})
     updated = one_of(*[new_image(STATEFUL_SETS, image) for image in ("app", "app:2", "app:2", "app:3")])
-    of_user = *[_edit(STATEFUL_SETS, edits), resized, updated] * 2, Wait(6)
+    of_user: list[Action | Move] = [*[_edit(STATEFUL_SETS, edits), resized, updated] * 2, Wait(6)]
     changes = [
         *draw.changes(1, 1, updated, updated, resized),
         *draw.changes(2, 5, *of_user, *POD_MOVES, *[kubelets_catch_up] * 4),
@@ -167,7 +167,7 @@ def _draw_job(draw: Draw) -> Sequence[Action]:
             else together()
         )
     )
-    of_pods = *[SUCCEEDS] * 5, vanishes, FAILS, IS_DELETED, BECOMES_READY, Wait(11)
+    of_pods: list[Action | Move] = [*[SUCCEEDS] * 5, vanishes, FAILS, IS_DELETED, BECOMES_READY, Wait(11)]
     edits = [edited] * draw.one(0, 0, 0, 4)
     changes = draw.changes(3, 6, *of_pods, *edits)
     # As in Kubernetes, a Job that shrinks loses the success of a pod that it dismisses by a stale cache.
