@@ -53,8 +53,8 @@ PASSING = {
     "429 for each first deletion": Trouble(
         refuse=lambda method, attempts, _: 429 if (method, attempts) == ("DELETE", 0) else None
     ),
-    "an outage": Trouble(refuse=lambda _method, _attempts, seconds: BROKEN if seconds < 3 else None),
-    "403 during a restart": Trouble(refuse=lambda _method, _attempts, seconds: 403 if seconds < 1 else None),
+    "an outage": Trouble(refuse=lambda _method, _attempts, seconds: BROKEN if seconds < 4 else None),
+    "403 during a restart": Trouble(refuse=lambda _method, _attempts, seconds: 403 if seconds < 2 else None),
 }
 LASTING = {
     "403 for deletions": Trouble(refuse=lambda method, *_: 403 if method == "DELETE" else None),
@@ -182,7 +182,10 @@ def test_the_objects_of_an_add_on_are_neither_recorded_nor_released(cluster, tmp
             theirs.append(f"{path}/{plural}/copy")
 
     front, done = run_behind_front(cluster, tmp_path, command, Trouble(), lambda *_: False, on_creation=copy)
-    assert done.returncode == 0, done.stdout + done.stderr
+    # On an old etcd, kube-apiserver refuses some watches (findings/apiserver-older-releases.md).
+    violations = re.findall(r"^VIOLATED  .*\[\w+\]$", done.stdout, re.MULTILINE)
+    assert all("RequestWatchProgress is disabled" in line for line in violations), done.stdout
+    assert done.returncode == (1 if violations else 0), done.stdout + done.stderr
     traces = [path.read_text() for path in tmp_path.rglob("*.ndjson")]
     assert (any('"copy"' in text for text in traces), any(PRIVATE in text for text in traces)) == (True, False)
     namespaces = [path.rsplit("/", 2)[0] for path in theirs[::2]]

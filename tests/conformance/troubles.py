@@ -33,7 +33,7 @@ class Trouble(NamedTuple):
 
 
 class Front(ThreadingHTTPServer):
-    """`created` has the paths of the command's objects, and `late` its writes after the start that remove nothing."""
+    """`created` has the paths of the command's objects, and `late` its writes after `REACTION_S` that remove nothing."""
 
     request_queue_size = 100
 
@@ -48,13 +48,14 @@ class Front(ThreadingHTTPServer):
         self._is_start = is_start
         self._on_creation = on_creation
         self._attempts = []
+        self._has_reacted = False
 
     def refuse(self, method, path, body):
         if self.started_at is None:
             return None
         is_removal = method == "DELETE" or path.endswith("/finalize") or b'{"finalizers": null' in body
         is_renewal = (method, "/default/leases/" in path) == ("PATCH", True)
-        if method != "GET" and not (is_removal or is_renewal):
+        if self._has_reacted and method != "GET" and not (is_removal or is_renewal):
             self.late.append(f"{method} {path}")
         if method == "DELETE" and self.trouble.is_repeated:
             self._send_signal()
@@ -67,9 +68,10 @@ class Front(ThreadingHTTPServer):
         self._on_creation(path, value)
         if self.started_at is not None or not self._is_start(path, value):
             return True
+        self.started_at = time.monotonic()
         self._send_signal()
         time.sleep(REACTION_S)
-        self.started_at = time.monotonic()
+        self._has_reacted = True
         return not self.trouble.loses_response
 
     def _send_signal(self):
