@@ -97,11 +97,16 @@ def read(facts: Facts, text: Text) -> bool:
         facts.add_gap("haproxy", f"which backend of HAProxy at {text.locate()} has the API servers ({advice})")
         return True
     others = []
+    used: dict[Source, _Section] = {}  # Many backends may share a frontend.
     for (backend, frontends), rank in zip(backends, ranks, strict=True):
         if rank == best:
             facts.balancers.append(_read_backend(facts, backend, frontends))
+            used |= {section.source: section for section in (backend, *frontends)}
         else:
             others.append(backend.name)
+    for line in (line for section in used.values() for line in section.lines):
+        if not _is_well_formed(line.text.split()):
+            facts.add_gap(MALFORMED, f"the line at {line.source}, which lacks a word or has one that HAProxy does not know")
     if others:
         facts.assumptions.append(f"these backends of {text.file} have no API servers: {', '.join(others)}")
     return True
@@ -175,7 +180,7 @@ def _is_well_formed(words: list[str]) -> bool:
 def _are_options(words: list[str]) -> bool:
     rest = iter(words)
     for word in rest:
-        if word.startswith("$"):  # It may stand for several words.
+        if word.startswith("$") or word == "agent-send":  # A variable or a quoted text may be several words.
             return True
         if word.partition("(")[0] in keywords.SERVER_OPTIONS:
             next(rest, None)
@@ -246,9 +251,6 @@ def _list_active(servers: list[_Server]) -> list[_Server]:
 
 
 def _read_backend(facts: Facts, backend: _Section, frontends: list[_Section]) -> Provider:
-    for text, source in (line for section in (backend, *frontends) for line in section.lines):
-        if not _is_well_formed(text.split()):
-            facts.add_gap(MALFORMED, f"the line at {source}, which lacks a word or has one that HAProxy does not know")
     servers = _list_active(_list_servers(backend))
     binds = {bind for frontend in frontends for bind in frontend.binds}
     hosts = {host for host, _ in binds}

@@ -49,7 +49,7 @@ SECOND_WORDS = {
         "http-use-proxy-header http_proxy httpchk httpclose httplog httpslog idle-close-on-response independent-streams "
         "ldap-check log-health-checks log-separate-errors logasap mysql-check nolinger originalto persist pgsql-check "
         "prefer-last-server redis-check redispatch smtpchk socket-stats splice-auto splice-request splice-response spop-check "
-        "srvtcpka ssl-hello-chk tcp-check tcp-smart-accept tcp-smart-connect tcpka tcplog transparent"
+        "srvtcpka ssl-hello-chk tcp-check tcp-smart-accept tcp-smart-connect tcpka tcplog transparent independant-streams"
     ),
 }
 WORDS_OF_LINES = {"timeout": 3, "mode": 2, "retries": 2, "default_backend": 2, "maxconn": 2}
@@ -62,7 +62,7 @@ SERVER_SWITCHES = _split(
 )
 """Most of them may also have the prefix `no-`."""
 SERVER_OPTIONS = _split(
-    "addr agent-addr agent-inter agent-port agent-send alpn ca-file cc check-alpn check-pool-conn-name check-proto check-sni "
+    "addr agent-addr agent-inter agent-port alpn ca-file cc check-alpn check-pool-conn-name check-proto check-sni "
     "ciphers ciphersuites client-sigalgs cookie crl-file crt curves downinter error-limit fall fastinter guid hash-key id "
     "idle-ping init-addr init-state inter interface ktls log-bufsize log-proto max-reuse maxconn maxqueue minconn namespace npn "
     "observe on-error on-marked-down on-marked-up pool-conn-name pool-low-conn pool-max-conn pool-purge-delay port proto "

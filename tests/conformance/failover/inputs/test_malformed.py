@@ -18,6 +18,8 @@ VALID = {
     "talos-deletion": "machine: {network: {interfaces: {$patch: delete}}}",
     "talos-operation": "- {op: add, path: /cluster/apiServer/extraArgs/audit-policy, value: [a, b]}",
     "haproxy-sections": f"global\n  nbthread 2\n{HAPROXY}  no option redispatch\nmailers m\n  mailer a 192.0.2.9:25\n",
+    "haproxy-old-spelling": f"{HAPROXY}  option independant-streams\n",
+    "haproxy-spaces": f'{HAPROXY}  server a 192.0.2.8:6443 agent-send "are you up" check\n  default-server agent-send a\\ b\n',
     "keepalived-condition": KEEPALIVED.replace("priority", "@first priority"),
 }
 
