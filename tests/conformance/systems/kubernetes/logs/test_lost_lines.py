@@ -41,6 +41,8 @@ SOUND = {"cp-b": [(2, ATTEMPTS), (40, ACQUIRES), (100, FAILS)], "cp-c": [(3, ATT
         [(0, ATTEMPTS), (1, ACQUIRES), (10, FAILS), (60, FAILS)],
         [(0, ATTEMPTS), (1, ACQUIRES), (10, FAILS), (12, ATTEMPTS), (60, FAILS)],
         [(0, ATTEMPTS), (1, ACQUIRES), (60, FAILS.replace("scheduler", "sched"))],
+        [(0, ATTEMPTS), (1, ACQUIRES), (60, FAILS.replace("-scheduler", ""))],
+        [(1, ACQUIRES), (60, FAILS.replace("scheduler", "sched"))],
     ],
 )
 def test_a_line_of_a_holder_presupposes_an_acquisition(tmp_path, logger, lines):
@@ -58,6 +60,10 @@ def test_a_line_of_a_holder_presupposes_an_acquisition(tmp_path, logger, lines):
         [(0, ATTEMPTS), (60, "Too few replicas")],  # Another component of the same process has no election.
         [(0, ATTEMPTS.replace(LEASE, "shop/operator")), (60, EXITS)],
         [(0, ATTEMPTS), (1, ACQUIRES), (30, FAILS), (30, FAILS)],
+        # It starts late, and its process has several Leases with similar names.
+        [(30, FAILS.replace(LEASE, f"kube-system/{name}")) for name in ("k3s", "k3s-etcd")],
+        [(30, FAILS.replace(LEASE, f"kube-system/{name}")) for name in ("rke2-etcd", "rke2")],
+        [(30, ACQUIRES.replace(LEASE, f"shop/shard-{number}")) for number in (1, 2, 10)],
     ],
 )
 def test_a_log_that_contradicts_nothing_has_no_gap(tmp_path, lines):

@@ -6,9 +6,10 @@ line counts as lost only if the log has an earlier state of the same process, wh
 
 from __future__ import annotations
 
+import re
 from bisect import bisect_left, bisect_right, insort
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from math import inf
 
 from kubeproof.conformance.run.names import is_misspelling
@@ -50,6 +51,7 @@ def _find_lost_of_leases(entries: Sequence[Entry]) -> Iterator[tuple[Entry, str]
     ends = {entry.pid: entry for entry in entries}
     states: dict[str, dict[str, Entry]] = defaultdict(dict)
     stopped = set()
+    started = set()
     for entry in entries:
         own = states[entry.pid]
         lease = entry.other
@@ -63,7 +65,8 @@ def _find_lost_of_leases(entries: Sequence[Entry]) -> Iterator[tuple[Entry, str]
         elif entry.kind in _OF_A_LEASE:
             if entry.kind is Kind.ATTEMPTS:
                 stopped.discard(entry.pid)
-            elif mentions[lease] == 1 and (meant := next((name for name in own if _is_garbled(lease, name)), None)):
+                started.add(entry.pid)
+            elif mentions[lease] == 1 and (meant := _find_meant(lease, own, has_start=entry.pid in started)):
                 yield entry, f"the name of Lease {meant}"
             elif entry.kind is not Kind.ACQUIRES and _has_not_held(entry, states, ends):
                 yield entry, f"the acquisition of Lease {lease}"
@@ -90,6 +93,17 @@ def _has_not_held(entry: Entry, states: dict[str, dict[str, Entry]], ends: dict[
 
 def _precedes(one: Entry, other: Entry) -> bool:
     return one.line < other.line and one.time < other.time
+
+
+def _find_meant(name: str, known: Iterable[str], *, has_start: bool) -> str | None:
+    """Return the Lease whose name a line has garbled. A log with the start of a process has named all of its Leases."""
+    return next((other for other in known if _is_garbled(name, other) and (has_start or not _are_siblings(name, other))), None)
+
+
+def _are_siblings(one: str, other: str) -> bool:
+    """Whether two names differ only in their numbers or by whole words, as `k3s` and `k3s-etcd` do."""
+    shorter, longer = sorted(re.sub(r"\d+", "0", name) + "-" for name in (one, other))
+    return longer.startswith(shorter)
 
 
 def _is_garbled(name: str, known: str) -> bool:
