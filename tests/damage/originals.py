@@ -42,8 +42,6 @@ class Original(NamedTuple):
     exit_code: int
     weight: int = 4
     """How often it is drawn. A costly one has less."""
-    free_form: tuple[str, ...] = FREE_FORM
-    """The keys in and below which other keys or shapes are well-formed, too."""
     evidence: tuple[str, ...] = ()
     """Parts of the lines that no other line presupposes. Without such a line, a log is that of a correct run."""
     has_stored_objects: bool = False
@@ -107,7 +105,6 @@ def _list_manifests() -> dict[str, Original]:
             {"kubeproof.toml": CONFIGURATION} | app | _copy(MANUAL / "applies.ndjson"),
             "verify --no-shipped --jobs 1 --out out",
             1,
-            free_form=(*FREE_FORM, "invariants"),
         ),
         "cel": Original(Syntax.TEXT, {"rule.cel": RULE} | app, f"manifests app.yaml {DRAIN} --always rule=@rule.cel", 1),
         "nodes": Original(Syntax.YAML, placed, schedule, 0),

@@ -28,7 +28,7 @@ from kubeproof.conformance.run import internal_errors
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.failover.files import SECRET
 from tests.damage.mutations import RENAMING, Mutation, mutate
-from tests.damage.originals import Original, list_originals
+from tests.damage.originals import FREE_FORM, Original, list_originals
 from tests.timing import TIMEOUT_S
 
 LINES_MAX = 30_000_000
@@ -105,7 +105,7 @@ def find_fault(original: Original, mutation: Mutation, outcome: Outcome) -> Faul
 
 def _is_damage(original: Original, mutation: Mutation) -> bool:
     """Whether a mutation has left something that no correct system and no careful user would have written."""
-    is_free = not set(original.free_form).isdisjoint(mutation.keys[:-1])
+    is_free = not set(FREE_FORM).isdisjoint(mutation.keys[:-1])
     is_free |= original.has_stored_objects and mutation.how in RENAMING and not STORED.isdisjoint(mutation.keys)
     # A line that has only lost its end, or that follows zeros, is still there.
     is_lost = mutation.how not in ("join", "zeros") and any(part in line for part in original.evidence for line in mutation.lines)

@@ -1,6 +1,7 @@
 """The files of installers and balancers, dumps of broken clusters, and `--describe`."""
 
 import json
+import random
 import shutil
 import subprocess
 from math import inf
@@ -465,3 +466,22 @@ def test_no_output_has_a_secret(name):
     page, *others = (Path(name).read_text() for name in ("page", "junit", "sarif"))
     assert '<div class="plane">' in page
     assert SECRET not in "".join([result.output, page, *others])
+
+
+@pytest.mark.parametrize("count", [pytest.param(10, marks=pytest.mark.long), pytest.param(300, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("name", files.ALL)
+def test_a_damaged_file_is_read_or_rejected_without_its_secrets(name, count):
+    for seed in range(count):
+        draw = random.Random(seed)
+        lines = files.ALL[name].split("\n")
+        number = draw.randrange(len(lines))
+        line = lines[number]
+        cut = line[: draw.randrange(len(line) + 1)]
+        value = draw.choice(["[]", "{}", "[[1]]", "0", "-1", "1.5", "x", "null", "{{ x }}"])
+        lines[number] = draw.choice(["", cut, f"  {line}", line[2:], line.replace(":", ""), f"{line.rpartition(' ')[0]} {value}"])
+        try:
+            output = "\n".join(format_description(read(ZONES, "\n".join(lines))))
+        except InvalidInput as error:
+            output = str(error)
+            assert output.startswith("b"), seed
+        assert SECRET not in output, seed
