@@ -224,7 +224,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
     recalled = known_steps.recall(key, tables.steps) if key and tables and not resumed else 0
     specs = [*dict.fromkeys((*scenario.refines, *how.refines))]
     account = SearchAccount(outside=coverage.find_inapplicable(scenario, model))
-    account.expects_rejection = scenario.property is not None and scenario.expects(Verdict.VIOLATED, NOT_REFINED)
+    account.expects_rejection = scenario.property is not None and scenario.expects_violation(NOT_REFINED)
     answers = _prepare_answers(scenario, exploration, limits) if how.explains and not how.skips_covered else None
     is_finished = True
     try:
@@ -321,7 +321,7 @@ def _has_surprise_in_reference(scenario: Scenario, account: SearchAccount) -> bo
     if scenario.node or not account.findings:
         return False
     first = account.findings[0]
-    return not scenario.expects(Verdict.VIOLATED, first.code or first.property)
+    return not scenario.expects_violation(first.code or first.property)
 
 
 def _accept_former_count(scenario: Scenario, distinct: int, limits: Limits) -> Scenario:

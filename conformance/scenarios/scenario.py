@@ -156,9 +156,12 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         return self if pinned is None else msgspec.structs.replace(self, size=pinned.size)
 
     def expects(self, verdict: Verdict, broken: str | None) -> bool:
-        """Return whether this is the expected outcome. Without a `property`, a violation of any property is expected."""
-        is_meant = self.property is None or broken in find_ids(self.property)
-        return verdict is self.expected and (verdict is not Verdict.VIOLATED or is_meant)
+        """Return whether this is the expected outcome."""
+        return self.expects_violation(broken) if verdict is Verdict.VIOLATED else verdict is self.expected
+
+    def expects_violation(self, broken: str | None) -> bool:
+        """Return whether a violation of this property is the expected outcome. Without a `property`, that of any is."""
+        return self.expected is Verdict.VIOLATED and (self.property is None or broken in find_ids(self.property))
 
     def maker(self) -> Callable[..., Model]:
         """Return the function that builds the model. Its arguments are the sizes and options."""
