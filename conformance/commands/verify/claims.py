@@ -11,7 +11,10 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from kubeproof.conformance.commands.verify.parts import Part
+from kubeproof.conformance.report.fields import get_kept_time
 from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 CLAIMS = Path(__file__).with_name("claims.tsv")
@@ -81,9 +84,20 @@ def assess_properties(rows: Iterable[Row], results: Sequence[Result]) -> Account
     return account
 
 
-def report_properties(rows: Iterable[Row], results: Sequence[Result]) -> Result:
-    """Return a result that names the checked and the unchecked properties."""
+def select_rows(rows: Iterable[Row], parts: Sequence[Part]) -> list[Row]:
+    """Return the rows about the properties of some parts."""
+    return [row for row in rows if any(row.get_specification() in part.specifications for part in parts)]
+
+
+def report_properties(rows: Sequence[Row], results: Sequence[Result], omitted: Sequence[Part] = ()) -> Result:
+    """Return a result that names the checked and the unchecked properties. Those of the `omitted` parts are unchecked."""
     account = assess_properties(rows, results)
+    for part in omitted:
+        account.outside |= {row.property: f"the part {part.id} has not run" for row in select_rows(rows, [part])}
+    account.checked = [name for name in account.checked if name not in account.outside]
     total = len(account.checked) + len(account.outside)
     message = f"the reference was checked for {len(account.checked)} of {total}"
-    return decide(account).make_result(SUBJECT, "exploration", message=message)
+    times = [*map(get_kept_time, results)]
+    # Otherwise a job that has run nothing anew would not say that its result is a cached one.
+    details = ExplorationDetails(kept=min(times)) if times and all(times) else ExplorationDetails()
+    return decide(account).make_result(SUBJECT, "exploration", details, message=message)

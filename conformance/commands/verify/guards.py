@@ -55,7 +55,7 @@ def note_unreached_guards(results: Sequence[Result], parts: Sequence[Part]) -> I
     if reached := {guard for guard in collect_reached_guards(results) if guard.partition(".")[0] in names}:
         unreached = [*_describe_unreached(names, reached)]
         share = f"{len(reached)} of {len(reached) + len(unreached)} guards"
-        count = f"{share} alone stop a step in some state of this run; the others are:"
+        count = f"this run has seen {share} stop a step on their own; the others are:"
         yield Note("untested guards", (count, *unreached, *_describe_uncounted(names)))
 
 

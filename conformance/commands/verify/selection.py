@@ -15,7 +15,7 @@ from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
 from kubeproof.conformance.commands.verify import checks
-from kubeproof.conformance.commands.verify.claims import CLAIMS, Row, get_subject, read_claims
+from kubeproof.conformance.commands.verify.claims import CLAIMS, get_subject, read_claims, select_rows
 from kubeproof.conformance.commands.verify.parts import PARTS, PAUSED_LEADERS, Part, find_part_of_recording
 from kubeproof.conformance.commands.verify.simulations import FAILOVERS
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -33,16 +33,15 @@ def read_selection(file: Path = CLAIMS, parts: Sequence[Part] = PARTS) -> frozen
     return frozenset([*(row.check for row in select_rows(rows, parts)), *others])
 
 
-def select_rows(rows: Sequence[Row], parts: Sequence[Part]) -> list[Row]:
-    """Return the rows about the properties of some parts."""
-    return [row for row in rows if any(row.get_specification() in part.specifications for part in parts)]
-
-
 def _list_other_claims(part: Part, known: Collection[str]) -> Iterator[str]:
     yield from checks.list_explorations([part.scenario, *(name for name, id_ in PAUSED_LEADERS.items() if id_ == part.id)])
     if "cluster" in part.simulations:
         yield f"simulate/cluster/{FAILOVERS}"
-    yield from (name for name in known if name.removeprefix("check/").partition(".")[0] in part.replayed)
+    replays = {name.partition(".")[0]: name for name in known}
+    for recording in part.replayed:
+        if f"check/{recording}" not in replays:
+            raise InvalidInput(str(checks.REAL), None, f"the recording {recording} is missing: install kubeproof again")
+        yield replays[f"check/{recording}"]
     yield from (name for name in known if name.removeprefix("validate/") in part.specifications)
 
 

@@ -22,7 +22,7 @@ from kubeproof.conformance.commands.verify.guards import read_sought_guards
 from kubeproof.conformance.commands.verify.parts import PARTS, Part
 from kubeproof.conformance.commands.verify.proofs import prove_specifications
 from kubeproof.conformance.commands.verify.recorded_runs import check_recorded_runs
-from kubeproof.conformance.commands.verify.selection import list_full_checks, read_selection, select_rows
+from kubeproof.conformance.commands.verify.selection import list_full_checks, read_selection
 from kubeproof.conformance.explore.compiled.compiling import is_large, postpone_machine_code
 from kubeproof.conformance.run import unfinished
 from kubeproof.conformance.run.collector import throttle_collector
@@ -81,7 +81,7 @@ def run_groups(
             yield name, keep(name, results)
 
     with throttle_collector():
-        if selection is None:
+        if not is_quick and any("raft" in part.specifications for part in parts):
             yield "traces of Raft", keep("traces of Raft", check_recorded_runs(PACKAGE / "traces", limits))
         yield "proofs", prove_specifications(limits, executor, parts, is_quick=is_quick)
         interactions = checks.list_interactions()
@@ -100,7 +100,7 @@ def run_groups(
         if selection is None or any(name.startswith("simulate/") for name in selection):
             yield "simulations", note(keep("simulations", groups.simulate()))
         if runs and all(runs):  # Otherwise the failures say what is missing.
-            yield SUBJECT, [report_properties(select_rows(read_claims(), parts), runs)]
+            yield SUBJECT, [report_properties(read_claims(), runs, [part for part in PARTS if part not in parts])]
 
 
 def _select(parts: Sequence[Part], *, is_quick: bool) -> frozenset[str] | None:

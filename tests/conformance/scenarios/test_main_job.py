@@ -15,7 +15,7 @@ from kubeproof.conformance.catalogue import load_simulation
 from kubeproof.conformance.cli.output import INTERNAL_ERROR, Report
 from kubeproof.conformance.commands.verify import checks, guards, overview, proofs
 from kubeproof.conformance.commands.verify.advice import FIND_MISTAKE, format_explore_command, present_shipped
-from kubeproof.conformance.commands.verify.claims import SUBJECT, Row, read_claims
+from kubeproof.conformance.commands.verify.claims import SUBJECT, Row, read_claims, report_properties
 from kubeproof.conformance.commands.verify.cli import print_groups
 from kubeproof.conformance.commands.verify.guards import read_sought_guards
 from kubeproof.conformance.commands.verify.parts import PARTS, find_part_of_recording, select_parts
@@ -23,6 +23,7 @@ from kubeproof.conformance.commands.verify.selection import list_full_checks, re
 from kubeproof.conformance.commands.verify.shipped import Groups, describe_skipped, recall_or_run, run_groups
 from kubeproof.conformance.commands.verify.simulations import FAILOVERS, SIMULATED, check_pinned, list_pinned_seeds
 from kubeproof.conformance.commands.verify.totals import Totals
+from kubeproof.conformance.report.fields import get_kept_time
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run import kept, unfinished
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -30,7 +31,7 @@ from kubeproof.conformance.run.details.exploration import ExplorationDetails, Re
 from kubeproof.conformance.run.details.proof import NamedHypothesis, ProofDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.scenario import list_shipped, load, load_in_default_release
 from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.impl.store import transactions
@@ -91,6 +92,30 @@ def test_a_part_proves_and_checks_only_its_own_properties():
     assert {result.details.spec for result in results if result.kind == "proof"} & {*NAMES} == {*part.specifications}
     assert results[-1].subject == SUBJECT
     assert {name.partition(".")[0] for name in results[-1].details.properties} == {*part.specifications}
+
+
+def test_a_missing_recording_is_not_dropped(monkeypatch):
+    replays = checks.list_replays()
+    monkeypatch.setattr(checks, "list_replays", lambda: {name: replays[name] for name in replays if "/mixed." not in name})
+    with pytest.raises(InvalidInput, match="the recording scheduler/mixed is missing"):
+        read_selection()
+
+
+@pytest.mark.parametrize(("part", "first"), [("raft", "traces of Raft"), ("cloud", "proofs")])
+def test_the_traces_of_raft_are_in_the_full_job_of_its_part(part, first):
+    assert next(run_groups(Limits, jobs=1, parts=select_parts(part)))[0] == first
+
+
+def test_the_properties_of_an_omitted_part_are_unchecked_even_if_their_checks_have_run():
+    result = report_properties(ROWS, RESULTS, select_parts("apiserver"))
+    assert result.message == "the reference was checked for 2 of 6"
+    assert result.details.not_judged["api.safe"] == "the part apiserver has not run"
+
+
+def test_the_result_of_the_properties_is_a_cached_one_only_if_all_its_checks_are():
+    cached = vary(explore("etcd-failover", 1), kept="2026-01-02T03:04:05Z")
+    assert get_kept_time(report_properties(ROWS, [cached])) == "2026-01-02T03:04:05Z"
+    assert not get_kept_time(report_properties(ROWS, [cached, explore("script", 1)]))
 
 
 def test_a_part_says_what_it_has_not_run(capsys):
