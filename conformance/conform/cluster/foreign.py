@@ -59,7 +59,7 @@ def make_ownership(prefix: str) -> Ownership:
 
 
 def reduce_foreign(value: Object) -> Object:
-    """Return what a trace keeps of a pod, a node or one of the `KEPT` objects of others."""
+    """Return what a trace keeps of an object of others."""
     if value["kind"] == "Pod":
         return reduce_pod(value)
     if value["kind"] == "Node":  # The scheduler reads its labels, its spec and its status.
@@ -67,7 +67,8 @@ def reduce_foreign(value: Object) -> Object:
         kept = {key: text for key, text in annotations.items() if key.startswith(OF_CONTROLLERS)}
         metadata = _select(value["metadata"], (*IDENTITY, "labels")) | ({"annotations": kept} if kept else {})
         return value | {"metadata": metadata}
-    return _select(value, ("apiVersion", "kind", *KEPT[value["kind"]])) | {"metadata": _select(value["metadata"], IDENTITY)}
+    fields = ("apiVersion", "kind", *KEPT.get(value["kind"], ()))
+    return _select(value, fields) | {"metadata": _select(value["metadata"], IDENTITY)}
 
 
 def list_user_workloads(served: Mapping[str, Sequence[Object]]) -> Iterator[Object]:

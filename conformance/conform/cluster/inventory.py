@@ -13,8 +13,8 @@ from kubeproof.conformance.record.kubernetes.cleanup import CONTROLLER_S, Cleanu
 from kubeproof.conformance.record.kubernetes.leftovers import Leftover, make_commands, make_release
 from kubeproof.conformance.record.kubernetes.ownership import Ownership
 from kubeproof.conformance.record.kubernetes.retries import RETRY_S
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, items, name, namespace, node_of, uid
-from kubeproof.impl.client.requests import LEASES, PODS, delete, get
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace, node_of
+from kubeproof.impl.client.requests import LEASES
 from kubeproof.impl.node.heartbeats import LEASE_NAMESPACE
 
 
@@ -25,7 +25,6 @@ def remove_objects(api: Api, ownership: Ownership, objects: Iterable[Object]) ->
     nodes = [name(value) for value in own if value["kind"] == "Node"]
     leases = [Found(LEASES.path(LEASE_NAMESPACE, node), {}) for node in nodes]
     Cleanup([api], ownership, RETRY_S).start([*(Found(get_path(value), value) for value in own), *leases])
-    _free_stranded_pods(api, nodes)
 
 
 def remove_all(
@@ -35,6 +34,8 @@ def remove_all(
     patience_s: float,
     has_ended: Callable[[], bool] = lambda: True,
     ownership: Ownership | None = None,
+    *,
+    has_lease: bool = True,
 ) -> list[Leftover]:
     """Remove all that a run has left, for as long as that makes progress. Return what remains.
 
@@ -49,7 +50,6 @@ def remove_all(
         make_release(",".join(KINDS[kind].plural for kind in kinds if kind != "Namespace"), *labelled),
     ]
     if_unread = Leftover(f"{prefix}-*", "the objects cannot be listed", commands)
-    nodes: set[str] = set()
 
     def is_own(plural: str, value: Object) -> bool:
         return (namespace(value) or name(value)).startswith(f"{prefix}-") and known.claims(plural, value)
@@ -58,7 +58,6 @@ def remove_all(
         found: list[Found | Leftover] = []
         for resource in map(get_resource, kinds):
             found += cleanup.search(resource.everywhere, partial(is_own, resource.plural), if_unread)
-        nodes.update(each.name for each in found if isinstance(each, Found) and each.path.startswith("/api/v1/nodes/"))
         found += cleanup.search(LEASES.path(LEASE_NAMESPACE), lambda lease: name(lease).startswith(f"{prefix}-"), if_unread)
         found += cleanup.find_events(f"{prefix}-")
         return found if has_ended() else []
@@ -66,22 +65,22 @@ def remove_all(
     left = cleanup.finish(find)
     if not has_ended():
         return []
-    _free_stranded_pods(api, nodes)
+    if not has_lease:
+        return left
     lease = LEASES.path(NAMESPACE, prefix)
     if all(leftover.is_minor for leftover in left):
         return left + cleanup.finish(partial(cleanup.read, {lease: {}}))
     return [*left, Leftover(lease, "once it has expired, a later run tries again", make_commands(lease, has_finalizers=False))]
 
 
-def _free_stranded_pods(api: Api, nodes: Iterable[str]) -> None:
-    """Delete the pods of others on removed nodes, where they could never start, so that their controllers replace them.
-
-    The pod garbage collector would do the same, but only after a minute (gcOrphaned).
-    """
-    for node in nodes:
-        response = api.send(get(PODS.everywhere)._replace(query={"fieldSelector": f"spec.nodeName={node}"}))
-        if response.code != 200:
-            return
-        for pod in items(response.body, "items"):
-            if node_of(pod) == node and is_stranded(pod):  # A server may ignore the selector.
-                api.send(delete(PODS.path(namespace(pod), name(pod)), uid(pod), gracePeriodSeconds=0))
+def list_stranded_pods(api: Api, prefix: str) -> list[Leftover]:
+    """Return the pods of others that are still bound to the nodes of a run. They are left to the pod garbage collector."""
+    left = []
+    for pod in api.list_objects("Pod", retry_s=0)[1]:
+        if node_of(pod).startswith(f"{prefix}-") and is_stranded(pod):
+            # The selector spares a replacement of the same name, as a StatefulSet makes it.
+            selector = f"--field-selector=metadata.name={name(pod)},spec.nodeName={node_of(pod)}"
+            command = ["delete", "pods", "-n", namespace(pod), selector, "--force", "--wait=false"]
+            reason = "this pod of others is bound to a simulated node, until Kubernetes deletes it in about a minute"
+            left.append(Leftover(get_path(pod), reason, [command], is_minor=True))
+    return left

@@ -16,6 +16,7 @@ from http import HTTPStatus
 
 from kubeproof.conformance.conform.cluster.api import Api, describe_response
 from kubeproof.conformance.conform.cluster.isolation import PREFIX, RUN
+from kubeproof.conformance.record.kubernetes.retries import TRANSIENT
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items, labels, name, parse_epoch_seconds
 from kubeproof.impl.apiserver.messages import Response
@@ -38,6 +39,8 @@ class RunLease:
         self._offset_s = 0.0
         self._expired: dict[str, Object] = {}
         self._closed = threading.Event()
+        self.may_exist = True
+        """False if the server has refused to create the Lease."""
         response = self._acquire()
         self.failure = describe_response(response) if response.code >= HTTPStatus.MULTIPLE_CHOICES else ""
         """Why the run has no Lease, if it has none."""
@@ -76,6 +79,7 @@ class RunLease:
         """Create the Lease, and renew it once. One that the user may not renew would expire while the run is alive."""
         response = self._create()
         if response.code >= HTTPStatus.MULTIPLE_CHOICES:
+            self.may_exist = response.code in TRANSIENT
             return response
         if created := _read_time(response.body, "metadata", "creationTimestamp"):
             self._offset_s = created - time.time()

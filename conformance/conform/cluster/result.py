@@ -20,7 +20,7 @@ from kubeproof.conformance.conform.cluster.campaign import Agenda, Campaign
 from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.conform.cluster.features import list_features
 from kubeproof.conformance.conform.cluster.foreign import list_user_workloads
-from kubeproof.conformance.conform.cluster.inventory import remove_all
+from kubeproof.conformance.conform.cluster.inventory import list_stranded_pods, remove_all
 from kubeproof.conformance.conform.cluster.lease import RunLease
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.cluster.player import RECOVERS, Played
@@ -113,8 +113,11 @@ def check_cluster(
                     bed.stopped.set()
                     if lease:
                         lease.close()
-                    leftovers = remove_all(api, watches.prefix, served, target.patience_s, ownership=watches.ownership)
-                    print_leftovers(api.access, leftovers)
+                    has_lease = lease is None or lease.may_exist
+                    leftovers = remove_all(
+                        api, watches.prefix, served, target.patience_s, ownership=watches.ownership, has_lease=has_lease
+                    )
+                    print_leftovers(api.access, [*leftovers, *list_stranded_pods(api, watches.prefix)])
                     if stranded := join_names(sorted(watches.stranded.copy())):
                         tell(f"these pods of others were bound to simulated nodes, where they could not start: {stranded}")
 
@@ -189,7 +192,7 @@ def _remove_earlier_runs(lease: RunLease, bed: Testbed, tell: Callable[[str], ob
     for prefix in filter(lease.has_ended, lease.list_expired()):
         tell(f"removing the objects under {prefix}-*, since the Lease of their run has expired")
         left = remove_all(bed.api, prefix, bed.kinds, bed.patience_s, partial(lease.has_ended, prefix))
-        print_leftovers(bed.api.access, left)
+        print_leftovers(bed.api.access, [*left, *list_stranded_pods(bed.api, prefix)])
 
 
 def _is_wanted(component: str, agenda: Agenda) -> bool:

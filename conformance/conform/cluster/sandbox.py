@@ -145,9 +145,13 @@ class Sandbox:
             raise Stopped
         if request.method == "DELETE":
             self._deleted.add(request.path)
-        self._note_creation(request)
+        # A watch may deliver the object before the response, and a partial server may drop its labels.
+        created = _identify_creation(request)
+        is_new = created and self.bed.watches.ownership.note(*created)
         line: Object = {"t0": format_now(), "method": request.method, "path": request.path}
         response = self.bed.api.send_once(request)
+        if created and is_new and 400 <= response.code < 500:
+            self.bed.watches.ownership.forget(*created)
         if collection_of(request.path)[0] == LEASES:
             return response
         if response.code != NO_RESPONSE:
@@ -163,13 +167,6 @@ class Sandbox:
             if response.body.get("kind") in self.bed.kinds and request.method != "DELETE":
                 self._written[response.body["kind"]] = _read_version(response.body)
         return response
-
-    def _note_creation(self, request: Request) -> None:
-        """Claim an object before a watch can deliver it, since a partial server may drop its labels."""
-        resource, namespace = collection_of(request.path)
-        is_apply = "apply-patch" in str(request.headers)
-        if is_apply or (request.method, request.path) == ("POST", resource.path(namespace)):
-            self.bed.watches.ownership.note(resource.plural, namespace, str(at(json.loads(request.body), "metadata", "name")))
 
     def poll(self) -> None:
         """Wait briefly for events, and let the kubelets react. Raises Stopped."""
@@ -306,6 +303,14 @@ class Sandbox:
 
     def _record_watch(self, kind: str, /, **args: object) -> None:
         self.record("watch", stream=f"cluster/{KINDS[kind].plural}", **args)
+
+
+def _identify_creation(request: Request) -> tuple[str, str, str] | None:
+    """Return the resource, the namespace and the name of the object that a request may create."""
+    resource, namespace = collection_of(request.path)
+    if "apply-patch" in str(request.headers) or (request.method, request.path) == ("POST", resource.path(namespace)):
+        return resource.plural, namespace, str(at(json.loads(request.body), "metadata", "name"))
+    return None
 
 
 def _read_version(value: Object) -> int:

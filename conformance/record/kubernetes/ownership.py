@@ -28,11 +28,17 @@ class Ownership:
         self._names: set[tuple[str, str, str]] = set()
         self._uids: set[str] = set()
 
-    def note(self, plural: str, namespace: str, name: str, uid: object = None) -> None:
-        """Note an object that the run has created, or is about to."""
+    def note(self, plural: str, namespace: str, name: str, uid: object = None) -> bool:
+        """Note an object that the run has created, or is about to. Return whether its name is new."""
+        is_new = (plural, namespace, name) not in self._names
         self._names.add((plural, namespace, name))
         if uid and isinstance(uid, str):
             self._uids.add(uid)
+        return is_new
+
+    def forget(self, plural: str, namespace: str, name: str) -> None:
+        """Take back the note of an object whose creation the server has refused. Others may have one of that name."""
+        self._names.discard((plural, namespace, name))
 
     def claims(self, plural: str, value: Object) -> bool:
         """Return whether an object in the run's namespaces, or with its prefix, belongs to it. Owners must be passed first."""

@@ -6,8 +6,10 @@ from pathlib import Path
 import pytest
 
 import kubeproof
+from kubeproof.conformance.conform.cluster.api import get_path
 from kubeproof.conformance.conform.cluster.features import list_features as tabulate
 from kubeproof.conformance.conform.cluster.foreign import list_user_workloads
+from kubeproof.conformance.conform.cluster.inventory import list_stranded_pods
 from kubeproof.conformance.conform.cluster.learning import learn_environment
 from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.cluster.player import Pace, play
@@ -170,28 +172,43 @@ def test_a_deletion_that_only_a_list_shows_is_that_of_another_client_unless_a_fa
     assert (undisturbed.loss, faulty.loss) == (f"the Node {undisturbed.name}-node-1", "")
 
 
-@pytest.mark.parametrize("ignores_selectors", [False, True])
-def test_a_pod_of_others_on_a_simulated_node_is_noticed_and_goes_with_it(ignores_selectors):
+def test_a_pod_of_others_on_a_simulated_node_is_named_with_its_command_and_stays():
     def create_pod(name, node, owners=()):
         spec = {"nodeName": node, "tolerations": [{"operator": "Exists"}], "containers": [{"name": "app", "image": "app"}]}
         assert bed.api.send(create(pods, {"metadata": {"name": name, "ownerReferences": owners}, "spec": spec})).code == 201
 
-    def drop_query(request):
-        return request._replace(query={}) if ignores_selectors and "kubeproof-" in str(request.query) else request
-
     pods = "/api/v1/namespaces/default/pods"
-    with open_testbed(drop_query, without=["garbage-collector-controller", "pod-garbage-collector-controller"]) as bed:
+    with open_testbed(without=["garbage-collector-controller", "pod-garbage-collector-controller"]) as bed:
         sandbox = Sandbox(bed)
         furnish(sandbox, 1, creates_account=True)
+        node = f"{sandbox.name}-node-1"
         agent = {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "agent", "uid": "1", "controller": True}
-        create_pod("agent", f"{sandbox.name}-node-1", [agent])
+        create_pod("agent", node, [agent])
         create_pod("on-real-node", "node-1")
         create_pod("on-node-of-other-run", "kubeproof-000000-1-node-1")
-        create_pod("web", f"{sandbox.name}-node-1")
+        create_pod("web", node)
         assert sandbox.wait(TIMEOUT_S, lambda: bed.watches.stranded and sandbox.list_own("Node"))
         sandbox.close()
         left = {pod["metadata"]["name"] for pod in bed.api.send(get(pods)).body["items"]}
-    assert (bed.watches.stranded, left) == ({"default/web"}, {"agent", "on-real-node", "on-node-of-other-run"})
+        [named] = list_stranded_pods(bed.api, bed.watches.prefix)
+    assert (bed.watches.stranded, left) == ({"default/web"}, {"agent", "on-real-node", "on-node-of-other-run", "web"})
+    selector = f"--field-selector=metadata.name=web,spec.nodeName={node}"
+    assert named.commands == [["delete", "pods", "-n", "default", selector, "--force", "--wait=false"]]
+
+
+def test_an_object_of_others_that_a_plan_fails_to_create_is_neither_recorded_nor_released():
+    with open_testbed() as bed:
+        sandbox = Sandbox(bed)
+        furnish(sandbox, 1, creates_account=True)
+        assert sandbox.relist("Namespace")
+        maps = f"{get_path(sandbox.list_own('Namespace')[0])}/configmaps"
+        theirs = {"metadata": {"name": "taken", "finalizers": ["example.com/hold"]}, "data": {"key": "private"}}
+        assert bed.api.send(create(maps, theirs)).code == 201
+        assert sandbox.send(create(maps, {"metadata": {"name": "taken"}})).code == 409
+        assert sandbox.relist("ConfigMap")
+        sandbox.close()
+        assert bed.api.send(get(f"{maps}/taken")).body["metadata"]["finalizers"]
+    assert "private" not in str(sandbox.lines)
 
 
 def test_a_simulator_of_all_nodes_finds_the_lease_of_a_new_node_taken():

@@ -14,6 +14,7 @@ from kubeproof.conformance.conform.cluster.isolation import RUN
 from kubeproof.conformance.conform.cluster.lease import NAMESPACE, RunLease
 from kubeproof.conformance.record.kubernetes.cleanup import EVENTS
 from kubeproof.conformance.record.kubernetes.client import Client
+from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.requests import LEASES, create, get, merge
 from tests.conformance.conform.cluster.served import conform, list_leftovers, serving
 from tests.timing import TIMEOUT_S, wait_until
@@ -93,6 +94,14 @@ def test_a_run_keeps_no_lease_that_it_cannot_renew():
     with serving(refuse_renewals) as api, closing(RunLease(api, "kubeproof-abcdef")) as own:
         assert own.failure.startswith("status 404")
         assert not list_runs(api)
+
+
+def test_a_lease_that_the_server_has_refused_is_no_leftover(monkeypatch):
+    with serving() as api:
+        send = api.send_once
+        monkeypatch.setattr(api, "send_once", lambda each: Response(403, {}) if "/default/leases" in each.path else send(each))
+        with closing(RunLease(api, "kubeproof-abcdef")) as own:
+            assert inventory.remove_all(api, "kubeproof-abcdef", [], 0, has_lease=own.may_exist) == []
 
 
 @pytest.mark.slow
