@@ -118,11 +118,13 @@ class Cleanup:
         if_unread = Leftover(EVENTS, f"those about {prefix}* cannot be listed, and expire by themselves", (), is_minor=True)
         return self.search(EVENTS, lambda event: prefix in str(at(event, "involvedObject", "name")), if_unread)
 
-    def find_orphans(self, namespaces: Iterable[str]) -> list[Found]:
+    def find_orphans(self, namespaces: Iterable[str]) -> list[Found | Leftover]:
         """Return the run's objects that have outlived some of its namespaces, because a request has finalized those."""
         gone = [name for name in namespaces if self._send(get(f"{NAMESPACES}/{name}")).code in GONE]
         contents = read_contents(self._send, gone).values() if gone else ()
-        return [found for content in contents for found in self._split(content)[0]]
+        reason = "it cannot be read, so objects may have outlived their namespace"
+        unread = [Leftover(path, reason, (), is_minor=True) for content in contents for path in content.unread]
+        return [*(found for content in contents for found in self._split(content)[0]), *unread]
 
     def may_finalize(self, namespace: str) -> bool:
         """Return whether a namespace is known to contain nothing of others."""

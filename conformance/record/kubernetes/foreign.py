@@ -1,9 +1,10 @@
 """Takes what other writers have stored out of the responses of a script. Add-ons put objects into each new namespace.
 
 An object in a namespace is foreign if no write of the script has returned it, and its `managedFields`, if it has any, name only
-other managers. Only its name and its namespace are recorded. If it is in the script's namespace, the line's mark `foreign` names
-it, so that it is not compared, unless no correct server could have returned it: it is of another namespace, outside the
-selectors, there twice, or the script has deleted it. Nor is one without `managedFields` marked: the server may have invented it.
+other managers. Outside the script's namespaces, the first is enough. Only its name and its namespace are recorded. If it is in
+the script's namespace, the line's mark `foreign` names it, so that it is not compared, unless no correct server could have
+returned it: it is of another namespace, outside the selectors, there twice, or the script has deleted it. Nor is one without
+`managedFields` marked: the server may have invented it.
 
 The labels, annotations and finalizers that only other managers own in a namespace are removed, and the mark names the namespace.
 """
@@ -83,8 +84,12 @@ class OtherWriters:
             return False
         if _is_built_in(plural, str(namespace), name):
             return False
-        is_written = (plural, name) in self._written and self._is_within(value, request)
-        return not is_written and _list_managers(value).isdisjoint(self._managers)
+        is_written = (plural, name) in self._written
+        has_own_manager = not _list_managers(value).isdisjoint(self._managers)
+        if self._is_within(value, request):
+            return not (is_written or has_own_manager)
+        # The user's objects may have one of the script's managers, such as kubectl. Other methods return only what they write.
+        return not (has_own_manager and (is_written or request.method not in ("GET", "DELETE")))
 
     def _is_of_add_on(self, value: Any, request: Request) -> bool:
         return bool(_list_managers(value)) and self._is_within(value, request) and self._is_foreign(value, request)

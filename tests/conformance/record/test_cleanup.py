@@ -83,6 +83,14 @@ def test_only_what_kubernetes_has_made_is_deleted_under_a_finalized_namespace(ap
     assert list_codes(api, inside) == [404, 200]
 
 
+def test_what_cannot_be_read_under_a_finalized_namespace_is_named(api, monkeypatch):
+    secrets = f"{NAMESPACES}/absent/secrets"
+    send = api.send_once
+    monkeypatch.setattr(api, "send_once", lambda request: Response(403, {}) if request.path == secrets else send(request))
+    cleaning = Cleanup([api], Ownership())
+    assert [leftover.path for leftover in cleaning.finish(lambda: cleaning.find_orphans(["absent"]))] == [secrets]
+
+
 def test_only_the_dependents_of_own_objects_belong_to_a_run():
     def claims(plural, name, owner=""):
         return ownership.claims(plural, {"metadata": {"name": name, "uid": name, "ownerReferences": [{"uid": owner}]}})

@@ -1,6 +1,7 @@
 """What an add-on stores in a script's namespace is no difference, and excuses no fault of the server."""
 
 import json
+from contextlib import closing
 from copy import deepcopy
 
 import pytest
@@ -66,6 +67,15 @@ def check(server, tmp_path, monkeypatch):
         return kubeproof.check(trace)
 
     return run
+
+
+def test_an_object_of_the_user_is_not_recorded_although_it_has_a_manager_of_the_script(check, server, tmp_path):
+    theirs = f"{cleanup.NAMESPACES}/kube-public/secrets"
+    with closing(Client(read_kubeconfig(str(server.kubeconfig)))) as client:
+        value = {"metadata": {"name": "theirs", "annotations": {"key": PRIVATE}}}
+        assert client.send("POST", f"{theirs}?fieldManager=kubectl", JSON, json.dumps(value).encode()).code == 201
+    check(post(f"{MAPS}?fieldManager=kubectl", "p"), get(theirs), get(f"{theirs}/theirs"))
+    assert '{"metadata":{"name":"theirs","namespace":"kube-public"}}' in (tmp_path / "answers.ndjson").read_text()
 
 
 def test_the_objects_of_an_add_on_are_named_and_not_compared(check):
