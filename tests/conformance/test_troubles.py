@@ -12,6 +12,8 @@ from typing import NamedTuple
 
 import pytest
 
+import kubeproof
+from kubeproof.conformance.conform.apiserver import testbed
 from kubeproof.conformance.record.kubernetes.cleanup import NAMESPACES
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
 from kubeproof.conformance.record.kubernetes.sender import Sender
@@ -60,13 +62,17 @@ LASTING = {
     "403 for deletions": Trouble(refuse=lambda method, *_: 403 if method == "DELETE" else None),
     "403 for all": Trouble(refuse=lambda *_: 403),
 }
-SLOW_FOR_CLUSTER = ("SIGINT", "a lost response", "429 for each first deletion", "403 during a restart", "403 for all")
+SLOW = ("SIGINT", "SIGTERM")
+"""Other troubles start with the same signals."""
+SLOW_FOR_CLUSTER = (*SLOW, "a lost response", "429 for each first deletion", "403 during a restart", "403 for all")
 """`conform cluster` costs as much as the other two together."""
 
 
 def combine(troubles):
     return [
-        pytest.param(command, trouble, marks=[pytest.mark.slow] * (command == "cluster" and trouble in SLOW_FOR_CLUSTER))
+        pytest.param(
+            command, trouble, marks=[pytest.mark.slow] * (trouble in (SLOW_FOR_CLUSTER if command == "cluster" else SLOW))
+        )
         for command in COMMANDS
         for trouble in troubles
     ]
@@ -130,9 +136,9 @@ def list_printed_commands(done):
     return "\n".join(line for line in done.stderr.splitlines() if line.startswith("  kubectl "))
 
 
-def run_manual(cluster, folder, front):
-    prefix = re.search(r"kubeproof(-[0-9a-f]{6}|[a-z]{5})", front.created[-1])[0]
-    run_kubectl(cluster, folder, read_block("docs/conform.md", "kubeproof.io/run=").replace("kubeproof-1a2b3c", prefix))
+def run_manual(cluster, folder, prefix):
+    script = read_block("docs/conform.md", "kubeproof.io/run=")
+    run_kubectl(cluster, folder, script.replace("kubeproof-1a2b3c", prefix).replace("--timeout=30s", "--timeout=1s"))
 
 
 @pytest.mark.parametrize(("command", "trouble"), combine(PASSING))
@@ -146,7 +152,7 @@ def test_a_signal_stops_the_concurrent_clients_while_a_fault_ends(cluster, tmp_p
     def is_start(path, _):
         return "-load" in path and (tmp_path / "started").exists()
 
-    options = ["--custom-fault", "long=touch started; sleep 8"]
+    options = ["--custom-fault", "long=touch started; until [ -e reacted ]; do sleep 0.1; done; sleep 2"]
     front, done = run_behind_front(cluster, tmp_path, "apiserver", Trouble(), is_start, options)
     assert (done.returncode, front.late, list_left(cluster, front.created)) == (130, [], []), done.stderr
 
@@ -166,8 +172,24 @@ def test_what_remains_is_named_with_its_command(cluster, tmp_path, command, trou
 def test_the_commands_of_the_manual_remove_a_killed_run(cluster, tmp_path, command):
     front, done = run_behind_front(cluster, tmp_path, command, Trouble(signal.SIGKILL))
     assert (done.returncode, bool(list_left(cluster, front.created))) == (-signal.SIGKILL, True)
-    run_manual(cluster, tmp_path, front)
+    prefix = re.search(r"kubeproof(-[0-9a-f]{6}|[a-z]{5})", front.created[-1])[0]
+    cluster.api.send(create(NAMESPACES, {"metadata": {"name": "kubeproof-prod"}}))
+    # Even a prefix that is too short spares the user's namespace.
+    run_manual(cluster, tmp_path, "kubeproof" if command == "apiserver" else prefix)
     wait_until(lambda: not list_left(cluster, front.created), every_s=0.5)
+    assert cluster.api.send(get(f"{NAMESPACES}/kubeproof-prod")).body["status"]["phase"] == "Active"
+
+
+def test_a_namespace_of_others_with_the_name_of_the_test_stays_untouched(cluster, tmp_path, monkeypatch):
+    monkeypatch.setattr(testbed, "token_hex", lambda _: "taken")
+    theirs = f"{NAMESPACES}/kubeproof-taken-writes"
+    assert cluster.api.send(create(NAMESPACES, {"metadata": {"name": "kubeproof-taken-writes"}})).code == 201
+    with (
+        run_front(cluster.api.access, tmp_path, Trouble(), lambda *_: False) as front,
+        pytest.raises(kubeproof.InvalidInput, match="cannot create the namespace kubeproof-taken-writes"),
+    ):
+        kubeproof.conform_apiserver(contexts=["front"], kubeconfig=tmp_path / "front", out=tmp_path / "out")
+    assert (front.created, cluster.api.send(get(theirs)).body["status"]["phase"]) == ([], "Active")
 
 
 @pytest.mark.parametrize("command", COMMANDS)

@@ -70,8 +70,9 @@ class Front(ThreadingHTTPServer):
             return True
         self.started_at = time.monotonic()
         self._send_signal()
-        time.sleep(REACTION_S)
+        time.sleep(0 if self.trouble.signal == signal.SIGKILL else REACTION_S)
         self._has_reacted = True
+        (self._folder / "reacted").touch()
         return not self.trouble.loses_response
 
     def _send_signal(self):

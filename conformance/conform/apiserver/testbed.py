@@ -292,9 +292,9 @@ class Testbed:
                 self._requested.remove(name)
         if not response.is_success and response.code != 404:
             self._refusal = InvalidInput(self.servers[0], None, f"cannot create the namespace {name}: {response.describe()}")
-            if response.code in (401, 403):
+            if response.code in (401, 403, 409):
                 del self.namespaces[name]
-            if response.code in (401, 403, *BUSY):
+            if response.code in (401, 403, 409, *BUSY):
                 raise self._refusal
         self.namespaces[name] = at(response.body, "metadata", "uid")
 
@@ -327,8 +327,8 @@ class Testbed:
                 responses.append(self.client.send(self.servers[0], writes.create(Change(address, self.client.make_mark()))))
             return messages.Response(responses[-1].code, responses[-1].body)
 
-        send_with_retries(send, messages.Request("POST", ""), self.timeout_s / 15, self.sleep, (403, *TRANSIENT))
-        if responses[-1].code == 409:  # An attempt without a response has succeeded.
+        outcome = send_with_retries(send, messages.Request("POST", ""), self.timeout_s / 15, self.sleep, (403, *TRANSIENT))
+        if (responses[-1].code, outcome.code) == (409, 200):  # An attempt without a response has succeeded.
             return self.client.send(self.servers[0], Request("get", address))
         return responses[-1]
 

@@ -52,7 +52,7 @@ def send_with_retries(
             wait(PAUSE_S)
         else:
             return response
-        may_be_done |= response.code != HTTPStatus.TOO_MANY_REQUESTS
+        may_be_done |= response.code >= HTTPStatus.INTERNAL_SERVER_ERROR
 
 
 def _is_transient(request: Request, response: Response, transient: Collection[int]) -> bool:
