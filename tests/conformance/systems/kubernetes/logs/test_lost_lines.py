@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
 import pytest
 
 from kubeproof.conformance.check import check_file
@@ -9,6 +11,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.joined_lines import split_records
 from tests.conformance.systems.kubernetes.logs.test_components import (
+    BEGIN,
     BINDS,
     cluster,
     etcd_3_4,
@@ -88,17 +91,28 @@ def test_a_lost_line_of_etcd_puts_only_its_property_in_doubt(tmp_path, lines, do
     )
 
 
+def elected(address, term):
+    node = f"Node at {address}:8300"
+    return [
+        (101, f'entering follower state: follower="{node} [Follower]"'),
+        (102, f'entering candidate state: node="{node} [Candidate]" term={term}'),
+        (103, "election won: tally=2"),
+        (104, f'entering leader state: leader="{node} [Leader]"'),
+    ]
+
+
+@pytest.mark.parametrize(("at", "time"), [(3, 102.5), (2, 101.5), (2, 10), (2, 200), (1, 103.5), (1, 200), (0, 102.5)])
+@pytest.mark.parametrize("term", [2, 4])
+def test_a_win_has_the_term_of_the_line_before_it_whatever_their_times(tmp_path, at, time, term):
+    lines = elected("a", term)
+    lines[at] = time, lines[at][1]
+    (tmp_path / "a.log").write_text("".join(f"{hclog(BEGIN + timedelta(seconds=second), text)}\n" for second, text in lines))
+    result = saved(tmp_path, {"b": elected("b", 2), "c": elected("c", 3)}, hclog)
+    assert result.verdict is (Verdict.HOLDS if term == 4 else Verdict.VIOLATED)
+
+
 @pytest.mark.parametrize(("at", "kept"), [(1, 0), (2, 0), (1, -2)])
 def test_a_lost_line_of_hashicorp_raft_hides_no_second_leader(tmp_path, at, kept):
-    def elected(address, term):
-        node = f"Node at {address}:8300"
-        return [
-            (1, f'entering follower state: follower="{node} [Follower]"'),
-            (2, f'entering candidate state: node="{node} [Candidate]" term={term}'),
-            (3, "election won: tally=2"),
-            (4, f'entering leader state: leader="{node} [Leader]"'),
-        ]
-
     lines = elected("a", 2)
     lines[at] = lines[at][0], lines[at][1][:kept]
     result = saved(tmp_path, {"a": lines, "b": elected("b", 2), "c": elected("c", 3)}, hclog)
@@ -122,6 +136,22 @@ def test_no_lost_line_end_hides_a_violation(tmp_path, wrapper, logger, logs, bro
     for at in range(max(0, len(lines) - 5), len(lines) - 1):
         path.write_text("".join([*lines[:at], lines[at].rstrip(), *lines[at + 1 :]]))
         assert violated(check_file(str(tmp_path), None, Limits())) == [broken], at
+
+
+@pytest.mark.parametrize("wrapper", ["file", "CRI", "journal", "kubectl"])
+def test_no_record_that_is_cut_off_in_its_header_hides_a_violation(tmp_path, wrapper):
+    saved(tmp_path, {"cp-a": [(0, ATTEMPTS), (1, ACQUIRES), (59, "waiting"), (60, FAILS)], **SOUND}, klog, wrapper)
+    path = min(tmp_path.iterdir())
+    before, _, after = path.read_text().partition("waiting\n")
+    start = before.rindex("\n") + 1
+    for end in range(start + 1, len(before), 7):
+        path.write_text(before[:end] + after)
+        assert check_file(str(tmp_path), None, Limits()).verdict in (Verdict.VIOLATED, Verdict.UNKNOWN), before[start:end]
+
+
+def test_the_only_line_of_another_process_with_the_same_pid_is_no_gap(tmp_path):
+    logs = {"cp-b": [(2, ATTEMPTS), (40, ACQUIRES), (100, FAILS)], "cp-c": SOUND["cp-c"], "cp-b2": [(30, FAILS)]}
+    assert saved(tmp_path, logs, klog, "kubectl").verdict is Verdict.HOLDS
 
 
 @pytest.mark.parametrize(

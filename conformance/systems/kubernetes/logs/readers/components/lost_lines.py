@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes i
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.raft import find_leader_witnesses
 
 _OF_A_LEASE = (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS)
+_OF_A_HOLDER = (Kind.RENEWS, Kind.FAILS, Kind.WORKS, Kind.EXITS)
 _BUILT_IN = {f"kube-system/{MANAGER}", f"kube-system/{SCHEDULER}"}
 """The programs of other Leases also say that they have lost the election when a standby is stopped."""
 _IN_NAME_OF_LEASE = {MANAGER: MANAGER, SCHEDULER: "scheduler"}
@@ -31,6 +32,7 @@ _IN_NAME_OF_LEASE = {MANAGER: MANAGER, SCHEDULER: "scheduler"}
 def doubt_lost_lines(logs: Sequence[Log], clusters: Sequence[Cluster], outcomes: Outcomes) -> None:
     """Put each property in doubt that a lost line could violate."""
     lost = [(ONE_LEADER, *found) for entries in join_rotated(logs) for found in _find_lost_of_leases(entries)]
+    lost += [(ONE_LEADER, entry, "the end of a record") for entry in _find_strays(logs)]
     for cluster in clusters:
         led: dict[str, list[int]] = defaultdict(list)
         for witness in find_leader_witnesses(cluster):
@@ -71,6 +73,34 @@ def _find_lost_of_leases(entries: Sequence[Entry]) -> Iterator[tuple[Entry, str]
             elif entry.kind is not Kind.ACQUIRES and _has_not_held(entry, states, ends):
                 yield entry, f"the acquisition of Lease {lease}"
             own[lease] = entry
+
+
+def _find_strays(logs: Sequence[Log]) -> Iterator[Entry]:
+    """Yield the lines of holders that follow the remains of a record, which was cut off before the end of its header.
+
+    The remains look like a part of a name. So such a line is the only one of its log, while the same file has a holder with the
+    same pid and the rest of that name.
+    """
+    alone = [log.entries[0] for log in logs if len(log.lines) == 1 and log.entries[0].kind in _OF_A_HOLDER]
+    paths = {entry.log.path for entry in alone}
+    names = {log: {*log.origin.name.split("/")} - {""} for log in logs if log.path in paths}
+    for entry in alone:
+        own = entry.log
+        for log, name in names.items():
+            if name < names[own] and (log.path, log.origin.file) == (own.path, own.origin.file) and _is_holder(log, entry):
+                yield entry
+
+
+def _is_holder(log: Log, stray: Entry) -> bool:
+    """Whether a process with the pid of a line was last known to hold its Lease, or any if it names none."""
+    for entry in reversed(log.entries):
+        if entry.pid != stray.pid or entry.time > stray.time:
+            continue
+        if entry.kind is Kind.WORKS:
+            return True
+        if entry.kind in _OF_A_LEASE and (stray.kind not in _OF_A_LEASE or entry.other == stray.other):
+            return entry.kind in (Kind.ACQUIRES, Kind.RENEWS)
+    return False
 
 
 def _find_needed(entry: Entry, own: dict[str, Entry]) -> Entry | None:

@@ -37,14 +37,31 @@ def find_leader_witnesses(cluster: Cluster) -> Iterator[Witness]:
 
     Before version 1.7, hashicorp/raft names the term only when it becomes a candidate.
     """
+    entries = cluster.list_entries()
+    logged = _find_logged_candidacies(entries)
     candidacies: dict[str, int | None] = {}
-    for member, entry in cluster.list_entries():
+    for member, entry in entries:
         if entry.kind is Kind.ENTERS:
             candidacies[member] = entry.term
-        elif entry.kind is Kind.WINS and (term := entry.term or candidacies.get(member)):
+        elif entry.kind is Kind.WINS and (term := entry.term or logged.get(entry) or candidacies.get(member)):
             yield Witness(member, member, term, entry)
         elif entry.term and (entry.kind is Kind.KNOWS or (entry.kind, entry.other) == (Kind.ROLE, "leader")):
             yield Witness(member, entry.other if entry.kind is Kind.KNOWS else member, entry.term, entry)
+
+
+def _find_logged_candidacies(entries: Sequence[tuple[str, Entry]]) -> dict[Entry, int | None]:
+    """Return for each win the term of the state before it in its own log. A clock may go back, but the lines keep their order."""
+    logs = {entry.log for _, entry in entries if entry.kind is Kind.WINS and entry.term is None}
+    members = {entry: member for member, entry in entries} if logs else {}
+    found = {}
+    for log in logs:
+        terms: dict[str, int | None] = {}
+        for entry in filter(members.__contains__, log.entries):
+            if entry.kind is Kind.ENTERS:
+                terms[members[entry]] = entry.term
+            elif entry.kind is Kind.WINS:
+                found[entry] = terms.get(members[entry])
+    return found
 
 
 def check_cluster(cluster: Cluster, outcomes: Outcomes) -> None:
