@@ -11,6 +11,8 @@ NO_BREAK_SPACE = "a no-break space (U+00A0), which only looks like a space"
 REPLACE_IT = f"expected a plain space, got {NO_BREAK_SPACE}"
 _AROUND_KEY = re.compile(r"""(?:^|[{,])[ \t-]{0,200}(?:[\w."'/-]{1,320} ?[:=]? ?)?\xa0""")
 _CONTROL = re.compile(r"[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ufffe\uffff]")
+_UNDECODABLE = re.compile(r"[\ud800-\udfff]")
+_COMMENT = re.compile(r"(?<!\S)#.*")
 _LINES_BEFORE = 2
 """A parser of YAML notices that a key lacks its colon only when it has reached the next one."""
 
@@ -25,6 +27,15 @@ def find_no_break_space(text: bytes, error_line: int | None) -> int | None:
     lines = text.decode(errors="replace").split("\n")[: error_line or 0]
     near = range(len(lines), max(0, len(lines) - _LINES_BEFORE - 1), -1)
     return next((number for number in near if has_no_break_space(lines[number - 1])), None)
+
+
+def find_undecodable(text: str) -> int | None:
+    """Return the first line of a YAML text in which decoding has escaped a byte. A comment may have any encoding."""
+    if text.isascii() or not _UNDECODABLE.search(text):
+        return None
+    text = _COMMENT.sub("", text)
+    found = _UNDECODABLE.search(text)
+    return text.count("\n", 0, found.start()) + 1 if found else None
 
 
 def find_control_character(text: bytes) -> tuple[int, str] | None:

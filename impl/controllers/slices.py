@@ -92,7 +92,8 @@ def _size(value: Object) -> int:
 def identify_endpoint(endpoint: Object) -> Hashable:
     """Return what no two endpoints of a slice share (util/endpointset.go, hashEndpoint)."""
     target = endpoint.get("targetRef") or {}
-    return tuple(sorted(endpoint["addresses"])), endpoint.get("hostname"), target.get("namespace"), target.get("name")
+    addresses = endpoint.get("addresses") or ()
+    return tuple(sorted(addresses)), endpoint.get("hostname"), target.get("namespace"), target.get("name")
 
 
 def _may_become(old: Object, new: Object) -> bool:

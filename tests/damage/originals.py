@@ -303,7 +303,7 @@ def _take_steps() -> int:
 
 def _send_requests() -> int:
     """Send a body with each verb to the API server of `serve`. As the original does, it may answer with an error of its own."""
-    body = Path("body.json").read_text()
+    body = Path("body.json").read_bytes()
     client = Client()
     path = "/apis/apps/v1/namespaces/default/deployments"
     codes = [client.send("POST", path, body)[0]]

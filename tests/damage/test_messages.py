@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 
 from tests.commands import ROOT, run
+from tests.conformance.failover.inputs.test_readers import dump
+from tests.damage.originals import KUBEADM, _record_rollout
 from tests.impl.apiserver.client import MAPS, Client
 
 LONG = "x" * 300
@@ -68,3 +71,29 @@ def test_an_owner_without_a_name_is_an_invalid_object(tmp_path):
     del events[2]["responseObject"]["metadata"]["ownerReferences"][0]["name"]
     (tmp_path / "a").write_text("".join(f"{json.dumps(event)}\n" for event in events))
     assert "ownerReferences[0].name: expected a value" in run(["check", "a", "--json", "--jobs", "1"], tmp_path).stdout
+
+
+@pytest.mark.parametrize(("word", "is_rejected"), [(b"controllerManager", True), (b"leader-elect", True), (b"comment", False)])
+def test_only_a_comment_may_have_bytes_that_are_no_utf_8(tmp_path, word, is_rejected):
+    (tmp_path / "a").write_bytes(f"{KUBEADM}# comment\n".encode().replace(word, word + b"\xe9\xe9\xe9"))
+    (tmp_path / "b").write_text(ZONES.replace("[]", "[machine_loss]"))
+    done = run(["failover", "b", "a", "--describe"], tmp_path)
+    assert done.returncode == (3 if is_rejected else 0)
+    assert ("expected text in UTF-8" in done.stdout + done.stderr) == is_rejected
+
+
+def test_an_image_with_the_date_of_its_build_has_its_minor_version(tmp_path):
+    (tmp_path / "a").write_text(dump().replace("v1.35.1", "v1.35.20260301"))
+    done = run(["failover", "a", "--describe"], tmp_path)
+    assert done.returncode == 0
+    assert re.search(r"release: \W?v?1\.35(?![.\d])", done.stdout)
+
+
+def test_a_written_endpoint_without_addresses_is_not_explained(tmp_path):
+    events = [json.loads(line) for line in _record_rollout().splitlines()]
+    *_, update = (event for event in events[:24] if event["objectRef"]["resource"] == "endpointslices")
+    update["requestObject"]["endpoints"][0]["addresses"] = None
+    (tmp_path / "a").write_text("".join(f"{json.dumps(event)}\n" for event in events))
+    done = run(["check", "a", "--jobs", "1"], tmp_path)
+    assert "internal error" not in done.stdout
+    assert "22 of 23 writes of controllers checked" in " ".join(done.stdout.split())

@@ -31,7 +31,7 @@ from kubeproof.conformance.failover.inputs.readers import (
 from kubeproof.conformance.failover.inputs.readers.facts import Facts, name_program
 from kubeproof.conformance.failover.inputs.readers.texts import Field, Text, reject
 from kubeproof.conformance.failover.inputs.records import ETCD, KUBE_PROXY, SERVING, Source
-from kubeproof.conformance.run.invisible import REPLACE_IT, has_no_break_space
+from kubeproof.conformance.run.invisible import REPLACE_IT, find_undecodable, has_no_break_space
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.outputs import is_output, walk_input_folders
@@ -84,6 +84,8 @@ def open_texts(path: str, limits: Limits) -> Iterator[Text]:
 
 def parse_documents(text: Text, limits: Limits) -> list[Document]:
     """Parse YAML or JSON. Raises InvalidInput."""
+    if line := find_undecodable(text.content):
+        raise reject(text.locate(line), "expected text in UTF-8, got other bytes")
     try:
         return [*read_documents(Printed(text.file, text.content.encode(errors="replace")), limits)]
     except InvalidInput as error:

@@ -54,7 +54,9 @@ class Client:
         self.minute += 1
 
     def send(self, method: str, path: str, body: Any = None, headers: dict[str, str] | None = None) -> tuple[int, Any]:
-        data = b"" if body is None else body.encode() if isinstance(body, str) else json.dumps(body).encode()
+        if isinstance(body, str):
+            body = body.encode()
+        data = b"" if body is None else body if isinstance(body, bytes) else json.dumps(body).encode()
         response = self.server.handle(Request.to(method, path, headers, data))
         self.warnings = [*response.warnings]
         return response.code, response.body

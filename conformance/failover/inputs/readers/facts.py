@@ -30,6 +30,8 @@ OF_PLACEMENT = (TAINTS, LABELS)
 """The names of the gaps that matter only for the pods of workloads."""
 MACHINE_ZONES = "machine-zones"
 """The name of the gaps that matter only if a zone fails."""
+_VERSION = re.compile(r"(?:^v?|:v|:(?=1\.\d\d\.\d))(1\.\d{1,2})\b(?:(\.\d{1,3})(?!\d)|\.\d+)?([-+](?:k3s|rke2r)\d+)?", re.ASCII)
+"""A longer third number, such as the date of a build, is no patch release."""
 
 
 class Value(NamedTuple):
@@ -201,10 +203,10 @@ class Facts:
 
     def add_version(self, version: Field, machine: str = "", components: Iterable[str] = ()) -> None:
         """Note the version of Kubernetes in a field, which may be an image. Without components, it is an installer's goal."""
-        found = re.search(r"(?:^v?|:v|:(?=1\.\d\d\.\d))(1\.\d{1,2}\b(\.\d+)?([-+](k3s|rke2r)\d+)?)", version.text)
+        found = _VERSION.search(version.text)
         if not found:
             return
-        value = Value(f"v{found[1].replace('-', '+')}", version.source)
+        value = Value(f"v{''.join(found.groups('')).replace('-', '+')}", version.source)
         self.keys.setdefault("release", value)
         for component in components:
             self.versions.setdefault((machine, component), value)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.explain.addresses import read_address
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import MANY, vary_fields
@@ -137,9 +138,9 @@ def infer_service(key: Key, call: Call, store: Store) -> Object | None:
         pod = Key(key.namespace, at(endpoint, "targetRef", "name"))
         recent = store.list_recent(PODS, pod, call.began - store.settings.lag_s, call.began)
         labels += [set(labels_of(version.value).items()) for version in recent if version.value]
-    if not labels:
+    address = next(filter(None, map(read_address, listed)), "")
+    if not labels or not address:
         return None
-    address = listed[0].get("ip") or listed[0]["addresses"][0]
     spec = {
         "selector": dict(sorted(set.intersection(*labels))),
         "ports": subsets[0].get("ports"),
