@@ -11,8 +11,9 @@ executes, which is right only while impl/ and the checks are unchanged.
     python -m benchmarks.mutants --cover --table benchmarks/mutants/unsafe.tsv
 
 main_job.py tells for each mistake of such a table whether `make verify` reports a violation. It needs no measurement.
+blind.tsv has 30 model-labelled safety mistakes, which were written from impl/ and models/ alone.
 
-    python -m benchmarks.mutants.main_job benchmarks/mutants/unsafe.tsv
+    python -m benchmarks.mutants.main_job benchmarks/mutants/blind.tsv
 
 drawn.tsv scores `make verify`, and with `--own-tests` the tests. It is drawn with seed 1825429881, in turn from the 13 packages,
 without six mutants that are model-labelled as changing nothing.
