@@ -219,7 +219,7 @@ def _find_way_to_rejection(model: Model, rejection: Rejection, limits: Limits) -
         if search.statistics.depth > rejection.depth + 1:
             raise LimitReached
 
-    allowed = Property("allowed", "", lambda state: not isinstance(state, _AfterRejection))
+    allowed = Property(NOT_REFINED, "", lambda state: not isinstance(state, _AfterRejection))
     bare = replace(model, symmetry=None, sometimes=(), observable=(), may_end=None, recoverable=(), eventually=())
     stopping = replace(bare, system=_Stopping(model.system, rejection.refused), always=(allowed,))
     search = Exploration(stopping, limits, numbered=True, progress=require_known_depth)
