@@ -7,6 +7,7 @@ from kubeproof.conformance.conform.apiserver import load, races, reads
 from kubeproof.conformance.conform.apiserver.writes import WRITES
 from kubeproof.conformance.record.kubernetes import cleanup
 from kubeproof.conformance.record.kubernetes.record import EVERYDAY, record
+from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.conform.apiserver.front import Bug, run_front
 from tests.conformance.serve.server import served
 
@@ -76,7 +77,6 @@ def test_a_bug_is_found_without_watches_and_can_be_accepted(server, tmp_path):
     [
         (Bug(rejected="/configmaps", status=404), "holds", {"configmaps"}),
         (Bug(rejected="watch=", status=200), "holds", {"configmaps: watch"}),
-        (Bug(rejected="/leases", status=0), "unknown", set()),
     ],
 )
 def test_the_recorder_always_writes_its_file(server, bug, verdict, absent, tmp_path):
@@ -84,3 +84,15 @@ def test_the_recorder_always_writes_its_file(server, bug, verdict, absent, tmp_p
         record(str(tmp_path / "front"), EVERYDAY, str(tmp_path / "answers"), "front")
     outcome = kubeproof.check(tmp_path / "answers")
     assert (outcome.verdict, list_absent(outcome)) == (verdict, absent), outcome.text
+
+
+def test_the_recorder_writes_its_file_and_names_an_object_that_it_cannot_read(server, tmp_path, monkeypatch):
+    """The creation of the Lease has got no response, so it may exist."""
+    monkeypatch.setattr(cleanup, "PATIENCE_S", 1)
+    with (
+        run_front(server, Bug(rejected="/leases", status=0), tmp_path / "front"),
+        pytest.raises(InvalidInput, match=r"could not delete \S+/leases/leader$"),
+    ):
+        record(str(tmp_path / "front"), EVERYDAY, str(tmp_path / "answers"), "front")
+    outcome = kubeproof.check(tmp_path / "answers")
+    assert (outcome.verdict, list_absent(outcome)) == ("unknown", set()), outcome.text
