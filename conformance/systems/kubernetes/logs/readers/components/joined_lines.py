@@ -60,4 +60,7 @@ def _continues(previous: re.Match[str], header: re.Match[str]) -> bool:
     """Whether the same logger has written a header later than the previous one, which therefore cannot quote it."""
     if header["pid"] != previous["pid"]:
         return False
+    # klog prints no year, and a line of January may quote one of December.
+    if (previous["klog"] or "").startswith("01") and (header["klog"] or "").startswith("12"):
+        return False
     return any(previous[name] and header[name] and previous[name] < header[name] for name in ("klog", "iso", "logrus"))
