@@ -1,4 +1,4 @@
-"""`check` gets damaged copies of recordings. It returns a verdict or InvalidInput. tests/damage has all other inputs."""
+"""Every reader of outside input gets damaged copies of good files. It returns a verdict or InvalidInput, never another error."""
 
 from __future__ import annotations
 
@@ -11,8 +11,12 @@ from random import Random
 import pytest
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.commands.configuration import read_project
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.schedule.placement import place
+from kubeproof.conformance.systems.raft.interaction import run_file
 from tests.recorded import EXTERNAL, TESTDATA, skip_without
 from tests.timing import TIMEOUT_S
 
@@ -20,8 +24,9 @@ pytestmark = pytest.mark.fast
 
 
 COUNTS = [pytest.param(25, id="few"), pytest.param(7_000, id="many", marks=pytest.mark.slow)]
-"""The number of damaged copies of each file."""
+"""The number of damaged copies of each file. Many are 10^5 for all files together, which take 40 minutes."""
 SIZE_MAX = 40_000
+ROOT = Path(__file__).parents[3]
 VALUES = [
     b"null",
     b"-1",
@@ -40,6 +45,7 @@ VALUES = [
 ]
 
 RECORDINGS = [
+    ROOT / "traces/bad-vote-not-stored.ndjson",
     TESTDATA / "etcd-raft/traces",
     TESTDATA / "etcd/answers",
     TESTDATA / "kubernetes-answers/api",
@@ -108,3 +114,40 @@ def judge(read: Callable[[str], object], data: bytes, path: Path, count: int) ->
 @pytest.mark.long
 def test_recordings(source: Path, count: int, tmp_path: Path) -> None:
     judge(lambda path: check_file(path, None, Limits(10)), sample(source), tmp_path / "file", count)
+
+
+SCENARIO = b"""
+system: cluster
+node: pysyncobj-0.3.17
+size: {members: 3, terms: 2, messages: 4}
+expected: violated
+property: election_safety
+leaves_out: [log_matching]
+distinct:
+  - {size: {members: 2}, states: 21}
+"""
+TABLE = b'[tool.kubeproof]\ncheck = ["a", "b*"]\nnodes = [{command = "x", scenarios = ["y"]}]\n'
+
+
+@pytest.mark.parametrize("count", COUNTS)
+@pytest.mark.parametrize(
+    ("name", "data", "read"),
+    [
+        ("scenario.yaml", SCENARIO, load),
+        ("pyproject.toml", TABLE, lambda path: read_project(Path(path).parent)),
+        (
+            "cluster.yaml",
+            (ROOT / "docs/examples/cluster.yaml").read_bytes(),
+            lambda path: place([path], "default/batch", None, Limits(), None),
+        ),
+        (
+            "pod.yaml",
+            (ROOT / "docs/examples/web.yaml").read_bytes(),
+            lambda path: place([str(ROOT / "docs/examples/cluster.yaml")], path, None, Limits(), None),
+        ),
+        ("campaign.txt", sample(ROOT / "conformance/systems/raft/interaction/testdata"), lambda path: run_file(path, Limits(10))),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_other_files(name: str, data: bytes, read: Callable[[str], object], count: int, tmp_path: Path) -> None:
+    judge(read, data, tmp_path / name, count)
