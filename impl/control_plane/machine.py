@@ -66,6 +66,8 @@ class Connections:
         self._broken: set[frozenset[str]] = set()
         self.unanswered: Callable[[Request], object] = lambda _: None
         """Called with each write whose client learns that its outcome is unknown."""
+        self.taps: list[Callable[[str, str, Any], object]] = []
+        """Called with the sender, the receiver and each message that is sent, whether it will arrive or not."""
 
     def on(self, machine: Machine) -> list[Process]:
         """The processes of a machine."""
@@ -81,6 +83,8 @@ class Connections:
 
     def send(self, sender: str, receiver: str, message: Any) -> None:
         """Send a message over the connection between two processes, unless that is about to break."""
+        for tap in self.taps:
+            tap(sender, receiver, message)
         pair = frozenset((sender, receiver))
         if self._broken and pair in self._broken:
             return
@@ -132,6 +136,7 @@ class Process:
         self._boot = 0
         self._waiting: list[Action] | None = None
         self.paused_at_ms = 0
+        self.resumed_at_ms = 0
         connections.processes[name] = self
 
     @property
@@ -171,6 +176,8 @@ class Process:
 
     def resume(self) -> None:
         """Let it go on."""
+        if self.is_paused:
+            self.resumed_at_ms = self.machine.world.now_ms
         waiting, self._waiting = self._waiting or (), None
         if waiting and self.machine.world.now_ms - self.paused_at_ms > STALL_MS:
             waiting = self.after_stall(waiting)
