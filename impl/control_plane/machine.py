@@ -85,6 +85,9 @@ class Connections:
         """Send a message over the connection between two processes, unless that is about to break."""
         for tap in self.taps:
             tap(sender, receiver, message)
+        self._transmit(sender, receiver, message)
+
+    def _transmit(self, sender: str, receiver: str, message: Any) -> None:
         pair = frozenset((sender, receiver))
         if self._broken and pair in self._broken:
             return
