@@ -87,7 +87,7 @@ def test_a_trial_runs_each_check_of_the_main_job_and_those_of_its_file_first():
     assert {*order} == {name for name in read_selection() if name.startswith(("explore/", "simulate/"))}
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_the_command_counts_the_reported_mistakes_of_a_table(tmp_path):
     mistake = "impl/scheduler/plugins/node_ports.py\t0\tself[:2] == other[:2]\tFalse"
     (tmp_path / "table.tsv").write_text(f"file\tline\told\tnew\n{mistake}\n")

@@ -10,7 +10,6 @@ import pytest
 from msgspec import structs
 
 from benchmarks.mutants.mutations import Mutation, apply
-from kubeproof import verify
 from kubeproof.conformance.catalogue import load_simulation
 from kubeproof.conformance.cli.output import INTERNAL_ERROR, Report
 from kubeproof.conformance.commands.verify import checks, guards, overview, proofs
@@ -86,8 +85,8 @@ def test_the_full_job_of_a_part_has_its_quick_one(part):
 
 @pytest.mark.slow
 def test_a_part_proves_and_checks_only_its_own_properties():
-    results = [outcome.result for outcome in verify(shipped=True, quick=True, part="cloud", jobs=1)]
     [part] = select_parts("cloud")
+    results = [result for _, group in run_groups(Limits, jobs=1, is_quick=True, parts=[part]) for result in group]
     assert all(results)
     assert {result.details.spec for result in results if result.kind == "proof"} & {*NAMES} == {*part.specifications}
     assert results[-1].subject == SUBJECT

@@ -44,7 +44,6 @@ SITUATIONS: dict[str, Callable[[Running, Running], bool]] = {
 """For each scenario, a predicate on two members."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", SITUATIONS)
 def test_a_search_reaches_its_situation(name: str) -> None:
     def is_elsewhere(one: Local, other: Local) -> bool:

@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.worlds.model import FAMIL
 from kubeproof.impl.controllers import services, volumes
 from kubeproof.models.scope.fields import OBJECT_META, TABLES, list_entries
 from kubeproof.models.scope.rows import MODELLED
+from tests.sampling import sample
 
 JUDGED_BY_RULES = {
     "scheduling": ["filters", "capacity"],
@@ -116,8 +117,7 @@ def test_each_family_ships() -> None:
     assert sorted(shipped) == sorted(FAMILIES)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("family", FAMILIES)
+@pytest.mark.parametrize("family", sample(FAMILIES, quick=["two-claims"]))
 def test_fresh_seeds_raise_no_alarm(family: str) -> None:
     result = explore(f"worlds-{family}", ["first=1000000", "worlds=200"], Limits())
     assert result.verdict is Verdict.HOLDS, result.message
