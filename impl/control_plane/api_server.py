@@ -147,6 +147,7 @@ class ApiServerProcess(Process):
     def end(self) -> None:
         """Forget everything."""
         self.api = None
+        self.connections.steps.server_ends(self.name)
         for hook in self.hooks:
             hook.crash()
 
@@ -218,6 +219,8 @@ class ApiServerProcess(Process):
 
     def receive(self, message: Any) -> None:
         """Take a request of a client, or an answer of etcd."""
+        if isinstance(message, StoreAnswer | StoreEvents):
+            self.connections.steps.server_gets(self.name, message)
         match message:
             case Call():
                 self.peers[message.sender] = None
@@ -316,6 +319,7 @@ class ApiServerProcess(Process):
             self._show(key, watch)
         else:
             self.send(call.sender, Reply(self.name, call.number, result))
+        self.connections.steps.server_responds(self.name, call, result)
         self._observer.answered(self.name, call, result, begun + self.machine.ahead_s, self.machine.wall)
 
     def _wait(self, version: int, again: Callable[[], object]) -> None:
@@ -364,7 +368,9 @@ class ApiServerProcess(Process):
             self._operations[number] = operation, then, call
             if call and isinstance(request, TxnRequest):
                 self._observer.proposed(call, request)
-            self.send(self.store, StoreCall(self.name, number, request))
+            message = StoreCall(self.name, number, request)
+            self.connections.steps.server_asks(self.name, call, message)
+            self.send(self.store, message)
             self.after(self._store_timeout_s, self._time_out, number)
 
     def _time_out(self, number: int) -> None:

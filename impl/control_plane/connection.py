@@ -83,6 +83,7 @@ class Connection:
         """Send a request. `then` is called with the response, or with NO_ANSWER."""
         number = next(self._numbers)
         self._awaited[number] = request, then
+        self._process.connections.steps.client_sends(self._process.name, request)
         self._call(Call(self._process.name, number, request, timeout_s))
         self._process.after(timeout_s, self._give_up, number)
 
@@ -200,4 +201,5 @@ class Connection:
     def _answer(self, request: Request, then: Callable[[Response], object], response: Response) -> None:
         if response.code >= UNKNOWN_CODE and request.method != "GET":
             self._process.connections.unanswered(request)
+        self._process.connections.steps.client_gets(self._process.name, request, response)
         then(response)

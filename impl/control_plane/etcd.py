@@ -87,6 +87,9 @@ class EtcdProcess(Process):
         self._starts += 1
         draw, first_id = lambda ticks: self._stream.between(ticks, 2 * ticks - 1), (self._number << 48) + (self._starts << 32)
         self.member = Member(self.id, self.options, self.disk, draw, self._is_connected, first_id)
+        self.member.server.on_applied = lambda entry: self.connections.steps.member_has_applied(self.name, entry)
+        self.member.server.on_read = lambda id_, response: self.connections.steps.member_reads(self.name, id_, response)
+        self.connections.steps.member_has_applied(self.name, None)
         if self.disk == Disk() and self._members:
             self.member.bootstrap(self._members)
         self._callers: dict[int, tuple[str, int]] = {}
@@ -125,7 +128,9 @@ class EtcdProcess(Process):
         if self.failpoint_steps is not None and _is_failpoint(message):
             self._fail_soon()
         if isinstance(message, StoreCall):
-            self._callers[member.ask(message.request, now_ms)] = (message.sender, message.number)
+            id_ = member.ask(message.request, now_ms)
+            self._callers[id_] = (message.sender, message.number)
+            self.connections.steps.member_gets(id_, message)
         elif isinstance(message, StoreWatch):
             self._watch(message)
         elif isinstance(message, StoreWindow):

@@ -7,6 +7,7 @@ from math import ceil
 from typing import Any
 
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.control_plane.steps import Steps
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.sim.network import Network
 from kubeproof.impl.sim.world import World
@@ -68,6 +69,7 @@ class Connections:
         """Called with each write whose client learns that its outcome is unknown."""
         self.taps: list[Callable[[str, str, Any], object]] = []
         """Called with the sender, the receiver and each message that is sent, whether it will arrive or not."""
+        self.steps = Steps()
 
     def on(self, machine: Machine) -> list[Process]:
         """The processes of a machine."""

@@ -225,6 +225,11 @@ class Elected(Component):
         self.candidate = None
 
     @property
+    def options(self) -> ElectionOptions:
+        """How it competes for the Lease."""
+        return self._options
+
+    @property
     def leads(self) -> bool:
         """Whether it works now."""
         return self.work is not None and not self.work.is_stopped
@@ -254,6 +259,7 @@ class Elected(Component):
             super().begin_work()
         elif self.work and not self.candidate.leads:
             self.work.is_stopped = True
+        self.connections.steps.elector_has_acted(self.name)
         self._timer += 1
         if (time := self.candidate.next_time()) is not None:
             self.after(time - self.machine.now, self._advance, self._timer)

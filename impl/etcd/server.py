@@ -7,7 +7,7 @@ arguments; nothing here blocks or sends.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
 from kubeproof.impl.bugs import formerly
@@ -40,6 +40,7 @@ from kubeproof.impl.etcd.requests import (
     MemberAddResponse,
     MembersResponse,
     Request,
+    Response,
 )
 from kubeproof.impl.etcd.state import EtcdServerState, Leadership, PeerAnswer, PeerRequest
 from kubeproof.impl.etcd.waits import Waits
@@ -78,6 +79,11 @@ class ServerOptions:
 
 class EtcdServer:
     """The server of the member `id`. Its request ids begin at `first_id`; no other member and no earlier run has used them."""
+
+    on_applied: Callable[[Entry | None], None] | None = None
+    """Is called after each entry, and with None after each snapshot."""
+    on_read: Callable[[int, Response], None] | None = None
+    """Is called with the id and the result of each linearizable read."""
 
     def __init__(self, id_: int, options: ServerOptions, backend: Backend, consensus: Consensus, first_id: int = 1) -> None:
         """Start with the content of a backend."""
@@ -166,6 +172,8 @@ class EtcdServer:
             else:
                 self.kv.consistent_index = entry.index
         self.applied_index = entry.index
+        if self.on_applied:
+            self.on_applied(entry)
         if not entry.data:
             self.reads.ask_again(now_ms)  # a leader may not respond to requests before the first entry of its term
         self.do(self.leases.applied(entry.index, entry.term, request, now_ms))  # type: ignore[arg-type]
@@ -186,6 +194,8 @@ class EtcdServer:
         self._use(Server.start(self.options.store, Backend(limit, decode(content))))
         hub.restore_snapshot(self.kv.store)
         self.kv.watches = hub
+        if self.on_applied:
+            self.on_applied(None)
         if self.leadership.leads:  # it was elected while the content waited to be installed
             self.do(self.leases.lead(self.leadership.term))
         self._serve_reads(now_ms)
@@ -270,9 +280,13 @@ class EtcdServer:
             request = self.waits.request(id_)
             if request is not None:
                 try:
-                    self.waits.answer(id_, asking.read(self, request, now_ms))
+                    response = asking.read(self, request, now_ms)
                 except StoreError as error:
                     self.waits.answer(id_, error)
+                    continue
+                self.waits.answer(id_, response)
+                if self.on_read:
+                    self.on_read(id_, response)
 
     def _ask_round(self, id_: int) -> None:
         self.consensus.read_index(_context(_ROUND, id_))
