@@ -54,6 +54,8 @@ class Network:
         self.swallow: Callable[[Any], bool] | None = None
         # The milliseconds that a slow link adds, by sender and receiver.
         self.lag: Callable[[Any, Any], int] | None = None
+        # Called with the sender, the receiver and each message that is sent.
+        self.tap: Callable[[Any, Any, Any], object] | None = None
         self._world = world
         self._stream = world.stream("network")
         self._observe = observer
@@ -89,6 +91,8 @@ class Network:
     def send(self, sender: Endpoint, receiver: Endpoint, message: Any) -> bool:
         """Send a message, which arrives once, twice or never. False if the sender can detect that it will not arrive."""
         conditions, stream = self.conditions, self._stream
+        if self.tap is not None:
+            self.tap(sender, receiver, message)
         if self._cut and (sender, receiver) in self._cut:
             self._observe("drop", sender, receiver, message)
             return False
@@ -100,6 +104,21 @@ class Network:
             self._observe("duplicate", sender, receiver, message)
             self._forward(sender, receiver, message)
         return True
+
+    def find_arrival(self) -> Held | None:
+        """Return the message that arrives in the world's next action, if that is an arrival."""
+        action, arguments = self._world.peek()
+        return Held(*arguments) if action == self._arrive else None
+
+    def withdraw(self, sender: Endpoint, receiver: Endpoint) -> list[Held]:
+        """Remove the messages that are in flight on a link, and return them in the order of their arrival."""
+        return [Held(*arguments) for arguments in self._world.cancel(self._arrive, sender, receiver)]
+
+    def deliver_after(self, delay_ms: int, held: Held) -> None:
+        """Let a withdrawn message arrive after some time. Later messages on its link wait for it."""
+        link = held.sender, held.receiver
+        self._last_arrival_ms[link] = max(self._last_arrival_ms.get(link, 0), self._world.now_ms + delay_ms)
+        self._world.after(delay_ms, self._arrive, *held)
 
     def _forward(self, sender: Endpoint, receiver: Endpoint, message: Any) -> None:
         conditions, stream, now_ms = self.conditions, self._stream, self._world.now_ms
@@ -124,7 +143,7 @@ class Network:
 
 
 class Held(NamedTuple):
-    """A message that a script has not delivered yet."""
+    """A message that has not been delivered yet."""
 
     sender: Any
     receiver: Any

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from heapq import heappop, heappush
+from heapq import heapify, heappop, heappush
 from typing import Any
 
 from kubeproof.impl.sim.streams import Stream
@@ -42,6 +42,23 @@ class World:
     def next_ms(self) -> int | None:
         """Return the time of the next action; None if there is none."""
         return self._queue[0][0] if self._queue else None
+
+    def peek(self) -> tuple[Callable[..., object], tuple[Any, ...]]:
+        """Return the next action and its arguments. There must be one."""
+        return self._queue[0][2:]
+
+    def step(self) -> None:
+        """Run the next action. There must be one."""
+        self.now_ms, _, action, arguments = heappop(self._queue)
+        action(*arguments)
+
+    def cancel(self, action: Callable[..., object], *first: Any) -> list[tuple[Any, ...]]:
+        """Remove the scheduled calls of an action whose arguments begin with `first`. Return their arguments, in order."""
+        cancelled = sorted(entry for entry in self._queue if entry[2] == action and entry[3][: len(first)] == first)
+        numbers = {entry[1] for entry in cancelled}
+        self._queue[:] = [entry for entry in self._queue if entry[1] not in numbers]
+        heapify(self._queue)
+        return [entry[3] for entry in cancelled]
 
     def stop(self) -> None:
         """Make the current `run` return after the current action."""

@@ -177,3 +177,23 @@ def test_only_some_messages_are_duplicated_or_late():
     world.run()
     assert {*arrivals_ms} == {1, 21}
     assert COUNT < len(arrivals_ms) < 2 * COUNT
+
+
+def test_withdrawn_messages_arrive_later_and_before_those_that_follow() -> None:
+    world = World(1)
+    network = Network(world)
+    received: list[tuple[str, int]] = []
+    network.attach("b", received.append)
+    for number in range(3):
+        network.send("a", "b", ("a", number))
+    assert network.find_arrival() == ("a", "b", ("a", 0))
+    network.send("c", "b", ("c", 0))
+    for held in network.withdraw("a", "b"):
+        network.deliver_after(100, held)
+    network.send("a", "b", ("a", 3))
+    world.run(99)
+    assert received == [("c", 0)]
+    world.step()
+    assert (world.now_ms, received[1:]) == (100, [("a", 0)])
+    world.run()
+    assert received[1:] == [("a", number) for number in range(4)]
