@@ -120,6 +120,8 @@ class ApiServerProcess(Process):
         """The controllers that run inside of it (post-start hooks)."""
         self._store_timeout_s = REQUEST_TIMEOUT_S if release.has(Behaviour.DEFAULT_TIMEOUTS) else STORE_TIMEOUT_S
         self._random = Random(machine.world.stream(name).below(2**53))
+        self._numbers = count()
+        """They continue after a restart, so that no response of etcd to the former process is taken for one to this."""
         self.behind_s = 0.0
         """How late it sees the changes of the store."""
 
@@ -132,7 +134,6 @@ class ApiServerProcess(Process):
 
     def begin(self) -> None:
         """Read the store."""
-        self._numbers = count()
         self._operations: dict[int, tuple[Operation[Any], Then, Call | None]] = {}
         self._watches: dict[tuple[str, int], Watch] = {}
         self._noted: dict[tuple[str, int], None] = {}
@@ -310,6 +311,7 @@ class ApiServerProcess(Process):
         if result.awaited_version and waits:
             self._wait(result.awaited_version, partial(self._serve, call, begun, waits=False))
             return
+        self._observer.answered(self.name, call, result, begun + self.machine.ahead_s, self.machine.wall)
         if isinstance(result.body, Watch) and api is not self.api:
             self.send(call.sender, Events(self.name, call.number, (), True))  # the caches of the watch get no more changes
         elif isinstance(result.body, Watch):
@@ -320,7 +322,6 @@ class ApiServerProcess(Process):
         else:
             self.send(call.sender, Reply(self.name, call.number, result))
         self.connections.steps.server_responds(self.name, call, result)
-        self._observer.answered(self.name, call, result, begun + self.machine.ahead_s, self.machine.wall)
 
     def _wait(self, version: int, again: Callable[[], object]) -> None:
         """Call again when the version is there, or after the longest wait."""

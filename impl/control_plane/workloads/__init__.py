@@ -21,6 +21,7 @@ from kubeproof.impl.control_plane.workloads import (
     pool,
     priorities,
     quotas,
+    rivals,
     scripts,
 )
 from kubeproof.impl.sim.streams import Stream
@@ -90,6 +91,9 @@ WORKLOADS = {
     "reservations": Workload(
         "administrators keep three nodes tainted for longer, and recreate their Nodes each time",
         (inventory.Patient, inventory.Patient, inventory.Patient),
+    ),
+    "rivals": Workload(
+        "two schedulers bind one pod, two writers replace it, and readers ask each API server", happens=rivals.compete
     ),
     "scripts": Workload(
         "scripts replace objects without their version, bind pods again, and give several Services the same address",

@@ -43,8 +43,13 @@ def find_last_line(lines: list[bytes], blame: Blame) -> int | None:
     return next((number for number in range(len(lines), 1, -1) if blame(_decode(lines[number - 1]))), None)
 
 
+def get_event(lines: list[bytes], number: int) -> Event:
+    """Return the event in a line."""
+    return _decode(lines[number - 1])
+
+
 def describe_event(lines: list[bytes], number: int) -> tuple[SimulatedEvent, str]:
     """Return the actor and the time of the event in a line, and a sentence that says when and what happened."""
-    event = _decode(lines[number - 1])
+    event = get_event(lines, number)
     sentence = f"line {number}, at {(event.time_ms or 0) / 1000:.3f} s: {describe_cluster_event(event)}"
     return SimulatedEvent(get_event_actor(event), event.time_ms, number), sentence

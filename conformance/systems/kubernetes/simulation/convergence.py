@@ -37,6 +37,8 @@ AWAITED = (
     *("endpoints_are_ready_pods", "services_have_their_balancer", "quotas_show_the_usage"),
 )
 """The rules that must hold before a Run ends. Others may take longer, so that a new rule changes no Run."""
+PROPAGATION_S = 0.2
+"""The time in which a write reaches all members and watch caches, if there is no fault."""
 Problem = Finding[str, object]
 """Its objects are names."""
 
@@ -54,6 +56,8 @@ def find_convergence_problems(safety: Safety, cluster: Cluster, rules: Container
                 if not (rule.id == "quotas_show_the_usage" and _awaits_resync(mismatch.about, safety, rules)):
                     yield _report(f"{describe(mismatch)} ({rule.id})", *list_names(mismatch))
     yield from _check_stores(cluster)
+    if rules is not AWAITED:
+        yield from _check_progress(cluster, safety.find_revision(PROPAGATION_S))
 
 
 def _awaits_resync(quota: Object | None, safety: Safety, rules: Container[str]) -> bool:
@@ -117,6 +121,15 @@ def _check_workloads(objects: Objects) -> Iterator[Problem]:
         available = at(workload, "status", "availableReplicas") or 0
         if not is_observed or available != workload["spec"]["replicas"]:
             yield _report(f"the status of the {workload['kind']} {name(workload)} is old", name(workload))
+
+
+def _check_progress(cluster: Cluster, revision: int) -> Iterator[Problem]:
+    """Check that each member and each watch cache has reached a revision. Equal contents at an old one do not show that."""
+    reached = {process.name: process.member.server.kv.store.revision for process in cluster.etcd if process.member}
+    reached |= {server.name: server.api.caches.version for server in cluster.servers if server.api}
+    for process, its_revision in reached.items():
+        if its_revision < revision:
+            yield _report(f"{process} stays at revision {its_revision}, although {revision} is committed")
 
 
 def _check_stores(cluster: Cluster) -> Iterator[Problem]:

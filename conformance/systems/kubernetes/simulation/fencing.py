@@ -1,18 +1,40 @@
-"""The one hazard that a simulation of a real release excuses: Kubernetes has no fencing.
+"""The hazards of a simulated release that come from former leaders, since Kubernetes has no fencing.
 
-The write of a former leader is a hazard and not a violation: the result names the first such write, and does not report
-`one_active_leader` as holding. If that write breaks another property, the simulation is `VIOLATED`.
+Each excuse needs its cause in the run:
+
+- `former_leader_writes`: a component writes after it has lost its Lease. It must have held that Lease.
+- `former_leader_is_unfenced`: a rule about controllers is broken by such a write, or by a write about the same objects soon after
+  it. It is enough that etcd commits the write after the Lease has changed hands, as when an API server was paused.
+- `stale_release`: a former leader reads the Lease of its successor, and then releases it.
+
+A leader that keeps writing although it has had the time to step down is no hazard: it violates `one_active_leader`.
 
 With `--bug`, the simulation uses a stricter cluster by default, in which there is never a second active leader.
 """
 
 from __future__ import annotations
 
+from collections.abc import Collection, Sequence
+from typing import Any, NamedTuple
+
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Finding
+from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Finding, Releases
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import Handover, match_former_leader
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, name, node_of, owners
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.simulation import blame
+from kubeproof.conformance.systems.kubernetes.simulation.renewals import LEASES
+from kubeproof.conformance.systems.kubernetes.simulation.responses import Report
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.client.candidate import NAMESPACE, TICKS
+from kubeproof.impl.control_plane.cluster import Cluster
+from kubeproof.impl.control_plane.messages import Call
+from kubeproof.impl.control_plane.program import Elected
+
+RECENT_S = 60
+"""No fault hides a write from a controller's cache for longer."""
 
 
 def _has_held_the_lease(finding: Finding[ObjectName, Evidence], lines: list[bytes]) -> bool:
@@ -22,7 +44,22 @@ def _has_held_the_lease(finding: Finding[ObjectName, Evidence], lines: list[byte
     write, _ = blame.describe_event(lines, line)
     is_by_sender = blame.match_actor(write.actor)
     is_renewal = blame.match_writes([finding.objects[0].name.rpartition("/")[2]], of_leases=True)
-    return blame.find_last_line(lines[:line], lambda event: is_by_sender(event) and is_renewal(event)) is not None
+    return blame.find_last_line(lines[: line - 1], lambda event: is_by_sender(event) and is_renewal(event)) is not None
+
+
+def _has_read_before_release(finding: Finding[ObjectName, Evidence], lines: list[bytes]) -> bool:
+    """Return whether a former leader has released the Lease with the resourceVersion that it had just read."""
+    line = finding.evidence[0].line
+    assert line is not None
+    release = blame.get_event(lines, line)
+    is_by_sender = blame.match_actor(blame.describe_event(lines, line)[0].actor)
+    previous = blame.find_last_line(
+        lines[: line - 1], lambda event: is_by_sender(event) and at(event.args, "objectRef", "resource") == "leases"
+    )
+    read = blame.get_event(lines, previous).args if previous else None
+    version = at(read, "responseObject", "metadata", "resourceVersion")
+    is_read = at(read, "verb") == "get" and version == at(release.args, "objectRef", "resourceVersion")
+    return is_read and _has_held_the_lease(finding, lines)
 
 
 UNFENCED = Excuse(
@@ -33,3 +70,96 @@ UNFENCED = Excuse(
     _has_held_the_lease,
     "findings/former-leader.md",
 )
+STALE_RELEASE = Excuse(
+    "stale_release",
+    "a former leader has released the Lease of its successor, a known bug of client-go",
+    ("release_only_own",),
+    Releases(since=(1, 34), fixed_in=(1, 38)),
+    _has_read_before_release,
+    "findings/client-go-leader-election.md",
+)
+
+
+class _FormerWrite(NamedTuple):
+    """A write that etcd has committed at `time_s` of the run, when its sender was no longer leader."""
+
+    sender: str
+    time_s: float
+    names: frozenset[str]
+    """Those of the object, of its owners and of its node."""
+    sentence: str
+
+
+class Leaders:
+    """Follows who holds each Lease, and which writes were sent under a Lease that has changed hands before they took effect."""
+
+    def __init__(self, cluster: Cluster, report: Report) -> None:
+        self._world = cluster.world
+        self._report = report
+        self._components = {component.name: component for component in cluster.components}
+        self._holders: dict[str, str] = {}
+        self._renewed_ms: dict[str, int] = {}
+        """When etcd has last committed a Lease with each identity as its holder."""
+        self._sent: dict[int, tuple[Request, Elected, str]] = {}
+        """The writes of elected components with their identities then, by the id of the request."""
+        self._former: list[_FormerWrite] = []
+
+    def take_call(self, call: Call) -> None:
+        """Check that a component which sends a write is leader, or has not had the time to notice that it is not."""
+        component = self._components.get(call.sender)
+        if component is None or component.candidate is None or call.request.method == "GET":
+            return
+        if call.request.path.startswith(LEASES.removesuffix("/")):
+            return
+        identity = component.candidate.identity
+        self._sent[id(call.request)] = call.request, component, identity
+        if self._holders.get(component.lease) == identity:
+            return
+        act = f"{call.sender} sends {call.request.method} {call.request.path}"
+        if identity not in self._renewed_ms:
+            self._report(ONE_LEADER, f"{act}, although it has not acquired its Lease since it was started")
+            return
+        # Its timers stand still in a pause.
+        since_ms = max(self._renewed_ms[identity], component.resumed_at_ms)
+        active_s = (self._world.now_ms - since_ms) / 1000
+        if active_s > (limit_s := _find_time_to_step_down(component)):
+            overdue = f"it has been running for {active_s:.0f} s without a renewal, and must step down within {limit_s:.0f} s"
+            self._report(ONE_LEADER, f"{act} without its Lease: {overdue}")
+
+    def take_write(self, write: Write, requests: Sequence[Request]) -> None:
+        """Note a committed write, which one of these requests has made."""
+        value = write.value
+        if write.kind == "leases" and at(value, "metadata", "namespace") == NAMESPACE:
+            holder = self._holders[name(value)] = at(write.new, "spec", "holderIdentity") or ""
+            self._renewed_ms[holder] = self._world.now_ms
+        for _, component, identity in filter(None, (self._sent.get(id(request)) for request in requests)):
+            if identity in self._renewed_ms and self._holders[component.lease] != identity:
+                time_s = self._world.now_ms / 1000
+                act = f"{component.name} {write.change} {value['kind']} {name(value)} at {time_s:.3f} s"
+                sentence = f"{act}, when {self._holders[component.lease] or 'no process'} holds its Lease"
+                self._former.append(_FormerWrite(component.name, time_s, list_related(write), sentence))
+
+    def excuse(self, finding: Finding[Any, Any], names: Collection[str], time_s: float) -> Finding[Any, Any]:
+        """Return a finding about controllers, excused if a former leader has just written one of the objects with these names."""
+        for former in reversed(self._former):
+            if 0 <= time_s - former.time_s <= RECENT_S and not former.names.isdisjoint(names):
+                explained = finding._replace(message=f"{finding.message}; the cause: {former.sentence}", cause=former.sentence)
+                return match_former_leader(explained, Handover({former.sender}, {former.sender}))
+        return finding
+
+
+def list_related(write: Write) -> frozenset[str]:
+    """Return the names of what a controller counts a write against: its object, the owners, and the node that it binds to."""
+    node = node_of(write.new) if write.kind == "pods" and not node_of(write.old) else ""
+    return frozenset(filter(None, (name(write.value), node, *(owner["name"] for owner in owners(write.value)))))
+
+
+def _find_time_to_step_down(component: Elected) -> float:
+    """Return for how many seconds a running leader can be active after its last renewal was committed.
+
+    The response to that may take until the renew deadline. Then it waits for the retry period, and retries until the deadline.
+    A release has a deadline of its own, and comes before the work is cancelled (findings/client-go-leader-election.md).
+    """
+    options = component.options
+    deadlines = 3 if options.release_on_cancel else 2
+    return (options.retry_period + deadlines * options.renew_deadline + 1) / TICKS / min(1.0, component.machine.rate)

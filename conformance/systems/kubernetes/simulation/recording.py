@@ -7,6 +7,7 @@ The trace is a Run of the system `kubernetes`, with the same kinds of record as 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -24,6 +25,8 @@ from kubeproof.impl.control_plane.program import Component
 from kubeproof.impl.sim.world import World
 from kubeproof.impl.store.requests import TxnRequest
 
+LEASE_UPDATE = re.compile(rb'"requestURI":"[^"]*/kube-system/leases[^"]*","verb":"(create|update)"')
+
 
 class Recording:
     """Observes the API servers' responses and their writes to the store (`Observer` in control_plane/api_server.py)."""
@@ -34,17 +37,21 @@ class Recording:
         self.has_ended = False
         """Whether the Run is complete. The cluster may keep running until its periodic controllers have converged, too."""
         self.proposed: Callable[[Call, TxnRequest], None] = lambda *_: None
-        self.judge_answer: Callable[[Call, Response], object] = lambda *_: None
+        self.judge_answer: Callable[[str, Call, Response], object] = lambda *_: None
+        self.line = 0
+        """The number of the latest line."""
         self._world = world
         self._begin_s = float(options.get("begin_s", BEGIN_S))
         header = Header(system="kubernetes", source="kubeproof simulate", options=dict(options))
         self._lines = bytearray()
+        self._marked = 0
         self._file = file
         self._is_judged = is_judged
         self._writer = RunWriter(self, header)
 
     def write(self, line: bytearray) -> None:
         """Write a line of the trace, and keep it for the check at the end."""
+        self.line += 1
         if self._is_judged:
             self._lines += line
         if self._file:
@@ -55,18 +62,30 @@ class Recording:
         return bytes(self._lines).splitlines()
 
     def check_trace(self, limits: Limits) -> CheckedTrace:
-        """Check the whole trace as `kubeproof check` does, except for the rules that were checked during the run."""
-        return check_recordings([format_.Recording("run", iter([bytes(self._lines)]))], limits, rules=())
+        """Check the trace as `kubeproof check` does, except for the rules that were checked during the run."""
+        trace = bytes(self._lines)
+        if self._marked:
+            header, *events = trace.splitlines()
+            # Empty lines keep the numbers. Watches cannot be read from their middle, and watches.py has checked them.
+            kept = (line if self._is_needed(number, line) else b"" for number, line in enumerate(events, 2))
+            trace = b"\n".join((header, *kept, b""))
+        return check_recordings([format_.Recording("run", iter([trace]))], limits, rules=())
+
+    def mark(self) -> None:
+        """Let `check_trace` check only the requests from now on. It still reads who has held the Leases."""
+        self._marked = self.line
+
+    def _is_needed(self, number: int, line: bytes) -> bool:
+        return b'"action":"watch"' not in line and (number > self._marked or LEASE_UPDATE.search(line) is not None)
 
     def answered(self, server: str, call: Call, response: Response, begun: float, ended: float) -> None:
         """Write the audit event of a request. It has the true times, since faults skew clocks by more than checkers allow."""
-        if self.has_ended:
-            return
-        self.requests += 1
-        now = self._begin_s + self._world.now_ms / 1000
-        if not call.request.query.get("watch"):
-            self._write("audit", server, make_audit_event(self.requests, call, response, now - (ended - begun), now))
-        self.judge_answer(call, response)
+        if not self.has_ended:
+            self.requests += 1
+            now = self._begin_s + self._world.now_ms / 1000
+            if not call.request.query.get("watch"):
+                self._write("audit", server, make_audit_event(self.requests, call, response, now - (ended - begun), now))
+        self.judge_answer(server, call, response)
 
     def watch(self, component: Component) -> None:
         """Record the watch events that a component receives from now on."""

@@ -10,16 +10,23 @@ It also tells the rules how stale a cache and how skewed a clock may be, so that
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from itertools import pairwise
 from math import inf
 
+from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.systems.kubernetes.host.events import Decoder
 from kubeproof.conformance.systems.kubernetes.host.server import OWN
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, name
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, select_rules_with
+from kubeproof.conformance.systems.kubernetes.rules.checker import (
+    Checker,
+    describe,
+    is_violated,
+    load_all_rules,
+    select_rules_with,
+)
 from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CLOUD, FLAGS, REFERENCE, Check, Mismatch
 from kubeproof.conformance.systems.kubernetes.simulation.broken import PropertyViolated, find_printed_id
 from kubeproof.impl.apiserver.messages import Request
@@ -55,6 +62,12 @@ class Safety:
         self.checked: set[str] = set()
         self.violations: dict[str, PropertyViolated] = {}
         self.revision = 1
+        self.applied: Callable[[KeyValue], object] = lambda _: None
+        """Called with each committed change of a key."""
+        self.committed: Callable[[Write, Sequence[Request]], object] = lambda *_: None
+        """Called with each committed write of an object, and the requests that have proposed it."""
+        self.excuses: Callable[[AnyFinding, Write], bool] = lambda *_: False
+        """Whether a hazard explains that a controller's write breaks a rule. That is no violation then."""
         self._cluster = cluster
         self._decoder = Decoder()
         self._stored: dict[bytes, KeyValue] = {}
@@ -63,6 +76,7 @@ class Safety:
         self.unknown: list[Request] = []
         """The requests whose outcome the leader does not know: they have timed out, or a former leader has sent them."""
         self._times: list[float] = []
+        self._revisions: list[int] = []
         self._cloud_calls = 0
         self._routes_read_at = inf
         """The earliest time at which the route controller may have made its latest read, if it has made one."""
@@ -118,6 +132,11 @@ class Safety:
         self._cloud_calls = len(cluster.cloud.changes)
         history.read = bisect_right(self._times, now - FRESH_S - self._slack_s)
 
+    def find_revision(self, age_s: float) -> int:
+        """Return the revision of the latest write that is at least so old."""
+        count = bisect_right(self._times, self.history.now - age_s)
+        return self._revisions[count - 1] if count else 0
+
     def take_clocks(self) -> None:
         """Update the bound on clock skew. The clocks of writer and reader may be off in opposite directions."""
         now = self._cluster.options.begin_s + self._cluster.world.now_ms / 1000
@@ -137,6 +156,7 @@ class Safety:
             self.history.note_failure(request)
 
     def _take_change(self, pair: KeyValue) -> None:
+        self.applied(pair)
         previous = self._stored.pop(pair.key, None)
         if not is_tombstone(pair):
             self._stored[pair.key] = pair
@@ -148,7 +168,9 @@ class Safety:
         if any(request is sent for request in self.unknown for sent in requests):
             write = write._replace(is_acknowledged=False)
         self.history.add(write)
+        self.committed(write, requests)
         self._times.append(write.time)
+        self._revisions.append(write.revision)
         self._note(self.checker.check_write(write, self.history), write)
 
     def _note(self, findings: Mapping[str, Check], write: Write | None = None) -> None:
@@ -160,7 +182,8 @@ class Safety:
                 broken = PropertyViolated(
                     find_printed_id(id_), describe(finding, write), request=write.request if write else None, names=names
                 )
-                self.violations.setdefault(broken.property, broken)
+                if not (write and load_all_rules()[id_].actors and self.excuses(broken.finding, write)):
+                    self.violations.setdefault(broken.property, broken)
 
 
 def list_names(check: Check) -> list[str]:

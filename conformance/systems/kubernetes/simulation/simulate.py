@@ -3,13 +3,12 @@
 A run has three phases in simulated time. The cluster starts (5 s). Simulated users work while faults are injected (60 s). Then
 all faults are healed, and the cluster must converge within 180 s.
 
-Safety is checked during the run (safety.py, renewals.py), and convergence after the faults (convergence.py). Finally the trace
-goes through the checker of real clusters' logs. This module wires these together and merges their verdicts.
+checks.py has the cluster with its checks. This module adds the users and the faults, and turns the findings into a result.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from math import inf
 from typing import NamedTuple
@@ -19,26 +18,21 @@ from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.failures import SIMULATION, name_failure
-from kubeproof.conformance.run.findings import Finding, apply_excuses
-from kubeproof.conformance.run.format import cite_finding
+from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.releases import GivenRelease, choose_release
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, conclude, run_simulation
 from kubeproof.conformance.run.verdict import Result
-from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.simulation import blame, repetition
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, PropertyViolated
 from kubeproof.conformance.systems.kubernetes.simulation.bugs import NOT_GUARANTEED
-from kubeproof.conformance.systems.kubernetes.simulation.convergence import CONVERGENCE, find_convergence_problems
+from kubeproof.conformance.systems.kubernetes.simulation.checks import CheckedCluster
+from kubeproof.conformance.systems.kubernetes.simulation.convergence import CONVERGENCE, Problem
 from kubeproof.conformance.systems.kubernetes.simulation.fencing import UNFENCED
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan, make_cluster_plan, read_cluster_plan
-from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
-from kubeproof.conformance.systems.kubernetes.simulation.renewals import Renewals
-from kubeproof.conformance.systems.kubernetes.simulation.safety import Safety
-from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.control_plane.bugs import switched_on
-from kubeproof.impl.control_plane.cluster import LONG, SHORT, Cluster, Flags, Options
+from kubeproof.impl.control_plane.cluster import LONG, SHORT, Flags, Options
 from kubeproof.impl.control_plane.faults import COLLECTIONS, Faults
 from kubeproof.impl.control_plane.machine import Machine
 from kubeproof.impl.control_plane.messages import Call
@@ -58,8 +52,6 @@ CONVERGED_WITHIN_S = 180
 STABLE_S = 4
 """A cluster has converged when everything has been as specified for this long."""
 STEP_S = 2
-RECORDED = "kube-controller-manager"
-"""The component whose watches are recorded: it sees all objects."""
 FAULT_EVERY_S = 5.0
 """The mean time between two faults."""
 FAULTS_NAMED = 3
@@ -103,6 +95,10 @@ def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
         return _Simulation(plan, limits, file).run()
 
 
+def _raise(broken: PropertyViolated) -> None:
+    raise broken
+
+
 class _InjectedFault(NamedTuple):
     name: str
     where: str
@@ -113,9 +109,7 @@ class _InjectedFault(NamedTuple):
 class _Simulation:
     def __init__(self, plan: Plan, limits: Limits, file: LineSink | None) -> None:
         self._limits = limits
-        self._excuses = () if plan.bugs or plan.release.has(Behaviour.LEADERS_FENCED) else (UNFENCED,)
         self._world = World(plan.seed)
-        self._recording = Recording(self._world, plan.to_options(), file)
         workloads = {name: WORKLOADS[name] for name in plan.workload}
         flags = Flags(**{name: value for workload in workloads.values() for name, value in workload.flags.items()})
         is_external = plan.topology == "external"
@@ -125,18 +119,15 @@ class _Simulation:
         if plan.release.has(Behaviour.DEFAULT_TIMEOUTS):  # A node's grace period must outlast a dead connection.
             times = SHORT._replace(silence_s=LONG.silence_s, lease_s=LONG.lease_s)
         options = Options(plan.masters, nodes, is_external, bugs, times=times, flags=flags, release=plan.release)
-        self._cluster = Cluster(self._world, options, self._recording)
+        self._checks = CheckedCluster(self._world, options, plan.to_options(), file)
+        self._checks.stop = _raise
+        self._checks.answered = self._note_response
+        self._cluster = self._checks.cluster
+        self._recording = self._checks.recording
+        self._safety = self._checks.safety
         if "upgrade" in plan.faults:
             for machine in self._cluster.masters:
                 upgrade(self._cluster, machine, OLD)
-        self._safety = Safety(self._cluster)
-        self._renewals = Renewals(self._safety.history, self._safety.checked)
-        for component in self._cluster.components:
-            component.released = partial(self._renewals.take_release, component.name)
-            if component.lease == RECORDED:
-                self._recording.watch(component)
-        self._recording.proposed = self._safety.take_proposal
-        self._recording.judge_answer = self._check_response
         self._asked: dict[str, int] = {}
         """When each simulated user got the last response before noticing a violation."""
         late = tuple(dict.fromkeys(name for workload in workloads.values() for name in workload.late)) or COLLECTIONS
@@ -152,35 +143,33 @@ class _Simulation:
         """Run all phases, and merge the accounts of all checks."""
         try:
             failure = self._run_phases()
-            trace = self._recording.check_trace(self._limits)
+            account = self._checks.judge(self._limits)
         except PropertyViolated as broken:
-            return self._report_violation(broken, Account(findings=[broken.finding]))
+            return self._report_violation(
+                broken.finding._replace(step=broken.line), Account(findings=[broken.finding]), broken.actor
+            )
         except LimitReached as limit:
             return conclude(Account(gaps=[limit.make_gap()]), self._collect_details())
-        account = trace.account
-        account.checked = [name for name in account.checked if name not in account.outside]
-        account.checked += sorted(self._safety.checked.union(*[people.checked for people in self._people.values()]))
+        account.checked += sorted({name for people in self._people.values() for name in people.checked} - {*account.checked})
         account.checked.append(CONVERGENCE)
         lacking = {name: f"this run had no {needs}" for name, needs in NEEDS.items()} | account.outside
         account.outside = {name: why for name, why in lacking.items() if name not in account.checked}
         account.outside |= {name: reason for name, reason in NOT_GUARANTEED.items() if name in account.checked}
 
-        lines = self._recording.get_lines()
-        logged = [
-            apply_excuses(found._replace(message=cite_finding(found)), self._excuses, None, lines) for found in trace.findings
-        ]
-        violations = [*filter(None, [failure]), *self._safety.violations.values()]
-        account.findings = [*logged, *(broken.finding for broken in violations)]
-        remarks = []
+        if failure:
+            # It follows the findings in the trace, which are its likely causes, and precedes those that point to no line.
+            account.findings.insert(sum(bool(found.evidence) for found in account.findings), failure)
+        hazards: dict[str, str] = {}
+        for found in account.findings:
+            if found.excuse:
+                account.outside[found.property] = f"not kept, which Kubernetes allows: {found.message}"
+                hazards.setdefault(found.excuse.id, f"{found.excuse.effect}: {found.message}")
+        if first := next((found for found in account.findings if found.excuse is None), None):
+            return self._report_violation(first, account)
         details = self._collect_details()
-        if hazard := next((found for found in logged if found.excuse is UNFENCED), None):
-            account.outside[hazard.property] = f"not kept, which Kubernetes allows: {hazard.message}"
-            remarks.append(f"{UNFENCED.effect}: {hazard.message}")
-            details.hazard = UNFENCED.id
-        if first := next((found for found in logged if found.excuse is None), None):
-            return self._report_violation(PropertyViolated(first.property, first.message), account, first.evidence)
-        if violations:
-            return self._report_violation(violations[0], account)
+        if hazards:
+            details.hazard = UNFENCED.id if UNFENCED.id in hazards else next(iter(hazards))
+        remarks = [*hazards.values()]
         start_s, gap_s = self._safety.find_longest_gap()
         if gap_s > OUTAGE_S:
             remarks.append(self._describe_outage(start_s, gap_s))
@@ -200,13 +189,14 @@ class _Simulation:
             faults.append(f"and {len(active) - FAULTS_NAMED} more after these")
         return f"{outage}, under these faults: {', '.join(faults)}" if faults else outage
 
-    def _report_violation(self, broken: PropertyViolated, account: Account, log_evidence: Sequence[Evidence] = ()) -> Outcome:
+    def _report_violation(self, found: AnyFinding, account: Account, actor: str = "") -> Outcome:
         """Return a violation with its actor, time and line. The checker's evidence begins with the line that completes it."""
         lines = self._recording.get_lines()
-        line = log_evidence[0].line if log_evidence else broken.line
-        if broken.actor:
-            line = blame.find_last_line(lines, blame.match_actor(broken.actor, self._asked.get(broken.actor, inf)))
-        line = line or blame.find_last_line(lines, blame.match_writes(broken.finding.objects)) or len(lines)
+        log_evidence = [item for item in found.evidence if isinstance(item, Evidence)]
+        line = log_evidence[0].line if log_evidence else found.step
+        if actor:
+            line = blame.find_last_line(lines, blame.match_actor(actor, self._asked.get(actor, inf)))
+        line = line or blame.find_last_line(lines, blame.match_writes([*map(str, found.objects)])) or len(lines)
         at, sentence = blame.describe_event(lines, line)
         evidence = [(item.line, item.what) for item in log_evidence[1:]]
         evidence.append((None, sentence))
@@ -216,19 +206,11 @@ class _Simulation:
 
         return conclude(account, self._collect_details() | SimulationDetails(line=line, at=at), evidence=attach_evidence)
 
-    def _check_response(self, call: Call, response: Response) -> None:
-        for broken in self._safety.violations.values():
-            if broken.request is call.request:
-                broken.line = len(self._recording.get_lines())
-                if broken.property in NEEDS:
-                    raise broken
-        if call.request.method == "GET":
-            self._safety.take_read(call.request)
-        self._renewals.take(call, response)
+    def _note_response(self, call: Call) -> None:
         if call.sender in self._people and not self._people[call.sender].complaint:
             self._asked[call.sender] = self._world.now_ms
 
-    def _run_phases(self) -> PropertyViolated | None:
+    def _run_phases(self) -> Problem | None:
         """Run the simulation. Return why the cluster has not converged, or None if it has."""
         for name, people in self._people.items():
             self._start_users(name, people)
@@ -244,17 +226,15 @@ class _Simulation:
         stable_s = 0
         for _ in range(0, CONVERGED_WITHIN_S, STEP_S):
             self._run_for(STEP_S)
-            problem = next(find_convergence_problems(self._safety, self._cluster), None)
+            problem = self._checks.find_problem()
             stable_s = 0 if problem else stable_s + STEP_S
             self._recording.has_ended |= stable_s > STABLE_S
             if self._recording.has_ended:
-                problem = next(find_convergence_problems(self._safety, self._cluster, load_all_rules()), None)
+                problem = self._checks.find_problem(is_final=True)
                 if problem is None:
                     return None
         problem = problem or Finding(CONVERGENCE, f"the cluster has been stable for only {stable_s} s")
-        return PropertyViolated(
-            CONVERGENCE, f"{CONVERGED_WITHIN_S} s after the last fault {problem.message}", names=problem.objects
-        )
+        return problem._replace(message=f"{CONVERGED_WITHIN_S} s after the last fault {problem.message}")
 
     def _start_users(self, name: str, people: People) -> None:
         """Start simulated users, who can reach all API servers."""
