@@ -146,6 +146,11 @@ class UnreadKeys:
 _COLLECTING = ContextVar[UnreadKeys]("unread keys")
 
 
+def are_unread_keys_collected() -> bool:
+    """Return whether a check is under way that will report unread keys. Otherwise the search for them is wasted."""
+    return _COLLECTING.get(None) is not None
+
+
 def get_unread_keys() -> UnreadKeys:
     """Return the unread keys of the input that is being checked. Outside of a check, they are discarded."""
     return _COLLECTING.get(None) or UnreadKeys()

@@ -14,7 +14,7 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
-from kubeproof.conformance.run.unread import Shape, get_unread_keys
+from kubeproof.conformance.run.unread import Shape, are_unread_keys_collected, get_unread_keys
 from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import Outlines, Where, note_stored, note_unknown_keys
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS, Kind, list_trimmed_parts
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
@@ -65,6 +65,8 @@ class Screen:
 
     def take(self, first: int, block: bytes) -> None:
         """Screen the lines from the place `first` on."""
+        if not are_unread_keys_collected():
+            return
         for place, line in enumerate(BytesIO(block), first):
             if self._left <= 0 and self._reader is AuditReader:
                 return  # Workers may read the rest, and no result depends on their number.
