@@ -9,6 +9,7 @@ created, and missing kinds are defined without a schema.
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -20,7 +21,7 @@ from kubeproof.conformance.serve.manifests import require_address
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, Manifest, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart, render_kustomization
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE, Chart, render_chart, render_kustomization
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Object
@@ -30,15 +31,23 @@ EXISTING_NAMESPACES = frozenset({"default", "kube-system", "kube-public", "kube-
 CLUSTER_SCOPED = frozenset(kind.name for kind in KINDS if not kind.namespaced)
 MAIN = re.compile(r"manager|operator|controller")
 AUXILIARY = re.compile(r"proxy|webhook|injector|metrics|exporter|cert-controller|admission")
+RELEASE_NAME = re.compile(r"(?=.{1,53}$)[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*")
+"""What Helm allows (pkg/chartutil, ValidateReleaseName)."""
 
 
 def render_installation(
-    path: str, namespace: str = "default", value_files: Sequence[str] = (), values: Object | None = None
+    path: str,
+    namespace: str = "default",
+    value_files: Sequence[str] = (),
+    values: Object | None = None,
+    release: str = GUESSED_RELEASE,
 ) -> list[Manifest]:
     """Return what an installation into a namespace leaves in a cluster. Raises InvalidInput."""
     source: str | Printed = path
     if Path(path, CHART).is_file():
-        source = render_chart(Chart(path, tuple(value_files), options=("--include-crds",)), Limits(), values, namespace)
+        source = render_chart(
+            Chart(path, tuple(value_files), options=("--include-crds",), release=release), Limits(), values, namespace
+        )
     elif Path(path).is_dir() and find_kustomization(Path(path)):
         source = render_kustomization(path, Limits())
     manifests = [require_address(manifest) for manifest in read_manifests([source], Limits()) if _remains(manifest.value)]
@@ -96,6 +105,19 @@ def replace_container(manifests: Sequence[Manifest], own: OwnContainer) -> tuple
             value = value | {"webhooks": [hook for hook in items(value, "webhooks") if hook not in omitted]}
         setup.append(manifest._replace(value=value))
     return setup, own._replace(notes=tuple(notes), uncalled_webhooks=tuple(uncalled))
+
+
+def strip_ca_bundles(manifest: Manifest) -> Manifest:
+    """Remove the caBundle of each webhook behind a Service: the operator serves it with our certificate, as with envtest."""
+    if manifest.value["kind"] not in (*WEBHOOKS, "CustomResourceDefinition"):
+        return manifest
+
+    def strip(value: Object) -> Object:
+        if isinstance(config := value.get("clientConfig"), dict) and "service" in config:
+            config.pop("caBundle", None)
+        return value
+
+    return manifest._replace(value=json.loads(json.dumps(manifest.value), object_hook=strip))
 
 
 def _selects(selector: object, labels: object) -> bool:

@@ -7,25 +7,24 @@ is reported here, before any test runs.
 
 from __future__ import annotations
 
-import json
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.certificates import issue_certificates
 from kubeproof.conformance.operators.harness.cluster import Cluster, Snapshot
 from kubeproof.conformance.operators.harness.container import ContainerSpec
 from kubeproof.conformance.operators.harness.inputs import LOOPBACK, Operator
 from kubeproof.conformance.operators.harness.record import Key
+from kubeproof.conformance.operators.installation import strip_ca_bundles
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.credentials import Certificate, generate_certificate
-from kubeproof.conformance.serve.manifests import Manifest, apply
+from kubeproof.conformance.serve.manifests import apply
 from kubeproof.impl.client.requests import SERVICE_ACCOUNTS, create
 
 TOKEN_S = 365 * 24 * 3600
 ROUTES_S = 11
 """By then the route controller has marked the nodes, which it would otherwise do in every test."""
-WITH_WEBHOOKS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration", "CustomResourceDefinition")
 API_SERVER_NAMES = ("kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local")
 
 
@@ -51,7 +50,7 @@ def _apply_setup(operator: Operator) -> Prepared:
     warnings = list[str]()
     cluster.converge()
     for manifest in operator.setup:
-        apply(_strip_ca_bundles(manifest), cluster.read, warnings.append)
+        apply(strip_ca_bundles(manifest), cluster.read, warnings.append)
         cluster.components.converge()
     if own := operator.container:
         warnings += own.notes
@@ -67,19 +66,6 @@ def _apply_setup(operator: Operator) -> Prepared:
         raise own.workload.invalid(f"its pods need the ServiceAccount {own.service_account}: add that to `setup`")
     token = _request_token(cluster, operator.service_account) if operator.service_account else ""
     return Prepared(cluster.take_snapshot(), identity, token, tuple(warnings))
-
-
-def _strip_ca_bundles(manifest: Manifest) -> Manifest:
-    """Remove the caBundle of each webhook behind a Service: the operator serves it with our certificate, as with envtest."""
-    if manifest.value["kind"] not in WITH_WEBHOOKS:
-        return manifest
-
-    def strip(value: dict[str, Any]) -> dict[str, Any]:
-        if isinstance(config := value.get("clientConfig"), dict) and "service" in config:
-            config.pop("caBundle", None)
-        return value
-
-    return manifest._replace(value=json.loads(json.dumps(manifest.value), object_hook=strip))
 
 
 def _request_token(cluster: Cluster, account: str) -> str:

@@ -7,14 +7,15 @@ import re
 from typing import Any
 
 from kubeproof.conformance.operators.harness.inputs import OwnContainer
-from kubeproof.conformance.operators.installation import list_containers, render_installation, replace_container
+from kubeproof.conformance.operators.installation import RELEASE_NAME, list_containers, render_installation, replace_container
 from kubeproof.conformance.operators.plan.fields import Field, FieldReader, describe_value
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.serve.manifests import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE
 from kubeproof.impl.apiserver.strategy import Object
 
-DEPLOY_KEYS = ("from", "values", "set", "namespace", "container", "args", "files")
+DEPLOY_KEYS = ("from", "values", "set", "release", "namespace", "container", "args", "files")
 
 
 class DeployReader(FieldReader):
@@ -47,7 +48,12 @@ class DeployReader(FieldReader):
         values = given.get("set")
         if not isinstance(values, dict | None):
             raise self.make_error((*field, "set"), f"expected a mapping of values, got {describe_value(values)}")
-        if (value_files or values) and not any(os.path.isfile(os.path.join(path, CHART)) for path in paths):
-            raise self.make_error((*field, "set" if values else "values"), "expected it only with a chart")
+        release = given.get("release", GUESSED_RELEASE)
+        if not (isinstance(release, str) and RELEASE_NAME.fullmatch(release)):
+            expected = "the name of a Helm release, with at most 53 lower-case letters, digits, dots and hyphens"
+            raise self.make_error((*field, "release"), f"expected {expected}, got {describe_value(release)}")
+        for key in ("set", "values", "release"):
+            if given.get(key) and not any(os.path.isfile(os.path.join(path, CHART)) for path in paths):
+                raise self.make_error((*field, key), "expected it only with a chart")
         namespace = self.read_name((*field, "namespace"), given.get("namespace", "default"))
-        return [manifest for path in paths for manifest in render_installation(path, namespace, value_files, values)]
+        return [manifest for path in paths for manifest in render_installation(path, namespace, value_files, values, release)]

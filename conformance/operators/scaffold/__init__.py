@@ -6,7 +6,8 @@ The plan names the operator's own chart or manifests (repository.py). It creates
 `kubeproof init` writes a plan if it finds source code that uses a Kubernetes client. In a repository of Flux or Argo CD, it
 also needs to find `config/crd` or the built program. It fills the plan in as follows:
 
-- `deploy` names the operator's chart, or else `config/default` or plain manifests.
+- `deploy` names the operator's chart, or else `config/default` or plain manifests. If the API server rejects one of
+  these, or all samples with its definitions, the next is tried.
 - The steps create, change, delete and recreate the samples in `config/samples`. Without those, it takes a small sample that the
   API server accepts from any YAML file or Markdown page. For an operator without CRDs, the sample is an object that has the
   operator's annotation.
@@ -20,7 +21,7 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -38,6 +39,7 @@ from kubeproof.conformance.operators.installation import (
 from kubeproof.conformance.operators.scaffold.repository import Installation, Repository, allows_watching
 from kubeproof.conformance.operators.scaffold.samples import Sample, Samples, list_missing_namespaces
 from kubeproof.conformance.serve.manifests import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -76,18 +78,48 @@ def generate_first_plan(folder: Path) -> FirstPlan | None:
     repository = Repository(folder)
     if not repository.may_have_operator():
         return None
-    notes: list[str] = []
-    installation = repository.find_installation(notes)
+    unused: dict[Path, str] = {}
+    fallback = None
+    failure = None
+    for installation in repository.list_installations(unused):
+        path = installation.paths[0]
+        notes = _describe_unused(unused, path)
+        if rejection := installation.find_rejection():
+            notes.append(f"the API server rejects an object of {path}, so no test can start ({rejection})")
+        try:
+            plan = _write_plan(repository, installation, notes)
+        except NoPlan as problem:
+            failure = failure or NoPlan("; ".join([*notes, str(problem)]))
+            unused.setdefault(path, str(problem))
+            continue
+        if not rejection:
+            return plan
+        fallback = fallback or plan
+        unused.setdefault(path, rejection)
+    if fallback:  # The user can correct one object more easily than do without the arguments and roles.
+        return fallback
+    try:
+        return _write_plan(repository, None, _describe_unused(unused))
+    except NoPlan as problem:
+        raise failure or NoPlan("; ".join([*_describe_unused(unused), str(problem)])) from None
+
+
+def _describe_unused(unused: Mapping[Path, str], used: Path | None = None) -> list[str]:
+    return [f"{path} is not used ({reason})" for path, reason in unused.items() if path != used]
+
+
+def _write_plan(repository: Repository, installation: Installation | None, notes: list[str]) -> FirstPlan:
+    """Return the plan for one installation, or for the repository's definitions alone. Raises NoPlan."""
     installed = [*installation.manifests] if installation else []
     files = [] if any(find_defined(manifest.value) for manifest in installed) else repository.list_definitions()
     installed += [manifest for path in files for manifest in repository.objects[path]]
     if not installed:
-        raise NoPlan("; ".join([*notes, "found no CustomResourceDefinition, and no chart or manifests of a controller"]))
+        raise NoPlan("found no CustomResourceDefinition, and no chart or manifests of a controller")
     own = next(iter(list_containers(installed)), None)
     samples = Samples(repository, installed)
     chosen, needed = samples.choose(str(own))
     if not chosen:
-        raise NoPlan("; ".join([*notes, _explain_missing_sample(samples)]))
+        raise NoPlan(_explain_missing_sample(samples))
     if own:
         notes += replace_container(installed, own)[1].notes
     else:
@@ -106,7 +138,7 @@ def generate_first_plan(folder: Path) -> FirstPlan | None:
     if files:
         lines.append(f"setup: {json.dumps([path.as_posix() for path in files], ensure_ascii=False)}")
     text = "\n".join([*lines, "steps:", *steps, END])
-    return FirstPlan(text, yaml.safe_dump_all(setup, sort_keys=False), _find_executable(folder), notes)
+    return FirstPlan(text, yaml.safe_dump_all(setup, sort_keys=False), _find_executable(repository.root), notes)
 
 
 def _explain_missing_sample(samples: Samples) -> str:
@@ -130,6 +162,8 @@ def _write_deploy(installation: Installation, container: str) -> list[str]:
         "namespace": installation.namespace,
         "container": container,
     }
+    if installation.release != GUESSED_RELEASE:
+        fields["release"] = installation.release
     return ["deploy:", *[f"  {key}: {json.dumps(value, ensure_ascii=False)}" for key, value in fields.items()]]
 
 

@@ -11,13 +11,23 @@ from pathlib import Path
 from textwrap import dedent
 from typing import NamedTuple
 
-from kubeproof.conformance.operators.installation import find_defined, get_namespace, list_containers, render_installation
+from kubeproof.conformance.operators.installation import (
+    RELEASE_NAME,
+    define_missing,
+    find_defined,
+    get_namespace,
+    list_containers,
+    render_installation,
+    strip_ca_bundles,
+)
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import LAST as WEBHOOKS
-from kubeproof.conformance.serve.manifests import require_address
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
+from kubeproof.conformance.serve.manifests import apply, require_address, sort_for_apply
+from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, KUSTOMIZATIONS, Manifest, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -38,11 +48,23 @@ RBAC = ("ServiceAccount", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBind
 
 
 class Installation(NamedTuple):
-    """The paths that install an operator, and their objects."""
+    """The paths that install an operator, and their objects. Only a chart has a `release`."""
 
     paths: Sequence[Path]
-    manifests: Sequence[Manifest]
     namespace: str = "default"
+    release: str = GUESSED_RELEASE
+    manifests: Sequence[Manifest] = ()
+
+    def find_rejection(self) -> str:
+        """Return why the API server rejects one of its objects, or ""."""
+        missing = define_missing([manifest.value for manifest in self.manifests])
+        send = Cluster().send
+        try:
+            for manifest in sort_for_apply([*self.manifests, *(self.manifests[0]._replace(value=value) for value in missing)]):
+                apply(strip_ca_bundles(manifest), send, lambda _: None)
+        except InvalidInput as error:
+            return error.gist
+        return ""
 
 
 class Repository:
@@ -87,23 +109,24 @@ class Repository:
                     found[path] = [*found.get(path, ()), *map(require_address, read_manifests([source], Limits()))]
         return {path: manifests for path, manifests in found.items() if manifests}
 
-    def find_installation(self, notes: list[str]) -> Installation | None:
-        """Return the first chart, kustomization or set of files with a controller. `notes` gets what cannot be rendered."""
+    def list_installations(self, unused: dict[Path, str]) -> Iterator[Installation]:
+        """Yield the charts, kustomizations and sets of files with a controller. `unused` gets what cannot be rendered."""
         has_told_removal = False
-        for paths, namespace in self._list_candidates():
+        for candidate in self._list_candidates():
+            paths, namespace, release, _ = candidate
             try:
-                manifests = [manifest for path in paths for manifest in render_installation(str(self.root / path), namespace)]
+                rendered = [render_installation(str(self.root / path), namespace, release=release) for path in paths]
             except InvalidInput as error:
-                notes.append(f"{paths[0]} is not used ({error.gist})")
+                unused.setdefault(paths[0], error.gist)
                 continue
+            manifests = [manifest for part in rendered for manifest in part]
             if not (list_containers(manifests) and any(map(_suggests_controller, manifests))):
                 continue
             if not any(manifest.value["apiVersion"] == REMOVED_DEFINITIONS for manifest in manifests):
-                return Installation(paths, manifests, namespace)
-            if not has_told_removal:
+                yield candidate._replace(manifests=manifests)
+            elif not has_told_removal:
                 has_told_removal = True
-                notes.append(f"{paths[0]} is not used (Kubernetes no longer serves {REMOVED_DEFINITIONS})")
-        return None
+                unused[paths[0]] = f"Kubernetes no longer serves {REMOVED_DEFINITIONS}"
 
     def list_definitions(self) -> list[Path]:
         """Return files of CustomResourceDefinitions that have each kind once."""
@@ -116,22 +139,34 @@ class Repository:
                 paths.append(path)
         return paths
 
-    def _list_candidates(self) -> Iterator[tuple[list[Path], str]]:
+    def _list_candidates(self) -> Iterator[Installation]:
         folders = [path.parent for path in self._main if path.name in KUSTOMIZATIONS]
-        for folder in [*self._charts, *[folder for folder in folders if folder == KUBEBUILDER]]:
-            yield [folder], "default"
+        for chart in self._charts:
+            yield Installation([chart])
+            # Most charts put the release before their own name, unless that is the same. The result may be too long.
+            if RELEASE_NAME.fullmatch(name := self._read_chart_name(chart)):
+                yield Installation([chart], release=name)
+        if KUBEBUILDER in folders:
+            yield Installation([KUBEBUILDER])
         if paths := self._list_files("config/manager", "Namespace", "Deployment"):
             paths += self._list_files("config/rbac", *RBAC) + self._list_files("config/webhook", *WEBHOOKS)
-            yield [*paths, *self.list_definitions()], get_namespace(self.objects[paths[0]][-1].value)
+            yield Installation([*paths, *self.list_definitions()], get_namespace(self.objects[paths[0]][-1].value))
         for path in self._main:
             containers = list_containers(self.objects.get(path, ()))
             if path.suffix == ".md" or not containers:
                 continue
             namespace = get_namespace(containers[0].workload.value)
             if path.parent in folders:
-                yield [path.parent], namespace
-            yield [path], namespace
-            yield [path, *self._list_files(str(path.parent), *RBAC, *WEBHOOKS, "Namespace", "ConfigMap", "Service")], namespace
+                yield Installation([path.parent], namespace)
+            yield Installation([path], namespace)
+            siblings = self._list_files(str(path.parent), *RBAC, *WEBHOOKS, "Namespace", "ConfigMap", "Service")
+            yield Installation([path, *siblings], namespace)
+
+    def _read_chart_name(self, chart: Path) -> str:
+        with suppress(InvalidInput):
+            for document in read_documents(str(self.root / chart / CHART), Limits()):
+                return str(at(document.value, "name") or "")
+        return ""
 
     def _list_files(self, folder: str, *kinds: str) -> list[Path]:
         """Return the files of a folder that have only these kinds."""

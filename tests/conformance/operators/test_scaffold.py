@@ -9,6 +9,7 @@ import pytest
 from kubeproof.conformance.operators.changes import find_patch, postpone_schedules
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.scaffold import PLAN, SETUP, NoPlan, generate_first_plan
+from kubeproof.conformance.run.verdict import InvalidInput
 from tests import commands
 from tests.conformance.systems.kubernetes.inputs.test_gitops import make_remote_release
 
@@ -67,6 +68,63 @@ def project(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", "")
     write_project(tmp_path, "https://example.invalid/base")
     return tmp_path
+
+
+def write_installation(path, name="manager", field="size", service="manager"):
+    """Write one file that the API server accepts, apart from what the arguments change."""
+    schema = json.loads(json.dumps(SCHEMA).replace("size", field))
+    versions = [{"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}]
+    spec = {"group": "a.example", "scope": "Namespaced", "names": {"kind": "Shop", "plural": "shops"}, "versions": versions}
+    template = {"metadata": {"labels": {"app": "a"}}, "spec": {"containers": [MANAGER]}}
+    values = [
+        make("apiextensions.k8s.io/v1", "CustomResourceDefinition", "shops.a.example", **spec),
+        make("apps/v1", "Deployment", name, selector={"matchLabels": {"app": "a"}}, template=template),
+        make("v1", "Service", service, ports=[{"port": 80}]),
+    ]
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text("\n---\n".join(map(json.dumps, values)))
+
+
+@pytest.fixture
+def sample(tmp_path):
+    (tmp_path / "main.py").write_text("import kopf")
+    (tmp_path / "sample.yaml").write_text(json.dumps(make("a.example/v1", "Shop", "a", size=1)))
+
+
+@pytest.mark.usefixtures("sample")
+@pytest.mark.parametrize(
+    ("flaw", "reason"), [({}, None), ({"service": "s" * 64}, "63"), ({"field": "older"}, "rejects each sample")], ids=str
+)
+def test_the_next_installation_is_tried_after_a_rejection(tmp_path, flaw, reason):
+    write_installation(tmp_path / "a.yaml", "first", **flaw)
+    write_installation(tmp_path / "b.yaml", "second")
+    assert write_plan(tmp_path).container.workload.name == ("second" if flaw else "first")
+    notes = generate_first_plan(tmp_path).notes
+    assert [note.startswith("a.yaml is not used") and reason in note for note in notes] == [True] * len(flaw)
+
+
+@pytest.mark.usefixtures("sample")
+def test_the_plan_says_if_the_only_installation_is_rejected(tmp_path):
+    write_installation(tmp_path / "a.yaml", service="s" * 64)
+    assert "the API server rejects an object of a.yaml" in generate_first_plan(tmp_path).text
+
+
+@pytest.mark.long
+@pytest.mark.skipif(not shutil.which("helm"), reason="needs helm")
+@pytest.mark.usefixtures("sample")
+def test_a_chart_whose_names_get_too_long_is_released_under_its_own_name(tmp_path):
+    write_installation(tmp_path / "chart/templates/all.yaml", service="{{ .Release.Name }}-" + "s" * 55)
+    (tmp_path / "chart/Chart.yaml").write_text("{apiVersion: v2, name: shop, version: 1.0.0}")
+    assert f"Service shop-{'s' * 55}" in map(str, write_plan(tmp_path).setup)
+    assert not generate_first_plan(tmp_path).notes
+
+
+@pytest.mark.parametrize(("release", "problem"), [("--debug", "the name of a Helm release"), ("shop", "it only with a chart")])
+def test_a_release_needs_a_chart_and_a_name_that_helm_allows(tmp_path, release, problem):
+    write_installation(tmp_path / "a.yaml")
+    (tmp_path / PLAN).write_text(json.dumps({"deploy": {"from": "a.yaml", "release": release}}))
+    with pytest.raises(InvalidInput, match=f"deploy.release: expected {problem}"):
+        read_plan(str(tmp_path / PLAN))
 
 
 def test_a_remote_base_is_not_fetched(project):
