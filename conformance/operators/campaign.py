@@ -46,6 +46,7 @@ from kubeproof.conformance.operators.leadership import (
     is_elected,
     list_checked,
     plan_cuts,
+    plan_eviction,
     plan_handovers,
 )
 from kubeproof.conformance.operators.ledger import NO_FAULT, TRIES, Case, Entry, Failure, Ledger, Pass, Status
@@ -353,9 +354,11 @@ class Campaign(ABC):
             further = sample
         assert self.probe
         if is_elected(self.operator, self.probe):
-            further += [*plan_handovers(self.operator.steps, by_order[first]), *self._plan_cuts().faults]
+            handovers = plan_handovers(self.operator.steps, by_order[first])
+            further += [*handovers, *plan_eviction(self.operator, self.probe, handovers), *self._plan_cuts().faults]
         # What a standby does wrong by itself also happens in other tests, so this one comes first, and explains it.
-        standby = [Fault("standby", 0)] if choose_rollout(self.operator, self.probe).has_standby else []
+        rollout = choose_rollout(self.operator, self.probe, self.plan.accepted)
+        standby = [Fault("replicas" if rollout.peers else "standby", 0)] if rollout.peers or rollout.has_standby else []
         return [
             *(Case((fault,), first) for fault in (*standby, *self._list_upgrades())),
             *cases,
@@ -467,7 +470,7 @@ class Campaign(ABC):
             test = test._replace(retry_s=RETRY_S)
         if find_acceptance(self.plan.accepted, EXIT_ID, case.faults):
             test = test._replace(survives_exits=True)
-        return Task(choose_rollout(self.operator, self.probe).apply(test), self.reference, waits)
+        return Task(choose_rollout(self.operator, self.probe, self.plan.accepted).apply(test), self.reference, waits)
 
     # ---- outcomes
 
@@ -478,7 +481,7 @@ class Campaign(ABC):
         is_reached = list_triggered_faults(record) == entry.case.faults and not is_starved(record)
         if record.has_standby:
             self.with_standby.add(entry.case)
-        elif not list_triggered_faults(record) and entry.case.faults:
+        elif not (list_triggered_faults(record) or record.test.peers) and entry.case.faults:
             self._handle_fault_free_run(outcome)
         is_replay = is_replay and entry.status is Status.FAILED  # a new mask may have explained the failure meanwhile
         findings, passed = self._check_outcome(outcome) if is_reached else ([], Pass())

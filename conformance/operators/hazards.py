@@ -26,7 +26,7 @@ CONDITIONS_BY_FAULT: Mapping[FaultKind, tuple[Condition, ...]] = {
     "touch": ("error",),
     "unavailable": ("error",),
     "forbidden": ("error",),
-    **dict.fromkeys((*DETOURS, "foreground", "standby"), ()),
+    **dict.fromkeys((*DETOURS, "foreground", "standby", "replicas"), ()),
     "next-step": ("stale-cache",),  # The request was decided on a cache without that step.
     "lag": ("stale-cache",),
     "hold": ("stale-cache",),

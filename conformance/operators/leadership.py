@@ -19,6 +19,9 @@ A leader is not cut off from its lock in these cases:
 - No step that the cluster accepts makes the operator write. A step is rejected if no replica serves its webhook any more, so
   start the plan with a step that needs no webhook.
 
+If a workload has several replicas and no election, the expected states are still those of one replica. Once the plan accepts
+`never_elects`, all replicas are active in each test with a fault, except an upgrade, and in the test `replicas` without one.
+
 A Deployment that rolls runs two versions at the same time, even with one replica. So if the plan has `deploy` and the program
 takes no lock, `upgrade 2` starts the new version beside the older one. Both act on step 3, and then the older one gets SIGTERM.
 `one_leader` is violated if the older version changes an object back that the new one has changed at its start, such as a status
@@ -29,19 +32,20 @@ its start and the older one ends.
 from __future__ import annotations
 
 import socket
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from kubeproof.conformance.operators.effects import Effect, make_effect
+from kubeproof.conformance.operators.effects import Effect, identify, make_effect
 from kubeproof.conformance.operators.harness.faults import find_common
-from kubeproof.conformance.operators.harness.inputs import CUTS, LOOPBACK, NODE, REFERENCE, Fault, Operator, Step
+from kubeproof.conformance.operators.harness.inputs import CUTS, LOOPBACK, NODE, REFERENCE, Fault, Operator, OwnContainer, Step
 from kubeproof.conformance.operators.harness.points import make_stable_name
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, BreachCause, Key, Record
 from kubeproof.conformance.operators.harness.rollout import ALONE, Rollout, read_rollout
 from kubeproof.conformance.operators.harness.server import only_updates_times, strip_bookkeeping
 from kubeproof.conformance.operators.ledger import Entry, Status
 from kubeproof.conformance.operators.properties import (
+    NEVER_ELECTS,
     NO_WRITE_WITHOUT_LEASE,
     ONE_LEADER,
     STANDBY_IS_AVAILABLE,
@@ -70,6 +74,7 @@ BREACHES: dict[BreachCause, tuple[str, str]] = {
     "other-lock": (ONE_LEADER, "use one lock in all replicas and versions; to rename it, let one version hold both locks"),
     "no-campaign": (STANDBY_TAKES_OVER, "when the elector returns, exit so that the pod restarts, or run the elector again"),
     "no-acquisition": (STANDBY_TAKES_OVER, "take a Lease that has expired or has no holder, and retry after each failure"),
+    "failed-holder": (STANDBY_TAKES_OVER, "delete the Pod that owns the lock if its phase is Failed, or elect with a Lease"),
     "not-ready": (STANDBY_IS_AVAILABLE, "let a standby pass the readiness probe, or use the strategy Recreate"),
     "not-live": (STANDBY_IS_AVAILABLE, "serve the liveness probe before the election, and let a standby pass it"),
     "no-webhook": (STANDBY_IS_AVAILABLE, "start the server of the webhooks before the election"),
@@ -120,8 +125,26 @@ def is_elected(operator: Operator, probe: Record) -> bool:
     return operator.command[0] != REFERENCE and any(lock.is_contested for lock in probe.locks)
 
 
-def choose_rollout(operator: Operator, probe: Record) -> Rollout:
-    """Return the replicas with which a program is tested. The `probe` is a run without a fault."""
+def doubt_election(own: OwnContainer | None, record: Record) -> Effect | None:
+    """Return a doubt if a workload has several replicas, and a run shows no lock that would keep all but one of them idle."""
+    has_election = any(not lock.is_personal for lock in record.locks) if record.locks else record.elects_leader
+    if not own or read_rollout(own).replicas == 1 or has_election:
+        return None
+    workload = f"{own.workload.value['kind']} {own.workload.name}"
+    problem = f"{workload} has several replicas, but the operator elects no leader, and only one replica ran"
+    if record.fixed_ports:
+        return make_effect(NEVER_ELECTS, ["ports"], f"{problem}, since all would listen on one port: give it {{port}}")
+    return make_effect(NEVER_ELECTS, ["replicas"], f"{problem}: turn on its election, or accept this to test them all at once")
+
+
+def choose_rollout(operator: Operator, probe: Record, accepted: Container[str] = ()) -> Rollout:
+    """Return the replicas with which a program is tested. The `probe` is a run without a fault.
+
+    A plan that has `accepted` the lack of an election says that the program is meant to be active in all replicas.
+    """
+    if not probe.fixed_ports and (doubt := doubt_election(operator.container, probe)) and identify(doubt) in accepted:
+        deployed = read_rollout(operator.container)
+        return ALONE._replace(overlaps_unelected=deployed.overlaps, peers=deployed.replicas - 1)
     if operator.container and not (probe.locks or probe.elects_leader or probe.fixed_ports):
         return ALONE._replace(overlaps_unelected=read_rollout(operator.container).overlaps)
     if not is_elected(operator, probe) or find_obstacle(operator, probe):
@@ -137,6 +160,13 @@ def plan_handovers(steps: Sequence[Step], samples: Sequence[Record]) -> list[Fau
     points = [*filter(None, find_common([[write.point for write in record.writes if write.point] for record in records]))]
     firsts = {point.step: point for point in reversed(points) if point.step and steps[point.step - 1].verb != "wait"}
     return [Fault("handover", step, point) for step in sorted(firsts) for point in (None, firsts[step])]
+
+
+def plan_eviction(operator: Operator, probe: Record, handovers: Sequence[Fault]) -> list[Fault]:
+    """Return a handover in which a failed pod keeps its lock for life. A StatefulSet would delete that pod itself."""
+    if not (operator.container and probe.has_lock_for_life) or read_rollout(operator.container).keeps_names:
+        return []
+    return [fault._replace(is_evicted=True) for fault in handovers[:1]]
 
 
 class Cuts(NamedTuple):

@@ -32,7 +32,14 @@ from kubeproof.conformance.operators.ledger import Case, Failure, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
 from kubeproof.conformance.operators.oracles import Oracles
 from kubeproof.conformance.operators.plan import Plan
-from kubeproof.conformance.operators.properties import LEASE_IS_RELEASED, NEVER_ACTS, NO_DENIED_REQUEST, OF_ELECTIONS, PROPERTIES
+from kubeproof.conformance.operators.properties import (
+    LEASE_IS_RELEASED,
+    NEVER_ACTS,
+    NO_DENIED_REQUEST,
+    OF_ELECTIONS,
+    PROPERTIES,
+    STANDBY_IS_AVAILABLE,
+)
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
 from kubeproof.conformance.run.decision import Account
@@ -104,6 +111,9 @@ class OperatorCampaign(Campaign):
 
     def _run_tasks(self, tasks: Iterable[Task], jobs: int | None = None) -> Iterator[Outcome]:
         for outcome in super()._run_tasks(tasks, jobs):
+            if omitted := outcome.record.omitted_probes:
+                self.unchecked_rules[STANDBY_IS_AVAILABLE] = omitted
+                self.handover_warnings[omitted] = None
             if lock := outcome.record.kept_lock:
                 self.unchecked_rules[LEASE_IS_RELEASED] = f"the operator has not released {lock} at SIGTERM"
             elif outcome.record.has_released_lock:

@@ -7,6 +7,9 @@ Masks are as narrow as possible, so that they hide few bugs. A masked value must
 match, and its copies in other objects must agree with it, like a password in a Secret and in a URL. reference.py keeps one
 `Expected` for each step.
 
+If several objects share the same distinct values in another order in each run, as the ports of an allocator, a test must have
+these values, too.
+
 Outside a status, a masked field must change in the same steps as it does without a fault. If the number of objects depends on
 the order of the controllers, there is a violation even without a fault.
 """
@@ -176,10 +179,11 @@ class Copy(NamedTuple):
 
 
 class Expected(NamedTuple):
-    """The expected state after one step."""
+    """The expected state after one step. The masked fields of each of the `pools` share a fixed set of values."""
 
     shapes: Mapping[str, Shape]
     copies: Sequence[Copy] = ()
+    pools: Sequence[Mapping[Place, Value | None]] = ()
 
     @classmethod
     def learn(cls, samples: Sequence[State], timed: Sequence[State] = ()) -> Expected:
@@ -189,6 +193,7 @@ class Expected(NamedTuple):
         for name in names:
             shapes[name] = Shape.learn([_get_objects(run, name) for run in samples], [_get_objects(run, name) for run in timed])
         expected = cls(shapes)
+        expected = expected._replace(pools=[*expected._find_pools([*samples, *timed])])
         # Of two fields that agree, the one with less text around the value is taken for the original.
         patterns = sorted(
             (len(mask.pattern.pattern), place, mask.pattern.groups)
@@ -205,6 +210,16 @@ class Expected(NamedTuple):
         return expected._replace(
             copies=[copy for copy in candidates if all(expected._is_copy_consistent(copy, run) for run in (*samples, *timed))]
         )
+
+    def _find_pools(self, samples: Sequence[State]) -> Iterator[dict[Place, Value | None]]:
+        """Yield the fields that have the same distinct values in each run, each with its value in the first."""
+        columns: dict[tuple[str, Path], list[Place]] = {}
+        for (name, path), _ in self.list_masks():
+            columns.setdefault((name.partition(" ")[0], path), []).append((name, path))
+        for places in columns.values():
+            values, *others = {frozenset(get_value(run, place) for place in places) for run in samples}
+            if not others and None not in values and len(values) == len(places) > 1:
+                yield {place: get_value(samples[0], place) for place in places}
 
     def list_masks(self) -> Iterator[tuple[Place, Mask]]:
         """Yield each masked field with its mask."""
@@ -226,6 +241,10 @@ class Expected(NamedTuple):
             shape = self.shapes.get(name) or Shape.learn([_get_objects({}, name)], ())
             found += shape.find_differences(name, _get_objects(state, name))
         wrong = {difference.object for difference in found if not difference.is_harmless}
+        for pool in self.pools:
+            got = {place: get_value(state, place) for place in pool}
+            if wrong.isdisjoint(name for name, _ in pool) and {*got.values()} != {*pool.values()}:
+                found += [Difference(*place, value, got[place]) for place, value in pool.items() if value != got[place]]
         for copy in self.copies:
             (name, path) = copy.source
             (other, _) = copy.target

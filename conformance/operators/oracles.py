@@ -32,12 +32,13 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.operators import properties
+from kubeproof.conformance.operators.allocations import permute
 from kubeproof.conformance.operators.churn import find_churn
 from kubeproof.conformance.operators.effects import Effect, identify, list_differences, make_effect, read_signature
 from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.harness.inputs import DETOURS, NEEDING_REPAIR, Fault, Step
 from kubeproof.conformance.operators.harness.points import make_stable_name
-from kubeproof.conformance.operators.harness.record import OPERATOR, WORKLOADS, Denied, Record
+from kubeproof.conformance.operators.harness.record import OPERATOR, WORKLOADS, Denied, Record, RecordedWrite
 from kubeproof.conformance.operators.leadership import blame_successor, find_breaches
 from kubeproof.conformance.operators.masks import Difference, get_value
 from kubeproof.conformance.operators.observation import CREATED, DELETED, Observation
@@ -98,11 +99,19 @@ class Oracles(NamedTuple):
             findings.append(make_effect(properties.NO_NEWER_UID_DELETED, newer, effect, names=newer))
         notes = [f"a former leader creates {name}, which is removed again" for name in run.undone]
         detour = next((fault for fault in faults if fault.kind in DETOURS), None)
+        oracles = self
+        seen: State = {}
         for step, state in enumerate(run.states):
             if state is not None and not (detour and detour.step == step):
-                wrong, harmless = self.check_state(faults, step, state, run.states[step - 1] if step else None, run.authored)
+                oracles = oracles.follow_allocations(step, state, seen, record.writes)
+                wrong, harmless = oracles.check_state(faults, step, state, run.states[step - 1] if step else None, run.authored)
                 findings += [blame_successor(finding, record) for finding in wrong]
                 notes += harmless
+                seen = state
+        notes += [
+            f"the objects of the kind {kind} get the same values of {format_field_path(path)} in another order"
+            for kind, path in oracles.reference.permuted
+        ]
         if record.ending.reason == "step-rejected":
             step = record.ending.step
             findings.append(
@@ -113,18 +122,22 @@ class Oracles(NamedTuple):
         if record.cut and record.cut.end is None:  # The test has ended before its step has converged.
             return findings, sorted(set(notes))
         if detour:  # It rightly makes the operator create, delete and generate more.
-            wrong, harmless = self._check_detour(detour, record, run) if record.ending.reason == "completed" else ([], [])
+            wrong, harmless = oracles._check_detour(detour, record, run) if record.ending.reason == "completed" else ([], [])
             return [*findings, *wrong], sorted({*notes, *harmless})
         explained = {difference.object for finding in findings for difference in list_differences(finding) if not difference.path}
         if any(fault.kind == "touch" for fault in faults):
             # An operator may copy the new resourceVersion into a pod template, and the rollout is then right.
             explained |= {name for _, name in run.count_comparably(reference.authored) if name not in run.authored}
-        findings += _blame_upgrade(record, [*self._check_counts(run, explained)])
+        findings += _blame_upgrade(record, [*oracles._check_counts(run, explained)])
         if places := sorted({*reference.find_regenerated(run)} - reference.regenerated):
             fields = [f"{format_field_path(path)} of {name}" for name, path in places]
             effect = f"the operator generates {_join_first_few(fields)} anew"
             findings.append(make_effect(properties.NO_VALUE_REGENERATED, fields, effect, names=(name for name, _ in places)))
         return findings, sorted(set(notes))
+
+    def follow_allocations(self, step: int, state: State, seen: State, writes: Sequence[RecordedWrite]) -> Oracles:
+        """Return the oracles for the rest of a test that may have allocated values in another order (allocations.py)."""
+        return self._replace(reference=permute(self.reference, self.steps, step, state, seen, writes))
 
     def check_state(
         self, faults: Sequence[Fault], step: int, state: State, previous: State | None, authored: Iterable[str]

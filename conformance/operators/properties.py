@@ -53,7 +53,8 @@ NEVER_ACTS = "never_acts"
 KEEPS_FAILING = "keeps_failing"
 STAYS_FAILED = "stays_failed"
 NEVER_DELETED = "never_deleted"
-DOUBTS = NEVER_READY, NEVER_CONNECTS, NEVER_CALLED, NEVER_ACTS, KEEPS_FAILING, STAYS_FAILED, NEVER_DELETED
+NEVER_ELECTS = "never_elects"
+DOUBTS = NEVER_READY, NEVER_CONNECTS, NEVER_CALLED, NEVER_ACTS, KEEPS_FAILING, STAYS_FAILED, NEVER_DELETED, NEVER_ELECTS
 """The signs that an operator does not work without a fault (health.py). They are gaps, and are accepted like effects."""
 _KIND = "|".join(get_args(FaultKind))
 GROUP_ID = re.compile(rf"[A-Za-z][\w-]*-[0-9a-f]{{6}}(@({_KIND})([+.]({_KIND}))*)?", re.ASCII)

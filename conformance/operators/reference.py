@@ -14,7 +14,10 @@ from typing import NamedTuple
 from kubeproof.conformance.operators.harness.record import Denied, Record
 from kubeproof.conformance.operators.masks import RANDOM_MIN, Difference, Expected, Place, get_value
 from kubeproof.conformance.operators.observation import Observation, Observer, get_written_object
-from kubeproof.conformance.operators.states import OF_SETUP, ORDER, RandomNames, State
+from kubeproof.conformance.operators.states import OF_SETUP, ORDER, Path, RandomNames, State
+
+Column = tuple[str, Path]
+"""A kind, and a field of its objects."""
 
 
 class Reference(NamedTuple):
@@ -23,6 +26,7 @@ class Reference(NamedTuple):
     `literal` is the text of the plan's steps. `regenerated` has the random values that change without a fault, too.
     `timed` has the steps in which a timer has fired that is slower than the patience of a test.
     `renewed` has for each step the random values that it replaces in every run, such as a password that it rotates.
+    `permuted` has the columns whose values one test has allocated in another order, each with their copies (allocations.py).
     """
 
     literal: str
@@ -35,6 +39,7 @@ class Reference(NamedTuple):
     denied: frozenset[Denied] = frozenset()
     timed: frozenset[int] = frozenset()
     renewed: Mapping[int, Sequence[Place]] = {}
+    permuted: Mapping[Column, frozenset[Column]] = {}
 
     @classmethod
     def learn(cls, literal: str, records: Sequence[Record], patience_s: float) -> Reference:

@@ -32,7 +32,6 @@ from kubeproof.conformance.operators.groups import (
 )
 from kubeproof.conformance.operators.harness.inputs import AT_REQUESTS, NEEDING_REPAIR, ORDERS, FaultKind
 from kubeproof.conformance.operators.harness.record import USER, FaultLimit
-from kubeproof.conformance.operators.harness.rollout import read_rollout
 from kubeproof.conformance.operators.leadership import choose_rollout, find_obstacle, is_elected
 from kubeproof.conformance.operators.learning import OperatorCampaign
 from kubeproof.conformance.operators.ledger import DECIDED, Entry, Status
@@ -257,8 +256,14 @@ def _describe_coverage(campaign: Campaign) -> str:
 
 
 def _describe_standby(campaign: Campaign) -> str:
-    """Return whether a standby has taken part, for an elected program."""
+    """Return whether a standby has taken part, for an elected program, or how many replicas of another were active."""
     operator = campaign.operator
+    if (
+        campaign.probe
+        and campaign.applicable
+        and (peers := choose_rollout(operator, campaign.probe, campaign.plan.accepted).peers)
+    ):
+        return f"{peers + 1} replicas were active at the same time, since the plan accepts that they elect no leader"
     if not (campaign.probe and campaign.applicable and is_elected(operator, campaign.probe)):
         return ""
     if obstacle := find_obstacle(operator, campaign.probe):
@@ -363,8 +368,6 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
     yield from _list_untested(campaign)
     if samples and not any(record.elects_leader for record in samples):
         yield f"no change of leader was tried, since {campaign.operator.title} uses no Lease for leader election"
-        if campaign.operator.container and read_rollout(campaign.operator.container).replicas > 1:
-            yield "its workload has several replicas, but only one ran: if they need an election, pass the flag that enables it"
     if samples and not any(record.stale_lists for record in samples):
         yield f"no restart with a stale list was tried, since {campaign.operator.title} never lists with resourceVersion=0"
     yield from dict.fromkeys(

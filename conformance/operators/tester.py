@@ -200,9 +200,12 @@ class _TestMonitor(InvariantMonitor):
         self._design = tester.design
         self._observer = Observer(task.reference.random_names, task.reference.literal)
         self._judged: dict[int, tuple[State, states.State]] = {}
+        self._writes: list[RecordedWrite] = []
+        self._oracles_after: dict[int, Oracles] = {}
 
     def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:
         self._observer.follow(write)
+        self._writes.append(write)
         super().violated(objects, write)
         return [name for name in self.broken if self._ends_test(name)]
 
@@ -216,7 +219,10 @@ class _TestMonitor(InvariantMonitor):
         self._judged[step] = state, normalised
         is_joined = any(fault.step < step < fault.step + fault.span for fault in task.test.faults)
         previous = self._judged[step - 1][1] if step - 1 in self._judged and not is_joined else None
-        wrong, _ = self.oracles.check_state(task.test.faults, step, normalised, previous, self._observer.authored)
+        last = max((earlier for earlier in self._judged if earlier < step), default=None)
+        oracles, seen = (self.oracles, {}) if last is None else (self._oracles_after[last], self._judged[last][1])
+        oracles = self._oracles_after[step] = oracles.follow_allocations(step, normalised, seen, self._writes)
+        wrong, _ = oracles.check_state(task.test.faults, step, normalised, previous, self._observer.authored)
         if wrong:
             return None if all(map(self._is_accepted, wrong)) or task.last is not None else False
         if unmet := self.list_unmet(step, state):

@@ -22,6 +22,7 @@ EXAMPLES = (
     *(Fault(kind, 1) for kind in CUTS),
     Fault("standby", 0),
     Fault("handover", 2),
+    Fault("replicas", 0),
     Fault("fail-read", 2, WRITE._replace(verb="get")),
     Fault("next-step", 2, UPDATE),
     Fault("touch", 2, UPDATE),

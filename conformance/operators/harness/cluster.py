@@ -274,6 +274,10 @@ class Cluster:
             self.read(requests.delete_by_name(requests.PODS.path(key.namespace, key.name)))
             self.own_pods.remove(key)
 
+    def evict_own_pod(self, namespace: str, name: str) -> None:
+        """Leave the Pod of a replica as a kubelet does after an eviction (pkg/kubelet/eviction, evictPod)."""
+        self.read(merge(f"{requests.PODS.path(namespace, name)}/status", {"status": {"phase": "Failed", "reason": "Evicted"}}))
+
     def release_locks(self, keys: set[Key]) -> None:
         """Let locks expire, so that the next candidate takes them at its first attempt instead of 15 s later.
 

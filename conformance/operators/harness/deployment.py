@@ -8,6 +8,9 @@ Each pod has a host name, a `metadata.name` and a `metadata.uid` of its own, and
 restarts only if it has exited or a fault has ended it, and only if the test still needs it. `down` and `stale-restart` end all
 replicas, so they test a cold start.
 
+A program without an election may have *peers* instead of standbys. A fault at a request hits whichever replica sends that, and a
+replica that is killed restarts while the others go on.
+
 If two replicas cannot share a machine, because of a port or a file lock, `pause` kills the former leader. Only its write in
 flight then arrives late.
 """
@@ -21,7 +24,7 @@ from kubeproof.conformance.operators.harness.launcher import Launcher
 from kubeproof.conformance.operators.harness.lock_step import SLICE_S, LockStep
 from kubeproof.conformance.operators.harness.log import Log
 from kubeproof.conformance.operators.harness.record import Lock
-from kubeproof.conformance.operators.harness.replica import CAMPAIGNS, LEADS, Replica
+from kubeproof.conformance.operators.harness.replica import CAMPAIGNS, CONNECTED, LEADS, SERVES_WEBHOOKS, Replica
 from kubeproof.conformance.operators.harness.silence import BRIEF_S
 from kubeproof.conformance.operators.harness.standby import Examination
 from kubeproof.conformance.operators.harness.webhooks import OperatorWebhooks
@@ -42,8 +45,11 @@ class Deployment:
         self._lock_step = lock_step
         self._log = log
         self._wanted_standbys = test.replicas - 1
+        self.wanted_peers = 0
         self.has_standby = False
         self.is_standby_examined = False
+        self.omitted_probes = ""
+        """Which probes of a standby are not checked, and why."""
         self.takeover_since_s: float | None = None
         """Until the appointed leader has started, the total time of sleep at which the locks became free for it."""
         spec = launcher.spec
@@ -58,16 +64,21 @@ class Deployment:
         return sorted(found, key=lambda replica: replica.pod)
 
     @property
+    def peers(self) -> list[Replica]:
+        """The running replicas that are active like the leader."""
+        return [replica for replica in self._lock_step.replicas if replica.role == "peer" and replica.is_running]
+
+    @property
     def needs_leader(self) -> bool:
         """Whether the last leader is killed, paused or deposed."""
         leader = self._lock_step.leader
         return not (leader.is_running and leader.role == "leader")
 
     def kill_all(self) -> None:
-        """End the leader and its standbys."""
+        """End the leader, and its standbys or peers."""
         self._launcher.kill(self._lock_step.leader)
-        for standby in self.standbys:
-            self._launcher.end(standby, "is killed")
+        for replica in (*self.standbys, *self.peers):
+            self._launcher.end(replica, "is killed")
 
     # ---- leaders
 
@@ -110,6 +121,23 @@ class Deployment:
         replica.is_waiting = True
         replica.milestones -= {LEADS, CAMPAIGNS}
 
+    # ---- peers
+
+    async def add_peers(self) -> None:
+        """Start the peers that are missing, all at once, and wait until they watch what the leader does."""
+        peers = [await self._launcher.start("starts") for _ in range(self.wanted_peers - len(self.peers))]
+        for peer in peers:
+            peer.role = "peer"
+        milestones = (self._test.startup | {CONNECTED}) - {LEADS, SERVES_WEBHOOKS}
+        silence = self._lock_step.silence
+        until_s = silence.total_s + max(self._test.patience_s, CONNECT_S)
+        while silence.total_s < until_s and not self._lock_step.is_too_stale:
+            await self._lock_step.work()
+            if all(milestones <= peer.milestones or peer.process.exit_code is not None for peer in peers):
+                break
+            await self._lock_step.sleep(SLICE_S)
+        self._lock_step.disturb()
+
     # ---- standbys
 
     async def add_standbys(self) -> None:
@@ -137,6 +165,8 @@ class Deployment:
             examination = Examination(standby, self._launcher.spec, self._lock_step, self._election, self._test.patience_s)
             await examination.run(self.webhooks)
             self.is_standby_examined |= examination.has_compared
+            texts = [f"the {name} of a standby is not checked, since {why}" for name, why in examination.omitted.items()]
+            self.omitted_probes = "; ".join(texts)
 
     def _note_second_leader(self, standby: Replica, lock: Lock) -> None:
         """Note that a standby has acquired another lock than the leader's, so that both are active."""
@@ -165,4 +195,4 @@ class Deployment:
         standbys = [replica for replica in self.standbys if replica.is_ready]
         if self._test.has_fault("standby"):
             return [*standbys, self._lock_step.leader]
-        return [self._lock_step.leader, *standbys]
+        return [self._lock_step.leader, *standbys, *self.peers]

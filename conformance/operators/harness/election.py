@@ -71,6 +71,8 @@ class Election:
         self.locks: dict[Key, Lock] = {}
         """All locks that leaders have acquired, as they have last written them."""
         self.terms: list[Term] = []
+        self.abandoned: set[Key] = set()
+        """The locks for life that have stayed with an evicted pod."""
 
     @property
     def breaches(self) -> tuple[Breach, ...]:
@@ -171,14 +173,26 @@ class Election:
     def expire(self, successor: Replica) -> None:
         """Let the locks of all other replicas expire, and serve the reads that this one has sent."""
         foreign = {key for key, holder in self._holders.items() if holder not in (None, successor)}
+        if any(fault.is_evicted for fault in self._test.faults):
+            self._abandon(foreign)
         for holder in dict.fromkeys(self._holders[key] for key in sorted(foreign)):
             assert holder
             ending = "is deleted with its pod" if self.longest and self.longest.is_for_life else "expires"
+            if self.abandoned:
+                ending = "stays with its evicted pod"
             self._log.note_role(holder, f"{self.longest} of {self._log.name(holder)} {ending}", "runs")
-        self._cluster.release_locks(foreign)
+        self._cluster.release_locks(foreign - self.abandoned)
         self._holders |= dict.fromkeys(foreign)
         for call in [call for call, read in self._postponed.items() if read.replica is successor]:
             self._resume(call)
+
+    def _abandon(self, keys: set[Key]) -> None:
+        """Evict the pods that hold these locks for life. A Pod of the plan stays as it is, since states are compared."""
+        for key in sorted(keys):
+            lock = self.locks[key]
+            if lock.is_for_life and Key("pods", key.namespace, lock.holder) in self._cluster.own_pods:
+                self._cluster.evict_own_pod(key.namespace, lock.holder)
+                self.abandoned.add(key)
 
     def pass_on(self, successor: Replica) -> None:
         """Give a new leader the locks that its pod already holds for life, as after a restart. It does not write them again."""

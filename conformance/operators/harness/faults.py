@@ -55,6 +55,7 @@ SENTENCES: dict[FaultKind, str] = {
     "lease-lost": "a standby gets the Lease of the running leader, and {steps} is taken when that must have stepped down",
     "standby": "a second replica waits as a standby during all steps, and then gets SIGTERM",
     "handover": "the leader gets SIGTERM {interruption}",
+    "replicas": "several replicas without an election act on all steps",
     "hold": "{title}'s watch of {resource} stalls during {steps}",
     "expire": "{title}'s watches miss {steps}, and end with 410 Gone",
     "down": "{title} is down during {steps}",
@@ -86,6 +87,7 @@ NOUNS: dict[FaultKind, str] = {
     "lease-lost": "a lost Lease",
     "standby": "a standby",
     "handover": "a clean shutdown of the leader",
+    "replicas": "several active replicas",
     "hold": "a stalled watch",
     "expire": "expired watches",
     "down": "downtime during a step",
@@ -147,6 +149,8 @@ def describe(fault: Fault, kinds: Mapping[str, str], title: str = THE_OPERATOR) 
         child=kinds.get(fault.resource, fault.resource),
         seconds=ERRORS_S,
     )
+    if fault.is_evicted:
+        sentence += ", and its Pod stays with the phase Failed, since its kubelet has evicted it"
     if fault.is_batch:
         sentence += ", and the events then arrive in one batch"
     if fault.is_at_restart:
@@ -197,7 +201,7 @@ def list_second_faults(operator: Operator, record: Record) -> list[Fault]:
     """Return the faults that can follow the one of a test, including those at the writes of the operator's recovery."""
     (first,) = record.test.faults
     (position,) = record.reached
-    if position is None or first.kind in (*DETOURS, *OF_LEADERSHIP):
+    if position is None or first.kind in (*DETOURS, *OF_LEADERSHIP, "replicas"):
         return []
     points = [write.point for write in record.writes[position:] if write.point]
     last = first.step + first.span - 1

@@ -43,6 +43,7 @@ FaultKind = Literal[
     "lease-lost",
     "standby",
     "handover",
+    "replicas",
     "fail-read",
     "next-step",
     "touch",
@@ -237,6 +238,8 @@ class Fault(NamedTuple):
       and before the next step the leadership returns.
     - `standby` lasts for the whole test, and its `step` is 0.
     - `handover` sends SIGTERM to the leader: while the write at its `point` is in flight, or without one before `step`.
+      If it `is_evicted`, its Pod is not deleted.
+    - `replicas` has no fault but the `peers` of its test, and its `step` is 0.
     - `edit-child` and `delete-child` (of a `resource`) and `resync` follow `step`. `reuse-name`, `foreground` and
       `delete-namespace` take its place.
 
@@ -253,15 +256,18 @@ class Fault(NamedTuple):
     rest: int = 0
     is_batch: bool = False
     is_at_restart: bool = False
+    is_evicted: bool = False
 
     def __str__(self) -> str:
+        if self.is_evicted:
+            return f"{self._replace(is_evicted=False)}, evicted"
         if self.is_at_restart:
             return f"{self._replace(is_at_restart=False)}, at a restart"
         if self.is_batch:
             return f"{self._replace(is_batch=False)}, in one batch"
         if self.point:
             return f"{self.kind} {self.point}"
-        if self.kind == "standby":
+        if self.kind in ("standby", "replicas"):
             return self.kind
         if self.kind == "freeze":
             until = f" until rest {self.rest}" if self.rest else ""
@@ -298,11 +304,13 @@ class OperatorTest(NamedTuple):
     """Whether an upgrade starts the new version while the older one is leader."""
     lag_s: float = 0.0
     """If the first fault is a lasting lag, how long that goes on after the operator has become silent (lags.py)."""
+    peers: int = 0
+    """How many further replicas of a program without an election are active from the first step on."""
 
     @property
     def has_rivals(self) -> bool:
         """Whether it is about replicas that run concurrently, or that lose their lock."""
-        return self.replicas > 1 or self.overlaps or self.has_fault(*PAUSES, *OF_LEADERSHIP)
+        return self.replicas + self.peers > 1 or self.overlaps or self.has_fault(*PAUSES, *OF_LEADERSHIP)
 
     def has_fault(self, *kinds: FaultKind) -> bool:
         """Whether it has a fault of one of these kinds."""

@@ -66,7 +66,7 @@ class LockStep:
     ) -> None:
         self.replicas: list[Replica] = []
         self.leader: Replica
-        """The replica that was last appointed. Only its requests are the points of faults."""
+        """The replica that was last appointed. Only its requests, and those of its peers, are the points of faults."""
         self.serves_leader_last = False
         """If so, and another replica sends the same write as the leader, it is the other's that takes effect."""
         self.silence = Silence(timer_s)
@@ -111,7 +111,7 @@ class LockStep:
 
     def serve_background(self, replica: Replica, call: Call) -> None:
         """Serve a request that is no point of a fault, and breaks no silence."""
-        outcome = self._service.start_request(replica, call, is_leader=replica is self.leader)
+        outcome = self._service.start_request(replica, call, is_leader=self._has_points(replica))
         if isinstance(outcome.result, asyncio.Task):
             outcome.result.add_done_callback(lambda task: None if task.cancelled() else call.respond(task.result()))
         else:
@@ -315,6 +315,9 @@ class LockStep:
                 await self.serve(replica, call)
         return len(waiting)
 
+    def _has_points(self, replica: Replica) -> bool:
+        return replica is self.leader or replica.role == "peer"
+
     def _rank(self, replica: Replica, call: Call) -> tuple[bool, int, str, str]:
         is_last = replica is self.leader if self.serves_leader_last else replica.role == "standby"
         return is_last, replica.number, call.request.path, call.request.method
@@ -326,13 +329,13 @@ class LockStep:
         if self._error and self._is_failing:
             self._refuse(replica, call, self._error)
             return
-        has_point = replica is self.leader and not self.silence.is_poll(request.method, request.path)
+        has_point = self._has_points(replica) and not self.silence.is_poll(request.method, request.path)
         if has_point and (index := self._requests.add(call)) is not None:
             await self._inject(replica, call, index)
             if call.response.done():
                 return
         journaled = len(self._cluster.journal)
-        outcome = self._service.start_request(replica, call, is_leader=replica is self.leader)
+        outcome = self._service.start_request(replica, call, is_leader=self._has_points(replica))
         outcome.result = response = await self.await_response(outcome.result)
         self._service.note_exchange(call, response)
         self._service.add_to_journal(replica, call, response, journaled, self._list_undelivered(replica))

@@ -13,7 +13,8 @@ After a crash the container restarts in its pod, which keeps the lock. In `hando
 deleted, and the standby takes over. `pause`, `freeze` and the `lease-` tests do not apply. The typical bug is to serve the
 probes only after `Become` has returned: the new pod is then never ready, and a rolling update never ends.
 
-No test leaves a lock for life with a Pod that has failed but is not deleted, as after an eviction by the kubelet.
+A kubelet that evicts a pod does not delete it. So in `handover N, evicted` the Pod stays with the phase Failed and keeps the
+lock, until a candidate deletes one of them.
 """
 
 from __future__ import annotations

@@ -136,11 +136,14 @@ class Partition:
     # ---- time
 
     async def _wait(self, until: float, is_over: Callable[[], bool] = lambda: False, poll_s: float = POLL_S) -> None:
-        """Serve the operator until this time of its own, or until it exits."""
+        """Serve the operator until this time of its own, or until it exits. That is no part of the time that a step may take."""
+        silence = self._lock_step.silence
+        in_step_s = silence.in_step_s
         while True:
             was_over = is_over()
             await self._serve()
             if was_over or self._alive_at >= until or self.has_exited:
+                silence.in_step_s = in_step_s
                 return
             await self._lock_step.sleep(min(until - self._alive_at, poll_s))
 

@@ -240,6 +240,7 @@ class Execution:
             breaches=self._election.breaches,
             has_standby=self._deployment.has_standby,
             is_standby_examined=self._deployment.is_standby_examined,
+            omitted_probes=self._deployment.omitted_probes,
             has_released_lock=self._shutdowns.has_released_lock,
             kept_lock=self._shutdowns.kept_lock,
             has_missed_renewal=self._supervisor.has_missed_renewal,
@@ -320,6 +321,9 @@ class Execution:
         if index is not None or None in self._points.reached:
             await self._deployment.add_standbys()
         self._is_event_refused = index is not None and not self._deployment.has_standby
+        if (index := self._find_due_fault("replicas")) is not None:
+            self._mark_reached(index)
+        self._deployment.wanted_peers = self._test.peers
         await self._conclude()
 
     def _send_heartbeats(self) -> None:
@@ -437,9 +441,9 @@ class Execution:
     async def _run_until_rest(self) -> FaultLimit:
         """Run until the operator is silent and the components are done, whatever the state is. Return the limit that says so.
 
-        Whenever both are idle, the first of these that applies happens: finish a shutdown, appoint a missing leader, wait for
-        its start, wait for enough silence, resume a frozen leader, jump to the next timer, end an outage, prolong a lasting
-        lag, release lagging watches.
+        Whenever both are idle, the first of these that applies happens: finish a shutdown, appoint a missing leader, start
+        missing peers, wait for the leader's start, wait for enough silence, resume a frozen leader, jump to the next timer, end
+        an outage, prolong a lasting lag, release lagging watches.
         """
         lock_step = self._lock_step
         silence = self._lock_step.silence
@@ -453,6 +457,8 @@ class Execution:
             elif self._deployment.needs_leader and not self._is_leaderless:
                 lock_step.staleness = 0
                 await self._deployment.appoint()
+            elif len(self._deployment.peers) < self._deployment.wanted_peers and not self._is_leaderless:
+                await self._deployment.add_peers()
             elif await self._is_starting() and not lock_step.is_too_stale:
                 # Only sleep counts as waiting. On a busy machine, short slices would make a long wait many times as long.
                 await lock_step.sleep(min(max(SLICE_S, SLICE_SHARE * silence.unchanged_s), EXIT_POLL_S))
@@ -595,20 +601,21 @@ class Execution:
                 return index
         return None
 
-    def _mark_reached(self, index: int) -> Fault:
+    def _mark_reached(self, index: int, replica: Replica | None = None) -> Fault:
+        replica = replica or self._lock_step.leader
         fault = self._test.faults[index]
         self._points.reached[index] = len(self._cluster.writes)
         if index == 0 and self._test.lag_s:
             self._lasting_lag = LastingLag(self._lock_step.silence, self._test.lag_s)
-        text = describe(fault, self._points.kinds, self._log.name(self._lock_step.leader))
+        text = describe(fault, self._points.kinds, self._log.name(replica))
         is_killed = fault.kind == "upgrade" and not (self._test.overlaps and fault.point is None)
-        self._log.note("fault", text, self._lock_step.leader, "ended" if is_killed else LEADER_STATUS.get(fault.kind))
+        self._log.note("fault", text, replica, "ended" if is_killed else LEADER_STATUS.get(fault.kind))
         self._lock_step.disturb()
         return fault
 
     async def _inject(self, replica: Replica, call: Call, index: int) -> None:
         """Inject a fault at a request. If that is a write, it has already been applied or withheld, as the fault requires."""
-        fault = self._mark_reached(index)
+        fault = self._mark_reached(index, replica)
         kind = fault.kind
         if kind in ("next-step", "touch"):
             if kind == "next-step":

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import ssl
 from contextlib import closing
-from typing import Literal
+from typing import Literal, get_args
 
 from kubeproof.conformance.operators.harness.container import ContainerSpec
 from kubeproof.conformance.operators.harness.inputs import LOOPBACK
@@ -19,6 +19,13 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import items
 from kubeproof.impl.apiserver.strategy import Object
 
 ProbeName = Literal["readinessProbe", "livenessProbe"]
+
+
+def explain_unsent(container: Object, name: str) -> str:
+    """Return why a probe that a container has is not sent, or ""."""
+    if name not in get_args(ProbeName):
+        return "only liveness and readiness probes are sent"
+    return next((f"a probe with `{kind}` is not sent" for kind in ("exec", "grpc") if kind in container[name]), "")
 
 
 async def probe(lock_step: LockStep, replica: Replica, spec: ContainerSpec, name: ProbeName) -> bool | None:

@@ -267,6 +267,7 @@ BreachCause = Literal[
     "other-lock",
     "no-campaign",
     "no-acquisition",
+    "failed-holder",
     "not-ready",
     "not-live",
     "no-webhook",
@@ -401,6 +402,8 @@ class Record(NamedTuple):
     """Whether a replica has waited while another one was leader."""
     is_standby_examined: bool = False
     """Whether the probes or webhooks of a standby were compared with those of the leader."""
+    omitted_probes: str = ""
+    """Which probes of a standby were not compared, and why."""
     has_released_lock: bool = False
     """Whether a leader has released its lock at SIGTERM."""
     kept_lock: Lock | None = None

@@ -43,8 +43,11 @@ class Replica:
     process: ProcessTree | InProcess
     pod: int = 1
     """The number of its pod, which a restart keeps."""
-    role: Literal["leader", "standby", "former"] = "standby"
-    """What the test has appointed it to be. It is `former` from the loss of its lock until it must have stepped down."""
+    role: Literal["leader", "standby", "former", "peer"] = "standby"
+    """What the test has appointed it to be. It is `former` from the loss of its lock until it must have stepped down.
+
+    Without an election, a `peer` is as active as the leader.
+    """
     is_older: bool = False
     """Whether it runs the version before an upgrade."""
     milestones: set[str] = field(default_factory=set)

@@ -34,6 +34,8 @@ class Rollout(NamedTuple):
     """Whether a standby takes over from a leader that has crashed. With a lock for life, that leader's container restarts."""
     overlaps_unelected: bool = False
     """Whether a program without an election is rolled out so that two versions work at the same time."""
+    peers: int = 0
+    """The further replicas of a program that is meant to be active in all of them."""
 
     @property
     def has_standby(self) -> bool:
@@ -46,6 +48,8 @@ class Rollout(NamedTuple):
         if "upgrade" in kinds:
             is_idle = any(fault.kind == "upgrade" and not fault.point for fault in test.faults)
             return test._replace(overlaps=self.overlaps or (self.overlaps_unelected and is_idle))
+        if self.peers and kinds:
+            return test._replace(peers=self.peers)
         if self.has_standby and kinds & {"standby", "handover", "lease-lost"}:
             # With one replica, the standby is the pod that a rolling update adds.
             return test._replace(replicas=max(self.replicas, 2))

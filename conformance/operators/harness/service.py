@@ -75,7 +75,7 @@ class Service:
         return call.attributes.verb != "watch" and (call.resource in (LEASES, *UNRECORDED) or key in self._cluster.locks)
 
     def start_request(self, replica: Replica, call: Call, *, is_leader: bool) -> Outcome:
-        """Pass a request to the API server. Only the writes of the present leader have points."""
+        """Pass a request to the API server. Only the writes of the present leader and its peers have points."""
         if (call.resource, call.attributes.verb) == (POD_METRICS, "list") and self._cluster.replacement.names:
             return Outcome(result=list_pod_metrics(call.request, call.attributes.namespace, self._cluster))
         outcome = Outcome()
@@ -182,7 +182,7 @@ class Service:
         return replacement.name_actor(user_agent) if replacement.names else identify_actor(user_agent)
 
     def _annotate_write(self, replica: Replica, call: Call, outcome: Outcome, write: RecordedWrite) -> RecordedWrite | None:
-        if replica.pod > 1 and self.election.contested and replica.is_named_in(write.key.name):
+        if replica.pod > 1 and (self.election.contested or replica.role == "peer") and replica.is_named_in(write.key.name):
             return None  # Each replica may keep an object of its own. The runs without faults have only that of the first.
         self.election.check_write(replica, write)
         point = None if outcome.has_written else outcome.point

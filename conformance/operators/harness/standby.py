@@ -10,7 +10,7 @@ from __future__ import annotations
 from kubeproof.conformance.operators.harness.container import ContainerSpec
 from kubeproof.conformance.operators.harness.election import Election
 from kubeproof.conformance.operators.harness.lock_step import LockStep
-from kubeproof.conformance.operators.harness.probes import ProbeName, probe
+from kubeproof.conformance.operators.harness.probes import ProbeName, explain_unsent, probe
 from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.rollout import read_rollout
 from kubeproof.conformance.operators.harness.webhooks import OperatorWebhooks
@@ -29,6 +29,9 @@ class Examination:
         self._patience_s = patience_s
         self.has_compared = False
         """Whether a check could have failed."""
+        probes = [name for name in ("startupProbe", "livenessProbe", "readinessProbe") if name in spec.container]
+        self.omitted = {name: reason for name in probes if (reason := explain_unsent(spec.container, name))}
+        """The probes that say nothing about the standby, each with the reason."""
 
     async def run(self, webhooks: OperatorWebhooks) -> None:
         """Note the breaches of the standby, and whether it is ready."""
@@ -55,6 +58,7 @@ class Examination:
         if name not in self._spec.container:
             return True
         if not await probe(self._lock_step, self._lock_step.leader, self._spec, name):
+            self.omitted.setdefault(name, "even the leader fails it in the test")
             return None
         self.has_compared = True
         for _ in range(self._count_polls()):

@@ -56,6 +56,7 @@ class Supervisor:
         leader = self._lock_step.leader
         self._launcher.require_working_stubs()
         self._supervise_standbys()
+        self._supervise_peers()
         if deployment.needs_leader or leader.is_stopping:
             return False
         if (code := leader.process.exit_code) is not None:
@@ -126,7 +127,10 @@ class Supervisor:
 
     def _end_without_leader(self, successor: Replica, lock: Lock, limit_s: float) -> Ended:
         vacancy = f"although that has been free for {limit_s:g} s"
-        if CAMPAIGNS in successor.milestones:
+        if lock.key in self._election.abandoned:
+            action = f"still waits for {lock}, although the pod that holds it for life was evicted {limit_s:g} s ago"
+            self._election.note_breach("failed-holder", successor, action)
+        elif CAMPAIGNS in successor.milestones:
             self._election.note_breach("no-acquisition", successor, f"requests {lock}, but does not take it, {vacancy}")
         elif any(term.replica == successor.number for term in self._election.terms):
             action = f"keeps running after it has lost {lock}, but never campaigns for it again, {vacancy}"
@@ -149,6 +153,13 @@ class Supervisor:
                 self._election.postpones = False
             elif not (standby.may_exit or self._test.survives_exits):
                 raise self._log.make_ending("exit", f"{self._log.name(standby)} {_describe_exit(code)} as a standby", standby)
+
+    def _supervise_peers(self) -> None:
+        """End the test if another active replica has exited. Raises Ended."""
+        for peer in self._deployment.peers:
+            if (code := peer.process.exit_code) is not None:
+                self._launcher.end(peer, _describe_exit(code))
+                raise self._log.make_ending("exit", f"{self._log.name(peer)} {_describe_exit(code)}", peer)
 
     async def _handle_exit(self, leader: Replica, code: int) -> None:
         """End the test because the leader has exited, unless it is still stepping down, or cannot start next to a paused one."""

@@ -9,6 +9,7 @@ and then releases the Lease. It answers probes at `port=N`. The other arguments 
     ignores-sigterm  keeps running and leading after SIGTERM
     lock=NAME        has another Lease
     for-life         takes a ConfigMap that its Pod owns, instead of a Lease
+    clears-evicted   deletes the Pod that has that ConfigMap, if it was evicted
     unelected        works without any lock
     version=V        writes V into a ConfigMap with each Widget
     duration=S       takes the Lease for S seconds
@@ -24,6 +25,7 @@ and then releases the Lease. It answers probes at `port=N`. The other arguments 
     same-identity    bug: all replicas have one identity
     tires            bug: as a standby, stops campaigning at the first error
     stalls           bug: as a standby, does not take a free Lease, but keeps writing a counter
+    generates        bug: without an election, each replica creates a ConfigMap of its own for a Widget
     unready          bug: fails its probes as a standby
 """
 
@@ -95,7 +97,9 @@ def inform():
 
 def keep(name, size):
     value = {"metadata": {"name": name}, "data": {"size": size}}
-    if size is None:
+    if "generates" in OPTIONS:
+        call("POST", MAPS, {"metadata": {"generateName": f"{name}-"}})
+    elif size is None:
         call("DELETE", f"{MAPS}/{name}")
     elif call("POST", MAPS, value)[0] == 409:
         call("PUT", f"{MAPS}/{name}", value)
@@ -158,6 +162,10 @@ def elect_for_life():
     owners = [{"apiVersion": "v1", "kind": "Pod", "name": pod["name"], "uid": pod["uid"]}]
     if call("GET", f"{MAPS}/{LOCK}")[1].get("metadata", {}).get("ownerReferences") != owners:
         while call("POST", MAPS, {"metadata": {"name": LOCK, "ownerReferences": owners}})[0] != 201:
+            if "clears-evicted" in OPTIONS:
+                for other in call("GET", "/api/v1/namespaces/default/pods")[1]["items"]:
+                    if other["status"].get("reason") == "Evicted":
+                        call("DELETE", f"/api/v1/namespaces/default/pods/{other['metadata']['name']}")
             time.sleep(RETRY_S)
     leading.set()
     changed.set()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 from pathlib import Path
 
@@ -279,7 +280,81 @@ def test_a_standby_that_waits_for_a_lock_for_life_must_be_ready():
     assert list_causes(record) == ["not-ready"]
 
 
+@pytest.mark.parametrize(("options", "causes"), [("", ["failed-holder"]), ("clears-evicted", [])], ids=["planted", "correct"])
+def test_an_evicted_pod_must_not_keep_a_lock_for_life(monkeypatch, options, causes):
+    if causes:
+        monkeypatch.setattr(supervisor, "ELECTION_S", 0)
+    record = play_deployed(f"for-life {options}", Fault("handover", 2, is_evicted=True))
+    assert (list_causes(record), list_leaders(record)) == (causes, [1] if causes else [1, 2])
+
+
+@pytest.mark.parametrize(("kind", "names"), [("Deployment", ["handover 1, evicted"]), ("StatefulSet", [])])
+def test_only_a_deployment_leaves_an_evicted_pod(kind, names):
+    lock = Lock(Key("configmaps", "default", "widgets"), "ConfigMap", "operator-1", 0, 0, is_for_life=True)
+    probe = Record(OperatorTest(), Ending("completed", 0), locks=(lock,))
+    tested = operator(container=make_container(make_workload(kind)))
+    assert [*map(str, leadership.plan_eviction(tested, probe, [Fault("handover", 1), Fault("handover", 2)]))] == names
+
+
+def test_the_wait_for_a_lease_is_no_part_of_a_step(monkeypatch):
+    monkeypatch.setattr("kubeproof.conformance.operators.harness.play.RESTLESS_S", 1)
+    tested = operator(command=(*COMMAND, "duration=5"), steps=(CREATE,), nodes=1)
+    startup = frozenset({WIDGETS, "(leads)"})
+    record = run(tested, Fault("lease-lost", 1), judge=Sizes(), startup=startup, replicas=2, patience_s=1)
+    assert record.ending.reason == "completed", record.ending
+
+
 # ---- whole campaigns
+
+
+def run_deployed(folder, workload, options, only, *arguments):
+    role = {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "cluster-admin"}
+    binding = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding", "metadata": {"name": "widgets"}}
+    binding |= {"roleRef": role, "subjects": [{"kind": "ServiceAccount", "name": "default", "namespace": "default"}]}
+    (folder / "install.yaml").write_text(json.dumps([DEFINITION, binding, workload]))
+    (folder / "plan.yaml").write_text(json.dumps({"deploy": "install.yaml", "nodes": 1, "steps": [{"create": CREATE.value}]}))
+    command = ["operator", str(folder / "plan.yaml"), "--json", "--only", only, "--patience", "0.3", *arguments]
+    return json.loads(commands.run([*command, "--", *COMMAND, *options.split()]).stdout)
+
+
+@pytest.mark.parametrize(
+    ("options", "verdict"),
+    [("generates", "violated"), pytest.param("", "holds", marks=pytest.mark.slow)],
+    ids=["planted", "correct"],
+)
+def test_replicas_without_an_election_all_run_once_the_plan_accepts_that(tmp_path, options, verdict):
+    workload = make_workload(replicas=2)
+    alone = run_deployed(tmp_path, workload, f"unelected {options}", "^down 1$")
+    assert alone["verdict"] == "unknown"
+    [id_] = re.findall(r"--accept (never_elects-\w+)", alone["message"])
+    together = run_deployed(tmp_path, workload, f"unelected {options}", "^replicas", "--accept", id_)
+    assert together["verdict"] == verdict, together["message"]
+    assert together["standby"].startswith("2 replicas were active")
+    assert ("there are 2 of ConfigMap a-*, not 1" in together["message"]) == bool(options)
+
+
+@pytest.mark.parametrize(("fault", "count"), [(at("kill-before", "a"), 3), (Fault("down", 1), 4)], ids=str)
+def test_active_replicas_restart_after_a_fault(fault, count):
+    tested = operator(command=(*COMMAND, "unelected"), steps=(CREATE, GROW), nodes=1)
+    record = run(tested, fault, judge=Sizes(), startup=frozenset({WIDGETS}), peers=1)
+    assert (record.ending.reason, None in record.reached) == ("completed", False)
+    assert sum(entry.status == "runs" for entry in record.timeline) == count
+
+
+@pytest.mark.parametrize(
+    ("replicas", "name", "is_doubted"), [(2, None, True), (1, None, False), (2, "widgets", False), (2, "of-operator-1", True)]
+)
+def test_several_replicas_need_a_common_lock(replicas, name, is_doubted):
+    locks = (Lock(Key("leases.coordination.k8s.io", "default", name), "Lease", "operator-1", 15, 0),) if name else ()
+    record = Record(OperatorTest(), Ending("completed", 0), locks=locks, elects_leader=bool(locks))
+    assert bool(leadership.doubt_election(make_container(make_workload(replicas=replicas)), record)) == is_doubted
+
+
+def test_a_probe_that_is_not_sent_is_named(tmp_path):
+    workload = make_workload(container={"readinessProbe": {"exec": {"command": ["true"]}}})
+    result = run_deployed(tmp_path, workload, "", "^standby", "--require", "standby_is_available")
+    omitted = "the readinessProbe of a standby is not checked, since a probe with `exec` is not sent"
+    assert (result["verdict"], omitted in result["message"], omitted in result["notes"]) == ("unknown", True, True)
 
 
 @pytest.mark.parametrize(

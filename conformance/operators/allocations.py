@@ -1,0 +1,223 @@
+"""Recognises that an operator has given out the values of its fault-free runs in another order.
+
+An allocator of ports, addresses or VLANs serves objects in the order in which it observes them, and a fault can change that
+order. `permute` then exchanges these values in the expected states, from that step on. The oracles compare as usual, so a
+duplicate, a lost value, a copy that disagrees, and a later change of an assignment are all still differences.
+
+Objects have not merely been served in another order if:
+
+- one of them has had another of these values, which a user may have read;
+- the plan gives each its value, as a name or a size: the operator has mixed them up;
+- the values are constants such as `Ready` and `True`, or are not distinct.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.operators.harness.inputs import Step
+from kubeproof.conformance.operators.harness.record import RecordedWrite
+from kubeproof.conformance.operators.masks import Difference, Expected, Place, get_value
+from kubeproof.conformance.operators.observation import Observer
+from kubeproof.conformance.operators.reference import Column, Reference
+from kubeproof.conformance.operators.states import OF_SETUP, ORDER, ROLLOUT, Fields, Path, State, Value, walk_leaves
+
+CONSTANT = re.compile(r"[A-Z][A-Za-z]+|true|false|")
+NAME = ("metadata", "name")
+
+
+class Cell(NamedTuple):
+    """The expected value of one object's field."""
+
+    object: str
+    path: Path
+    text: str
+
+
+def permute(
+    reference: Reference, steps: Sequence[Step], step: int, state: State, seen: State, writes: Sequence[RecordedWrite]
+) -> Reference:
+    """Return the reference with the order in which a test has allocated its values, up to the `state` after a step.
+
+    `seen` is the last converged state before that one.
+    """
+    differences = reference.expected[step].find_differences(state)
+    table = _Table(steps)
+    candidates: dict[Column, list[Difference]] = {}
+    # A text that contains an allocated value is longer than that, and follows it.
+    for difference in sorted(filter(_may_be_allocated, differences), key=lambda difference: len(str(difference.got))):
+        candidates.setdefault(table.name_column(*difference[:2]), []).append(difference)
+    for column, moved in candidates.items():
+        exchange = table.find_exchange(reference, step, column, moved)
+        if exchange and not _was_reassigned(reference, step, moved, exchange, seen, writes):
+            columns = reference.permuted.get(column) or frozenset(table.find_copies(reference, step, exchange, differences))
+            permuted = _Exchange(exchange, columns | {column}, table).apply(reference, step)
+            permuted = permuted._replace(permuted={**reference.permuted, column: columns | {column}})
+            if len(permuted.expected[step].find_differences(state)) < len(differences):
+                return permute(permuted, steps, step, state, seen, writes)
+    return reference
+
+
+def _may_be_allocated(difference: Difference) -> bool:
+    if not difference.path or difference.path == ROLLOUT or difference.path[-1] == ORDER or difference.is_harmless:
+        return False
+    values = difference.expected, difference.got
+    return type(values[0]) is type(values[1]) and not any(value is None or CONSTANT.fullmatch(str(value)) for value in values)
+
+
+def _was_reassigned(
+    reference: Reference,
+    step: int,
+    moved: Sequence[Difference],
+    exchange: Mapping[str, str],
+    seen: State,
+    writes: Sequence[RecordedWrite],
+) -> bool:
+    """Whether one of these fields had an exchanged value in an earlier state, or has had another one than now since then."""
+    places: dict[Place, Value | None] = {(difference.object, difference.path): difference.got for difference in moved}
+    if any(str(get_value(seen, place)) in exchange for place in places):
+        return True
+    observer = Observer(reference.random_names, reference.literal)
+    for write in writes:
+        observer.follow(write)
+    normaliser = observer.normaliser
+    versions = [write.new for write in writes if write.new and write.step <= step]
+    for (name, path), got in places.items():
+        own = [value for value in versions if normaliser.normalise_name(value) == name.removesuffix(OF_SETUP)]
+        earlier = {normaliser.flatten(value).get(path) for value in own if value["metadata"]["uid"] == own[-1]["metadata"]["uid"]}
+        if any(str(value) in exchange for value in earlier - {got}):
+            return True
+    return False
+
+
+def _match_words(words: Iterable[str]) -> re.Pattern[str]:
+    """Return a pattern for whole words. The last number of an address is none."""
+    choices = "|".join(map(re.escape, sorted(words, key=len, reverse=True)))
+    return re.compile(rf"(?<![^\W_])(?<!\d\.)(?:{choices})(?![^\W_]|\.\d)")
+
+
+def _mentions(text: str, word: str) -> bool:
+    return bool(word) and word in text and _match_words([word]).search(text) is not None
+
+
+class _Table:
+    """Arranges the expected values in columns, and knows which of them come from the plan."""
+
+    def __init__(self, steps: Sequence[Step]) -> None:
+        self._steps = steps
+        self._names = {step.target[2] for step in steps}
+
+    def name_column(self, name: str, path: Path) -> Column:
+        """Return the column of a field. The entries of a map that is keyed by the plan's objects share one."""
+        return name.partition(" ")[0], tuple("*" if key.strip("[]") in self._names else key for key in path)
+
+    def list_columns(self, expected: Expected) -> dict[Column, list[Cell]]:
+        """Return the cells of a state. A name that is not made of one of the plan's has a cell, too."""
+        found: dict[Column, list[Cell]] = {}
+        for name, shape in expected.shapes.items():
+            for fields in shape.objects:
+                cells = [Cell(name, path, str(value)) for path, value in fields.items()]
+                if not any(_mentions(name.rpartition("/")[2], given) for given in self._names):
+                    cells.append(Cell(name, NAME, name))
+                for cell in cells:
+                    found.setdefault(self.name_column(name, cell.path), []).append(cell)
+        return found
+
+    def find_exchange(self, reference: Reference, step: int, column: Column, moved: Sequence[Difference]) -> dict[str, str]:
+        """Return what each expected value has become, if that is a permutation of allocated values."""
+        cells = self.list_columns(reference.expected[step]).get(column, [])
+        exchange = {str(difference.expected): str(difference.got) for difference in moved}
+        before = Counter(cell.text for cell in cells)
+        after = Counter(exchange.get(cell.text, cell.text) for cell in cells)
+        if any(before[old] != 1 or after[new] != 1 for old, new in exchange.items()):
+            return {}
+        if column not in reference.permuted:
+            is_given = self._is_given(reference, step, [cell for cell in cells if cell.text in exchange])
+            return exchange if before == after and not is_given else {}
+        # After a permutation, deletions free other values than they do without the fault.
+        pool = {cell.text for state in reference.expected[: step + 1] for cell in self.list_columns(state).get(column, ())}
+        return exchange | dict(zip(after - before, before - after, strict=True)) if pool >= after.keys() else {}
+
+    def find_copies(
+        self, reference: Reference, step: int, exchange: Mapping[str, str], differences: Sequence[Difference]
+    ) -> Iterator[Column]:
+        """Yield the columns that repeat the allocated values, in the first state that has them."""
+        differing = {difference[:2] for difference in differences}
+        known: set[Column] = set()
+        for number in range(step, len(reference.expected)):
+            columns = self.list_columns(reference.expected[number])
+            for column in columns.keys() - known:
+                holders = [[cell for cell in columns[column] if _mentions(cell.text, text)] for text in exchange]
+                if any(len(cells) != 1 for cells in holders):
+                    continue
+                cells = [*{cell for [cell] in holders}]
+                # One text with all values may be a sorted list, which stays as it is.
+                if cells[0][:2] in differing if len(cells) == 1 else not self._is_given(reference, number, cells):
+                    yield column
+            known |= columns.keys()
+        # A map from the values to their holders.
+        yield from (self.name_column(name, path[:-1]) for name, path in differing if path and path[-1] in exchange)
+
+    def _is_given(self, reference: Reference, step: int, cells: Sequence[Cell]) -> bool:
+        """Whether one field of the plan's objects tells these cells apart."""
+        given: dict[Path, dict[tuple[str, str, str], str]] = {}
+        for earlier in self._steps[:step]:
+            for path, value in walk_leaves(earlier.value, (), ()):
+                given.setdefault(path, {})[earlier.target] = str(value)
+        sources = [self._find_sources(reference.expected[step], cell) for cell in cells]
+        for texts in given.values():
+            found = [
+                frozenset(text for target, text in texts.items() if target[2] in names and _mentions(cell.text, text))
+                for cell, names in zip(cells, sources, strict=True)
+            ]
+            if all(found) and len(set(found)) > 1:
+                return True
+        return False
+
+    def _find_sources(self, expected: Expected, cell: Cell) -> set[str]:
+        """Return the names of the plan's objects to which a cell belongs, or all of them if nothing shows that."""
+        paths = [path for fields in expected.shapes[cell.object].objects for path in fields]
+        owners = [path[2] for path in paths if path[:2] == ("metadata", "ownerReferences")]
+        place = " ".join([cell.object, *cell.path, *owners])
+        return {name for name in self._names if _mentions(place, name)} or self._names
+
+
+class _Exchange(NamedTuple):
+    """Replaces allocated values in the columns that have them."""
+
+    texts: Mapping[str, str]
+    columns: frozenset[Column]
+    table: _Table
+
+    def apply(self, reference: Reference, step: int) -> Reference:
+        later = [
+            expected._replace(
+                shapes={
+                    self._rename(name): shape._replace(objects=[self._edit(name, fields) for fields in shape.objects])
+                    for name, shape in expected.shapes.items()
+                }
+            )
+            for expected in reference.expected[step:]
+        ]
+        counts = Counter({(verb, self._rename(name)): count for (verb, name), count in reference.counts.items()})
+        return reference._replace(expected=[*reference.expected[:step], *later], counts=counts | Counter(reference.counts))
+
+    def _rename(self, name: str) -> str:
+        return self._replace_words(name) if self.table.name_column(name, NAME) in self.columns else name
+
+    def _edit(self, name: str, fields: Fields) -> Fields:
+        edited: Fields = {}
+        for path, value in fields.items():
+            if self.table.name_column(name, path[:-1]) in self.columns:
+                edited[*path[:-1], self.texts.get(path[-1], path[-1])] = value
+            elif self.table.name_column(name, path) in self.columns and (text := self._replace_words(str(value))) != str(value):
+                edited[path] = int(text) if isinstance(value, int) and text.isdecimal() else text
+            else:
+                edited[path] = value
+        return edited
+
+    def _replace_words(self, text: str) -> str:
+        return _match_words(self.texts).sub(lambda found: self.texts[found[0]], text)

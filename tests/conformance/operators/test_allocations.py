@@ -1,0 +1,156 @@
+"""An allocator may give out its values in another order, but must not repeat, lose, change or mix them up."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from kubeproof.conformance.operators.harness.inputs import Fault, Step
+from kubeproof.conformance.operators.harness.record import Key
+from kubeproof.conformance.operators.oracles import Oracles
+from kubeproof.conformance.operators.reference import Reference
+from tests.conformance.operators.test_oracles import History, owned_by
+
+pytestmark = pytest.mark.fast
+
+NOTE = "the objects of the kind Tenant get the same values of status.slot in another order"
+
+
+def in_status(it, name, value):
+    return it.put("Tenant", name, status={"slot": value})
+
+
+def with_copy(it, name, value):
+    """A pair of values puts another one into the copy."""
+    slot, copy = value if isinstance(value, tuple) else (value, value)
+    it.put("ConfigMap", f"{name}-config", owned_by(in_status(it, name, slot)), data={"text": f"vlan={copy}", "replicas": "1"})
+
+
+def with_reservation(it, name, value):
+    it.put("ConfigMap", f"slot-{value}", owned_by(in_status(it, name, value)))
+
+
+def with_table(entry):
+    def assign(it, name, value):
+        in_status(it, name, value)
+        table = it.objects.get(Key("configmaps", "default", "table"), {}).get("data", {})
+        it.put("ConfigMap", "table", data=table | entry(name, str(value)))
+
+    return assign
+
+
+def record(assign, steps, seed, *faults):
+    """Each step has its assignments, with None for a deletion. An empty step is joined with the next one."""
+    it = History(seed)
+    for number, assignments in enumerate(steps, 1):
+        for name, value in assignments:
+            if value is not None:
+                assign(it, name, value)
+                continue
+            tenant = it.objects[Key("tenants", "default", name)]
+            for other in [*it.objects.values()]:
+                if other is tenant or owned_by(tenant).items() <= other["metadata"].items():
+                    it.delete(other)
+        if number < len(steps):
+            it.end_step(is_skipped=not assignments)
+    return it.record(*faults)
+
+
+def check(usual, tested, assign=in_status, sizes=(1, 1), others=()):
+    steps = [
+        Step("create", {"kind": "Tenant", "metadata": {"name": name}, "spec": {"size": size}})
+        for name, size in zip(("red", "blue", "green"), sizes, strict=False)
+    ]
+    samples = [record(assign, run, seed) for seed, run in enumerate([usual, *others] * 3)]
+    oracles = Oracles(steps, Reference.learn(json.dumps(steps), samples, 5))
+    findings, notes = oracles.check(record(assign, tested, 9, Fault("down", 1, span=2)), {})
+    return [finding.message for finding in findings], notes
+
+
+USUAL = [[("red", 1)], [("blue", 2)]]
+SWAPPED = [[], [("blue", 1), ("red", 2)]]
+REUSE = [[("red", None)], [("green", 1)]]
+
+
+@pytest.mark.parametrize(
+    "assign",
+    [
+        in_status,
+        with_copy,
+        with_reservation,
+        with_table(lambda name, slot: {name: slot}),
+        with_table(lambda name, slot: {slot: name}),
+    ],
+    ids=["status", "copy", "reservation", "by name", "by value"],
+)
+def test_another_order_is_only_noted(assign):
+    findings, notes = check([*USUAL, [("red", None)]], [*SWAPPED, [("red", None)]], assign)
+    assert (findings, len(notes)) == ([], 1)
+    assert notes[0].endswith("in another order")
+
+
+@pytest.mark.parametrize(
+    ("usual", "tested"),
+    [
+        ([*USUAL, *REUSE], [*SWAPPED, [("red", None)], [("green", 2)]]),
+        ([*USUAL, [("blue", None)], *REUSE], [*SWAPPED, [("blue", None)], *REUSE]),
+        ([*USUAL, [("green", 3)]], [[], [], [("red", 2), ("blue", 3), ("green", 1)]]),
+        ([[("red", "10.0.0.1")], [("blue", "10.0.0.2")]], [[], [("red", "10.0.0.2"), ("blue", "10.0.0.1")]]),
+    ],
+    ids=["the freed value", "all are free again", "a cycle", "addresses"],
+)
+def test_later_allocations_follow_from_that_order(usual, tested):
+    assert check(usual, tested) == ([], [NOTE])
+
+
+@pytest.mark.parametrize(
+    ("usual", "tested", "effect"),
+    [
+        (USUAL, [[], [("blue", 1), ("red", 1)]], "after step 2, status.slot of Tenant blue is 1, not 2"),
+        (USUAL, [[], [("blue", 1), ("red", 3)]], "status.slot of Tenant red is 3, not 1"),
+        (USUAL, [[("red", 1)], [("blue", 1), ("red", 2)]], "status.slot of Tenant red is 2, not 1"),
+        (USUAL, [[], [("red", 1), ("blue", 1), ("red", 2)]], "status.slot of Tenant red is 2, not 1"),
+        (
+            [*USUAL, [("green", 3)]],
+            [*SWAPPED, [("red", 1), ("blue", 2), ("green", 3)]],
+            "step 3, status.slot of Tenant blue is 2",
+        ),
+        ([*USUAL, *REUSE], [*SWAPPED, *REUSE], "after step 4, status.slot of Tenant green is 1, not 2"),
+        ([*USUAL, *REUSE], [*SWAPPED, [("red", None)], [("green", 3)]], "status.slot of Tenant green is 3, not 2"),
+        ([*USUAL, [("red", 2), ("blue", 1)]], [*USUAL, [("red", 1)]], "after step 3"),
+        ([[("red", "Ready")], [("blue", "Failed")]], [[], [("red", "Failed"), ("blue", "Ready")]], "is Ready, not Failed"),
+        ([[("red", "red.shop")], [("blue", "blue.shop")]], [[], [("red", "blue.shop"), ("blue", "red.shop")]], "not red.shop"),
+    ],
+    ids=[
+        "duplicate",
+        "lost",
+        "changed",
+        "changed in a step",
+        "changed back",
+        "later duplicate",
+        "lost later",
+        "missed",
+        "phases",
+        "names",
+    ],
+)
+def test_anything_else_is_a_violation(usual, tested, effect):
+    [finding], _ = check(usual, tested)
+    assert effect in finding
+
+
+def test_values_that_the_plan_gives_must_not_be_mixed_up():
+    [finding], notes = check(USUAL, SWAPPED, sizes=(1, 2))
+    assert ("Tenant red is 2, not 1" in finding, notes) == (True, [])
+
+
+def test_a_copy_must_follow_its_value():
+    [finding], notes = check(USUAL, [[], [("blue", (1, 2)), ("red", (2, 1))]], with_copy)
+    assert ("Tenant red is 2, not 1" in finding, notes) == (True, [])
+
+
+@pytest.mark.parametrize(("red", "blue", "count"), [(2, 1, 0), (1, 1, 1), (1, 3, 1)], ids=["order", "duplicate", "lost"])
+def test_an_order_that_varies_without_a_fault_masks_no_duplicate(red, blue, count):
+    findings, _ = check([[], [("red", 1), ("blue", 2)]], [[], [("red", red), ("blue", blue)]], others=[SWAPPED])
+    assert len(findings) == count
