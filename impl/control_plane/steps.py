@@ -9,7 +9,7 @@ from kubeproof.impl.raft.types import Entry
 
 
 class Steps:
-    """Is told of each step as it happens, and must not change the cluster. Processes are given by name. This one ignores all steps."""
+    """Is told of each step as it happens, and must not change the cluster. This one ignores all steps."""
 
     def client_sends(self, client: str, request: Request) -> None:
         """A client sends a request that is no watch."""

@@ -134,7 +134,7 @@ class WritePath(StoreAbstraction):
         key = format_object_path(write)
         is_raced = step.sent is not None and bool(step.sent.meanwhile)
         request = write.request if _is_target(write.request, write) else NO_REQUEST
-        options = _read_options(write._replace(request=request))
+        options = read_options(write._replace(request=request))
         named = at(options, "preconditions", "resourceVersion") or at(options, "metadata", "resourceVersion")
         base = self._latest.get(key, 0)
         if base > first and not is_raced:
@@ -147,7 +147,7 @@ class WritePath(StoreAbstraction):
             deletes=write.new is None,
             binds=request.path.endswith("/binding") or write.request.path.endswith("/bindings"),
             finalizes=request.method in UPDATES and not (response and finalizers(response.body)),
-            in_background=write.kind == "events" or _is_in_background(options),
+            in_background=write.kind == "events" or is_in_background(options),
             creates_on_update=request.method in UPDATES,
         )
         decided_on = self._find_decision(transaction, first) if is_raced else 0
@@ -224,13 +224,13 @@ def _find_rival(sent: Sent, write: Write) -> Request:
     return next((request for request in map(Sent.to_request, sent.meanwhile) if _is_target(request, write)), NO_REQUEST)
 
 
-def _read_options(write: Write) -> Object:
+def read_options(write: Write) -> Object:
     """Return the object in a request, or the options of a deletion. These are in the query only if there is no body."""
     body = write.body or dict(write.request.query)
     return body.get("deleteOptions", body) if isinstance(body, dict) else {}
 
 
-def _is_in_background(options: Object) -> bool:
+def is_in_background(options: Object) -> bool:
     return options.get("propagationPolicy") == "Background" or options.get("orphanDependents") in (False, "false")
 
 
