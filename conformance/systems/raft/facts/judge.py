@@ -283,4 +283,9 @@ def _advise(cluster: FactCluster, violation: WrongEvent) -> str:
         return "if your library logs a change before it is on disk, also log the fact `stored` after each write"
     if violation.guard == APPLIES_COMMITTED and violation.field == "args.index" and not cluster.has_real_order:
         return "omit the hook for commit, if it may print after that for apply"
+    node = cluster.nodes.get(violation.node)
+    if node and node.applied_line == node.start_line and violation.evidence == (node.cite_last_applied(),):
+        return (
+            "give the last entry that the state machine has as `applied` in `start`, also if the library has replayed it itself"
+        )
     return ""

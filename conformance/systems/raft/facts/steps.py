@@ -403,7 +403,7 @@ def _receive(cluster: FactCluster, node: FactServer, fact: lines.Receive) -> Non
     if message.type == "MsgApp" and message.term < node.term:
         arrival = Evidence(cluster.line, f"node {node.id} receives an append of term {message.term}")
         node.stale_appends.setdefault(message.term, (node.log.last, arrival))
-    elif cluster.lists_writes and message.type in messages.RESPONSES and not message.reject:
+    elif message.type in messages.RESPONSES and not message.reject:
         writes.require_stored_before_response(cluster, sender, message)
     messages.receive(cluster, node, sender, message)
     if message.type in messages.RESPONSES and not message.reject:

@@ -183,22 +183,34 @@ def forget_lost(cluster: FactCluster, node: FactServer, kept: int = 0) -> None:
 
 
 def require_stored_before_response(cluster: FactCluster, sender: FactServer, response: Message) -> None:
-    """Raise Premature if a granted vote or an acknowledgement arrives while its write has not ended."""
+    """Raise Premature if a granted vote or an acknowledgement arrives before it is stored.
+
+    Unless `stored` lists its writes, it may be printed late, so only a vote that is not even being written is wrong.
+    """
     promise = sender.durable.promises.get((response.type, response.to, response.term, False))
     if promise is None:
         return
     if response.type == "MsgVoteResp":
         what = f"its vote in term {response.term}"
-        is_pending = not cluster.get_stored_vote(sender.id, response.term) and any(
-            (term, vote) == (response.term, response.to) for _, term, vote, _ in sender.unstored
-        )
+        is_pending = _lacks_vote(cluster, sender, response)
     else:
         what = f"entry {response.index}"
         is_pending = (
-            cluster.committed.last < response.index <= promise.log.last
+            cluster.lists_writes
+            and cluster.committed.last < response.index <= promise.log.last
             and sender.held.get(promise.log.take_prefix(response.index).segment.term, 0) < response.index
         )
     if is_pending:
         sent = Evidence(promise.line, f"node {sender.id} sends a {response.type} to node {response.to}")
         violation = WrongEvent(DURABLE_STATE, sender.id, Deed(f"responds before it has stored {what}"), evidence=(sent,))
         raise Premature(f"the end of the write of node {sender.id}", lambda _: violation)
+
+
+def _lacks_vote(cluster: FactCluster, voter: FactServer, grant: Message) -> bool:
+    if lines.Vote not in cluster.hooks or cluster.get_stored_vote(voter.id, grant.term) or grant.term in voter.unnamed_votes:
+        return False
+    if any((term, vote) == (grant.term, grant.to) for _, term, vote, _ in voter.unstored):
+        return cluster.lists_writes
+    # One deferred write may take a node through a term, with its vote, and into the next. It cannot vote in that term again.
+    written = (term for _, term, _, _ in voter.unstored if not cluster.lists_writes)
+    return not (cluster.defers_writes and max([voter.durable.term, *written]) > grant.term)

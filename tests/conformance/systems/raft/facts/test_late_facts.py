@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+from kubeproof.conformance.run.format import Recording
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.raft.facts.judge import judge
 from tests.conformance.systems.raft.facts.planted import (
     ELECTED,
     STARTS,
+    THIRD,
     VOTERS,
     A,
+    B,
     append,
     config,
     elect,
@@ -16,7 +21,7 @@ from tests.conformance.systems.raft.facts.planted import (
     say,
     write,
 )
-from tests.conformance.systems.raft.facts.samples import ORDERED, Fact, by_node, outcome
+from tests.conformance.systems.raft.facts.samples import ORDERED, Fact, by_node, outcome, text
 
 GRANTED = [*STARTS, *message("MsgVote", 1, 2), say(2, "vote", term=1, vote=1), *message("MsgVoteResp", 2, 1)]
 """Node 1 has the vote of node 2, and has not printed its own term yet."""
@@ -78,3 +83,29 @@ def test_a_joint_membership_is_left_only_after_a_quorum_has_stored_it() -> None:
         return outcome([ORDERED, *ELECTED, *stored, *write(1, 2, "append", index=2, entries=[A]), say(1, "apply", index=2)])[0]
 
     assert (check(1, 2), check(1)) == ("unknown", "commit_quorum")
+
+
+def test_a_granted_vote_needs_a_stored_one_if_votes_are_printed() -> None:
+    request, grant = message("MsgVote", 1, 2), message("MsgVoteResp", 2, 1)
+    term = say(2, "term", term=1)
+    at_once = [*STARTS, say(1, "vote", term=1, vote=1), *request]
+    deferred = [*STARTS, *write(1, 1, "vote", term=1, vote=1), *request]
+    failed = [say(2, "vote", term=1, vote=1, write=1), say(2, "failed", write=1)]
+    for facts in ([*at_once, term, *grant], [*deferred, term, *grant], [*deferred, *failed, *grant]):
+        for found, explanation in (outcome([ORDERED, *facts]), outcome(*by_node(facts))):
+            assert found == "durable_state"
+            assert "responds before it has stored its vote in term 1" in explanation
+    assert_holds([*deferred, *write(2, 1, "vote", term=1, vote=1), *grant, say(1, "role", role="leader")])
+    assert_holds([*deferred, *write(2, 1, "term", term=2), *grant, say(1, "role", role="leader")])  # one write for both terms
+    assert_holds([*STARTS, say(1, "term", term=1), *request, term, *grant, say(1, "role", role="leader")])
+
+
+def test_a_log_that_is_replayed_without_the_hook_needs_applied() -> None:
+    def advise(*facts: Fact) -> list[str]:
+        recording = Recording("file", iter((text([ORDERED, *THIRD, *facts, say(1, "apply", index=3, **A)]),)))
+        return [violation.advice for violation in judge([recording], Limits(), merges=False).violations]
+
+    [advice] = advise(restart(1, entries=[A, B, A], commit=3))
+    assert "`applied` in `start`" in advice
+    assert advise(restart(1, entries=[A, B, A], commit=3, applied=2)) == []
+    assert advise() == [""]  # It skips an entry without a restart.
