@@ -16,7 +16,7 @@ from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.run.limits import LimitReached, Limits
 
 STEPS = 10_000
-"""The steps of one attempt. If they do not suffice, the operation keeps its response."""
+"""The steps of one attempt."""
 MOST_FAILURES = 20
 """After this many attempts without a result, no further one is made."""
 LARGEST_CORE = 20
@@ -33,7 +33,7 @@ class Explanation(NamedTuple):
     stuck: Operation
     """The operation whose response no order allows."""
     core: list[Operation]
-    """The operations that conflict, including `stuck`. It is empty if finding them would take too long."""
+    """The operations that conflict, including `stuck`. If finding them would take too long, it has only the latest, or none."""
     conflict: Operation | None
     """The last other operation of the core that had returned."""
     prefix: list[Operation]
@@ -137,16 +137,16 @@ def _find_core(model: Model, history: History, limits: Limits) -> list[Operation
     completed = [index for index, operation in enumerate(history) if operation.end != NEVER]
     failures = 0
 
-    def is_illegal(kept: list[int]) -> bool:
-        """Return whether no order is legal if only these keep their responses. A search that takes too long counts as no."""
+    def is_illegal(kept: list[int]) -> bool | None:
+        """Return whether no order is legal if only these keep their responses, or None if the search takes too long."""
         nonlocal failures
         if failures == MOST_FAILURES:
-            return False
+            return None
         try:
             return search(model, erase_responses(history, {*completed}.difference(kept)), limits, STEPS).stuck is not None
         except OutOfSteps:
             failures += 1
-            return False
+            return None
 
     try:
         needed = minimize_conflict(completed, is_illegal, attempts)
@@ -158,23 +158,27 @@ def _find_core(model: Model, history: History, limits: Limits) -> list[Operation
 Item = TypeVar("Item")
 
 
-def minimize_conflict(items: Sequence[Item], is_illegal: Callable[[list[Item]], bool], attempts: int) -> list[Item]:
+def minimize_conflict(items: Sequence[Item], is_illegal: Callable[[list[Item]], bool | None], attempts: int) -> list[Item]:
     """Return a minimal illegal subset of illegal items, or none if that takes too many attempts.
 
-    Its items are found from the end on, each by bisection: the last one that is needed besides those found before.
+    Its items are found from the end on, each by bisection: the last one that is needed besides those found before. If
+    `is_illegal` cannot tell whether the next one is needed, the result ends there, so it never has an irrelevant item.
     """
     needed: list[Item] = []
     rest = [*items]
-    while rest and not is_illegal(needed):
+    while rest and not (without := is_illegal(needed)):
         legal = 0
         illegal = len(rest)
         while illegal - legal > 1:
             attempts -= 1
             middle = (legal + illegal) // 2
-            if is_illegal(rest[:middle] + needed):
+            if found := is_illegal(rest[:middle] + needed):
                 illegal = middle
             else:
                 legal = middle
+                without = found
+        if without is None:
+            return needed if len(needed) > 1 else []
         needed.insert(0, rest[illegal - 1])
         del rest[illegal - 1 :]
         if attempts < 0 or len(needed) > LARGEST_CORE:

@@ -113,8 +113,8 @@ def _explain_finding(
 
 
 def _list_conflict(explanation: Explanation) -> list[Operation]:
-    """List the operation that cannot be linearized, and then those that exclude it, in the order of the file."""
-    others = sorted((op for op in explanation.core if op != explanation.stuck), key=lambda op: op.call)
+    """List the operation that cannot be linearized, and then those that exclude it, the latest first."""
+    others = sorted((op for op in explanation.core if op != explanation.stuck), key=lambda op: op.call, reverse=True)
     if explanation.last_update:
         others.append(explanation.last_update)
     return [explanation.stuck, *others]

@@ -49,7 +49,7 @@ def write(value, outcome="ok", function="write"):
         ([READ, write(3, "fail")], [2], LOG_ALL_WRITES),
         ([write("[1 3]", "fail"), ("read", "[2 nil]", "ok", "[2 3]")], [4], LOG_ALL_WRITES),
         ([write(3, "fail"), ("read", "[2 nil]", "ok", "[2 3]")], [4], LOG_ALL_WRITES),
-        ([write(3), write(3, "fail"), write(4), READ], [8, 2, 6], ASK_FOR_LINEARIZABLE),
+        ([write(3), write(3, "fail"), write(4), READ], [8, 6, 2], ASK_FOR_LINEARIZABLE),
         ([write(3), ("read", "nil", "ok", "nil")], [4, 2], ASK_FOR_LINEARIZABLE),
         ([write("nil", "ok", "acquire")] * 2, [4, 2], CORRECT_LOGGING),
     ],

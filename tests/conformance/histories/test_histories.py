@@ -120,6 +120,15 @@ def test_minimal_cores(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch)
     assert len(sizes) > 1
 
 
+def test_a_late_conflict_cites_no_early_operation() -> None:
+    """Without their responses, the early writes make the search too long to show that they are irrelevant."""
+    writes = [Operation(0, ("write", number), None, 2 * number, 2 * number + 1) for number in range(200)]
+    stale = Operation(1, ("read",), 198, 400, 401)
+    explanation = judge(CasRegister(), [*writes, stale], Limits()).explanation
+    assert explanation is not None
+    assert explanation.core == [*writes[-2:], stale]
+
+
 def weakened(operations: list[Operation], kept: list[Operation]) -> list[Operation]:
     """The history in which only some operations have their answers."""
     return [each if each in kept else each._replace(answer=UNKNOWN, end=NEVER) for each in operations]
