@@ -7,6 +7,7 @@ response, which may or may not have taken effect. `kubeproof check` enters at ju
 - Readers (run.py, report.py, etcdctl.py) produce a `Recording` of operations (operations.py) and watches (watching.py).
 - linearizable.py finds a legal order (order.py) on a sequential model (store.py), or proves that there is none (possible.py,
   explain.py).
+- positions.py finds where operations belong whose headers have the wrong revision, and headers.py reports these.
 - timeline.py derives the state at every revision from that order.
 - promises.py, watches.py, causality.py and expiry.py check the other guarantees against the timeline.
 - subjects.py finds the guarantees that the history has not exercised, which are not reported to hold.

@@ -38,17 +38,23 @@ def revision_causal(recording: Recording, known: Known) -> Iterator[Broken]:
     last = known.order[-1].place // 2 if known.order else recording.begin.revision
     other_calls = _list_possible_write_times(recording)
     logged = recording.log.last if recording.log else 0
-    for item, revision, time in _list_observations(recording):
+    for item, revision, time in list_observations(recording):
         if time == NEVER and revision <= last:
             continue  # the order has a request for each of its revisions
         highest = reached[bisect_right(calls, time)]
         unexplained = revision - recording.begin.revision - bisect_right(acknowledged, revision)
         if revision > highest:
-            yield Broken(item, f"revision {revision} is returned at a time when the store can have reached only {highest}")
+            yield Broken(
+                item,
+                f"revision {revision} is returned at a time when the store can have reached only {highest}",
+                "early revision",
+            )
         elif unexplained > bisect_right(other_calls, time):
             # Each revision needs a request of its own, unless unrecorded clients or the members' log account for it.
             if not recording.begin.is_shared and not last < revision <= logged:
-                yield Broken(item, f"revision {revision} is returned before clients have sent enough writes to reach it")
+                yield Broken(
+                    item, f"revision {revision} is returned before clients have sent enough writes to reach it", "unmade revision"
+                )
     yield from _find_unrequested_events(recording, {*acknowledged}, last if recording.log else NEVER)
 
 
@@ -76,7 +82,7 @@ def find_uncertain_keys(recording: Recording) -> set[str] | None:
     return keys | {key for key in other_keys if any(may_delete(request, key) for request in deleting)}
 
 
-def _list_observations(recording: Recording) -> Iterator[tuple[Operation | Response, int, int]]:
+def list_observations(recording: Recording) -> Iterator[tuple[Operation | Response, int, int]]:
     """Yield each response that is not in the linearization, with its highest revision and the time of its arrival."""
     for read in recording.stale_reads:
         yield read, read.answer.revision, read.end
@@ -119,7 +125,11 @@ def _find_unrequested_events(recording: Recording, acknowledged: set[int], last:
             candidates = (op for found in (revokes[revision], unanswered) for op in found if op.call <= time)
             is_requested = key in leased or any(may_delete(op.request, key) for op in candidates)
         if not is_requested:
-            yield Broken(response, f"the change of {key} at revision {revision} is delivered before any client has requested it")
+            yield Broken(
+                response,
+                f"the change of {key} at revision {revision} is delivered before any client has requested it",
+                "unrequested change",
+            )
 
 
 def _list_puts(operations: Sequence[Operation]) -> Iterator[tuple[int, Put]]:

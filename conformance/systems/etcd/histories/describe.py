@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kubeproof.conformance.systems.etcd.histories.operations import Operation, Range, Step
+from kubeproof.conformance.systems.etcd.histories.operations import DELETE, PUT, Operation, Range, Step, Txn
 
 
 def describe_operation(operation: Operation) -> str:
@@ -30,6 +30,33 @@ def describe_operation(operation: Operation) -> str:
         text = f"{'grant' if request.lease_grant else 'end'} of lease {lease.lease_id if lease else ''}"
     at_revision = f" at revision {response.revision}" if response.revision > 0 else ""
     return f"{text} by client {operation.client}{at_revision}"
+
+
+def classify_operation(operation: Operation) -> str:
+    """Return the sort of an operation, which stays the same from run to run, such as `failed creation`."""
+    request = operation.request
+    response = operation.answer
+    if request.txn is not None:
+        sort = _classify_txn(request.txn)
+        return f"failed {sort}" if response.txn and response.txn.failure else sort
+    if request.range is None:
+        return "compaction" if request.compact else "lease"
+    if request.range.revision:
+        return "read of a past revision"
+    if request.range.end:
+        return "page" if request.range.limit else "list"
+    return "get" if response.range and (response.range.pairs or response.range.count > 0) else "get of an absent key"
+
+
+def _classify_txn(txn: Txn) -> str:
+    types = [step.type for step in txn.operations_on_success or ()]
+    if types == [DELETE]:
+        return "deletion"
+    if types != [PUT]:
+        return "transaction"
+    if not txn.conditions:
+        return "put"
+    return "creation" if all(condition.holds(None) for condition in txn.conditions) else "update"
 
 
 def _describe_steps(steps: Iterable[Step]) -> str:

@@ -159,7 +159,8 @@ def convert_range(request: recorded.RangeRequest) -> Range:
     lowest = (request.min_mod_revision, request.min_create_revision)
     highest = (request.max_mod_revision or NEVER, request.max_create_revision or NEVER)
     sort_key = _FIELDS.get(str(request.sort_target or "KEY"), _FIELDS["KEY"])
-    is_cut_first = request.limit > 0 and request.sort_order in (0, "NONE") and lowest == (0, 0) and highest == (NEVER, NEVER)
+    is_plain = request.sort_order in (0, "NONE") and lowest == (0, 0) and highest == (NEVER, NEVER)
+    is_cut_first = request.limit > 0 and is_plain
 
     def filter_and_sort(pairs: list[Pair]) -> list[Pair]:
         """Filter and sort as etcd does, which leaves equal pairs in the order of their keys.
@@ -183,7 +184,7 @@ def convert_range(request: recorded.RangeRequest) -> Range:
         revision,
         request.serializable,
         request.count_only,
-        filter_and_sort,
+        None if is_plain and sort_key is _FIELDS["KEY"] else filter_and_sort,
     )
 
 

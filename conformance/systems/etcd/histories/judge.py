@@ -1,8 +1,12 @@
 """The entry point for checking a client history of etcd: it accounts for each of etcd's guarantees separately.
 
-It first checks linearizability (linearizable.py), and reconstructs the state of the store at every revision (timeline.py). The
-other guarantees are then checked against that (promises.py), even if one is already violated. A guarantee that nothing in the
-history could have violated is reported as not checked (subjects.py). `kubeproof check` and the simulation of etcd call this.
+It first checks linearizability (linearizable.py). If the revisions in the headers allow no order, it tries again with those that
+the keys show (positions.py), and the wrong headers become violations of their own (headers.py). It then reconstructs the state of
+the store at every revision (timeline.py), and checks the other guarantees against that (promises.py), even if one is already
+violated. A guarantee that nothing in the history could have violated is reported as not checked (subjects.py).
+
+Each violation has a kind and the sort of its operation, by which a user can accept it. One of linearizability has none, since
+that check ends at it. `kubeproof check`, `conform store` and the simulation of etcd call this.
 """
 
 from __future__ import annotations
@@ -10,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import chain, islice
 
+from kubeproof.conformance.run.acceptance import is_accepting, select_examples
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation
 from kubeproof.conformance.run.details.evidence import Evidence
@@ -18,25 +23,29 @@ from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
-from kubeproof.conformance.systems.etcd.histories import linearizable
-from kubeproof.conformance.systems.etcd.histories.causality import find_uncertain_keys
-from kubeproof.conformance.systems.etcd.histories.describe import describe_operation
+from kubeproof.conformance.systems.etcd.histories import linearizable, order
+from kubeproof.conformance.systems.etcd.histories.causality import find_uncertain_keys, list_observations
+from kubeproof.conformance.systems.etcd.histories.describe import classify_operation, describe_operation
 from kubeproof.conformance.systems.etcd.histories.expiry import find_expiries
 from kubeproof.conformance.systems.etcd.histories.explain import Explanation, explain
+from kubeproof.conformance.systems.etcd.histories.headers import compare_with_earlier, describe_moves
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
 from kubeproof.conformance.systems.etcd.histories.order import READS, WRITES, Conflict, rank
+from kubeproof.conformance.systems.etcd.histories.positions import Move, apply_move, find_moves
 from kubeproof.conformance.systems.etcd.histories.promises import GUARANTEES
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.subjects import (
     CAUSAL,
+    HEADER_REVISION,
     LINEARIZABLE,
+    MONOTONE,
     SUBJECTS,
     Coverage,
     find_unchecked_guarantees,
     measure_coverage,
 )
 from kubeproof.conformance.systems.etcd.histories.timeline import build_timeline, collect_watch_evidence
-from kubeproof.conformance.systems.etcd.histories.watches import Known
+from kubeproof.conformance.systems.etcd.histories.watches import Broken, Known
 
 MOST_VIOLATIONS = 1_000
 """The maximum number of reported violations of each property."""
@@ -49,6 +58,8 @@ def judge(recording: Recording, limits: Limits) -> CheckedTrace:
     require_new_store(recording)
     evidence = collect_watch_evidence(recording.watches)
     linearizability = linearizable.check_linearizability(recording.operations, evidence, recording.begin, limits)
+    if not linearizability.is_ordered and (moves := _find_wrong_headers(recording, evidence, limits)):
+        recording, linearizability = _check_with_moves(recording, moves, evidence, limits)
     explanation = None
     if linearizability.conflict is not None:
         explanation = explain(linearizability.conflict, recording.operations, limits, can_expire=bool(recording.begin.expiring))
@@ -66,6 +77,37 @@ def judge(recording: Recording, limits: Limits) -> CheckedTrace:
     )
 
 
+def _find_wrong_headers(recording: Recording, evidence: order.Evidence, limits: Limits) -> Sequence[Move]:
+    sightings = ((time, revision) for _, revision, time in list_observations(recording))
+    try:
+        moves = find_moves(recording.operations, evidence, sightings, recording.begin, limits)
+    except LimitReached:
+        return ()
+    return moves if any(move.is_explained for move in moves) else ()
+
+
+def _check_with_moves(
+    recording: Recording, moves: Sequence[Move], evidence: order.Evidence, limits: Limits
+) -> tuple[Recording, linearizable.Linearizability]:
+    """Return the history with corrected headers, which keeps the violations of the recorded ones, and its linearizability."""
+    corrected = {id(move.operation): apply_move(move) for move in moves}
+    places = {id(corrected[id(move.operation)]): recording.place(move.operation) for move in moves}
+    operations = [corrected.get(id(operation), operation) for operation in recording.operations]
+    linearizability = linearizable.check_linearizability(operations, evidence, recording.begin, limits)
+    compared = dict(recording.compared)
+    if falls := [*compare_with_earlier(recording)]:
+        compared[MONOTONE] = falls
+    if linearizability.conflict is None:  # Otherwise it is only a guess which headers are wrong.
+        compared[HEADER_REVISION] = [*describe_moves(recording, moves), *compared.get(HEADER_REVISION, ())]
+    changed = recording._replace(
+        operations=operations,
+        place=lambda item: places.get(id(item)) or recording.place(item),
+        compared=compared,
+        confirmed=(*recording.confirmed, MONOTONE),
+    )
+    return changed, linearizability
+
+
 def check_guarantees(
     recording: Recording,
     linearizability: linearizable.Linearizability,
@@ -78,7 +120,7 @@ def check_guarantees(
     is_ordered = linearizability.is_ordered
     lacking = find_unchecked_guarantees(recording, coverage, is_ordered=is_ordered)
     # A legal order has monotone revisions. Without one, causality would blame correct responses for a wrong one.
-    skipped = {*recording.lacking, *recording.confirmed, "revision_monotone" if is_ordered else CAUSAL}
+    skipped = {*recording.lacking, *recording.confirmed, MONOTONE if is_ordered else CAUSAL}
     if not coverage.past_reads:
         skipped.add("serializable_revision")
     account = Account(outside={name: lacking[name] for name in SUBJECTS if name in lacking})
@@ -101,9 +143,12 @@ def check_guarantees(
             account.gaps.append(limit.make_gap((name,)))
             continue
         checked = GUARANTEES[name](recording, known) if name in GUARANTEES and name not in skipped else ()
-        for item, reason in islice(chain(recording.compared.get(name, ()), checked), MOST_VIOLATIONS):
-            place = recording.place(item)
-            account.findings.append(Finding(name, reason, objects=(place,), evidence=[Evidence(*place, reason)]))
+        violations = chain(recording.compared.get(name, ()), checked)
+        # Accepted violations must not use up the room of a new one.
+        findings = [
+            _report_violation(recording, name, each) for each in islice(violations, None if is_accepting() else MOST_VIOLATIONS)
+        ]
+        account.findings += select_examples(findings, MOST_VIOLATIONS)
         account.checked.append(name)
     account.checked = [name for name in account.checked if name not in lacking]
     account.gaps += recording.unread
@@ -121,6 +166,15 @@ def require_new_store(recording: Recording) -> None:
         if revision_before > recording.begin.revision + unknown:
             path, line = recording.place(first)
             raise InvalidInput(path, line, f"expected a history of a new store, its first revision is {first.answer.revision}")
+
+
+def _report_violation(recording: Recording, name: str, broken: Broken) -> TraceFinding:
+    item, reason, kind, operation = broken
+    place = recording.place(item)
+    operation = item if isinstance(item, Operation) else operation
+    # A falling revision is also a violation of `header_revision`, which tells the operations apart.
+    sort = classify_operation(operation) if operation and name != MONOTONE else ""
+    return Finding(name, reason, kind, (place,), evidence=[Evidence(*place, reason)], variant=sort)
 
 
 def _report_conflict(recording: Recording, conflict: Conflict, core: Sequence[Operation]) -> TraceFinding:

@@ -3,13 +3,14 @@
 Compiled code (compiled/) confirms the ordinary, correct part of a history in a tenth of the time that the Python checker
 (judge.py) takes. What it cannot confirm is cut out as a small excerpt (excerpt/), on which the Python checker gives the same
 result as on the whole. If the report is short or unusual, or no excerpt is known to suffice, the caller checks all of it in
-Python.
+Python. The one difference is that the compiled code trusts the revisions in headers, so a wrong one violates `linearizable`.
 """
 
 from __future__ import annotations
 
 from pathlib import Path
 
+from kubeproof.conformance.run.acceptance import is_accepting
 from kubeproof.conformance.run.folders import measure_file
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
@@ -61,6 +62,8 @@ def check_long_report(folder: Path, limits: Limits, least: int = LEAST_BYTES) ->
     # The compiled code reads an absent field as 0, which it then doubts.
     has_doubts = not found.is_linearizable or found.low or found.doubts.reads[0]
     if lacks_is_create(folder, limits) or (has_doubts and any(find_absent_fields(folder, limits))):
+        return None
+    if has_doubts and is_accepting():  # An excerpt need not have each kind of violation, so an accepted one could hide another.
         return None
     counts = found.counts
     coverage = Coverage(

@@ -108,6 +108,8 @@ class PossibleStore:
             for effect in _list_effects(operation):
                 self._effects[effect.key].append(effect)
         self._ends = [(op.call, op.request.lease_revoke.lease_id) for op in unknown if op.request.lease_revoke]
+        steps = [(op.call, step) for op in unknown if op.request.txn for step in op.request.txn.iter_steps()]
+        self._range_deletions = [(call, step.delete) for call, step in steps if step.delete and step.delete.end]
 
     def skip_to(self, revision: int, latest_call: int, following: Operation) -> None:
         """Advance to a revision by requests without a response that were called no later than `latest_call`."""
@@ -131,6 +133,10 @@ class PossibleStore:
                 if call <= latest_call
                 for pair in versions.values()
             }
+        for call, delete in self._range_deletions:
+            if call <= latest_call:
+                for key in self._select_keys(delete.key, delete.end):
+                    self.pairs[key].add(None)
         for call, lease in self._ends:
             if call <= latest_call:
                 for pairs in self.pairs.values():

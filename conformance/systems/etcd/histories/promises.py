@@ -13,9 +13,9 @@ from itertools import chain
 
 from kubeproof.conformance.systems.etcd.histories.causality import revision_causal
 from kubeproof.conformance.systems.etcd.histories.expiry import lease_kept, leases_end
+from kubeproof.conformance.systems.etcd.histories.headers import compare_with_earlier
 from kubeproof.conformance.systems.etcd.histories.operations import (
     ALL,
-    NEVER,
     NO_VERSION,
     Operation,
     Pair,
@@ -50,13 +50,13 @@ def serializable_stale(recording: Recording, known: Known) -> Iterator[Broken]:
             try:  # This checks the conditions of the transaction.
                 Store(revision, known.timeline.get_range("", ALL, revision)).compute_changes(operation.request, operation.answer)
             except WrongResponse as wrong:
-                yield Broken(operation, f"at revision {revision}, {wrong}")
+                yield Broken(operation, f"at revision {revision}, {wrong}", "other_state")
 
 
 def _check_read(operation: Operation, wanted: Range, result: Result, timeline: Timeline) -> Iterator[Broken]:
     revision = wanted.revision or operation.answer.revision
     if revision > operation.answer.revision:
-        yield Broken(operation, f"revision {revision} is read, but the store was at {operation.answer.revision}")
+        yield Broken(operation, f"revision {revision} is read, but the store was at {operation.answer.revision}", "future")
     elif revision <= min(timeline.last, timeline.ordered):
         try:
             if timeline.is_certain(revision):
@@ -64,7 +64,7 @@ def _check_read(operation: Operation, wanted: Range, result: Result, timeline: T
             else:
                 _compare_known(wanted, result, timeline, revision)
         except WrongResponse as wrong:
-            yield Broken(operation, f"at revision {revision}, {wrong}")
+            yield Broken(operation, f"at revision {revision}, {wrong}", "other_state")
 
 
 def _compare_known(wanted: Range, result: Result, timeline: Timeline, revision: int) -> None:
@@ -81,17 +81,7 @@ def _compare_known(wanted: Range, result: Result, timeline: Timeline, revision: 
 
 def revision_monotone(recording: Recording, _: Known) -> Iterator[Broken]:
     """No response has a lower revision than one that had returned before the call."""
-    answered = [op for op in recording.operations if op.end != NEVER and op.answer.revision > 0]
-    returned = iter(sorted(answered, key=lambda op: op.end))
-    next_returned = next(returned, None)
-    highest = 0
-    for operation in sorted(answered, key=lambda op: op.call):
-        while next_returned is not None and next_returned.end < operation.call:
-            highest = max(highest, next_returned.answer.revision)
-            next_returned = next(returned, None)
-        if operation.answer.revision < highest:
-            response = f"client {operation.client} gets a response with revision {operation.answer.revision}"
-            yield Broken(operation, f"{response}, although {highest} had been returned before its request")
+    return compare_with_earlier(recording)
 
 
 def header_revision(recording: Recording, _: Known) -> Iterator[Broken]:
@@ -100,7 +90,9 @@ def header_revision(recording: Recording, _: Known) -> Iterator[Broken]:
         for event in response.events or ():
             if response.revision and response.revision < event.revision:
                 change = f"the change of {event.key} at revision {event.revision}"
-                yield Broken(response, f"a response with {change} has revision {response.revision} in its header")
+                yield Broken(
+                    response, f"a response with {change} has revision {response.revision} in its header", "below its change"
+                )
                 break
 
 
@@ -120,7 +112,8 @@ def no_revision_reuse(recording: Recording, _: Known) -> Iterator[Broken]:
 def watch_alive(recording: Recording, known: Known) -> Iterator[Broken]:
     """An open watch delivers each change within some seconds."""
     for watch in recording.awaited:
-        delivered = max((response.revision for response in watch.responses or ()), default=watch.first - 1)
+        # The header of a response with events has the revision of the store, which the watch need not have reached.
+        delivered = max(watch.last, watch.first - 1)
         for revision, changes in known.timeline.iter_changes(delivered + 1, recording.settled):
             if missed := [key for key, pair in changes.items() if watch.request.wants(key, pair)]:
                 yield Broken(

@@ -51,6 +51,8 @@ class Recording(NamedTuple):
     """The deadlines of the leases that must have expired before the last response."""
     times: Mapping[int, int] = {}
     """The milliseconds of the calls and ends of operations in a Run."""
+    members: Mapping[int, str] = {}
+    """The member to which each request of a Run was sent, by its call."""
     compared: Mapping[str, Sequence[Broken]] = {}
     """The guarantees that the reader has checked itself, as they need fields that operations lack, each with its violations."""
     awaited: Sequence[Watch] = ()
@@ -70,7 +72,7 @@ class Recording(NamedTuple):
     compacted: int = NEVER
     """No compaction has gone beyond this revision. Servers may compact by themselves, which only a Run excludes."""
     confirmed: Collection[str] = ()
-    """For an excerpt, the guarantees that hold in the whole history, but that the excerpt alone would seem to violate."""
+    """The guarantees that were checked on the recorded history, of which this is an excerpt or a corrected copy."""
     lacking: Mapping[str, str] = {}
     """The guarantees that cannot be checked in this format, each with what the format lacks."""
     refused: Sequence[Operation] = ()

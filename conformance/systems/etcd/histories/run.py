@@ -35,7 +35,7 @@ from kubeproof.conformance.systems.etcd.histories.order import WRITES, InitialSt
 from kubeproof.conformance.systems.etcd.histories.recording import Recording, TimedExchange
 from kubeproof.conformance.systems.etcd.histories.refusals import find_highest_compaction, find_unjustified_errors
 from kubeproof.conformance.systems.etcd.histories.run_watches import Watchers, parse_number
-from kubeproof.conformance.systems.etcd.histories.watches import Broken
+from kubeproof.conformance.systems.etcd.histories.watches import ANY_KIND, Broken
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.recorded import Exchange
@@ -89,6 +89,7 @@ class _Reader:
         """The lines of each exchange's request and response."""
         self._times: dict[int, int] = {}
         """The milliseconds of these lines."""
+        self._members: dict[int, str] = {}
         self._lines: dict[int, int] = {}
         self._calls: dict[str, tuple[int, dict[str, Any]]] = {}
         self._member_events: list[tuple[int, str]] = []
@@ -152,7 +153,8 @@ class _Reader:
         self._places.append((call, end))
         self._times[end] = self._now
         self._times[call] = request["time"]
-        self._deadlines.take_exchange(exchange, str(request.get("member")), request["time"], self._now)
+        self._members[call] = str(request.get("member"))
+        self._deadlines.take_exchange(exchange, self._members[call], request["time"], self._now)
         if left_ms := self._leases.take(exchange, converted, request["time"], self._now):
             self._add_violation("lease_kept", end, f"the lease is reported as expired {left_ms} ms too early")
         operation = Operation(converted, call, response or Answer(), NEVER if is_unknown else end, client)
@@ -192,7 +194,7 @@ class _Reader:
             lowest = revision - 1 if rank(operation) == WRITES and not is_put else revision
             if not lowest <= inner <= revision:
                 reason = f"a response within a transaction at revision {revision} has revision {inner} in its header"
-                self._add_violation("header_revision", operation.end, reason)
+                self._add_violation("header_revision", operation.end, reason, "inner", operation)
 
     def _compare_terms(self) -> None:
         if self._leases.renewals:
@@ -252,6 +254,7 @@ class _Reader:
             renewals=self._leases.renewals,
             deadlines=deadlines,
             times=self._times,
+            members=self._members,
             compared=self._compared,
             awaited=watchers.list_open_since(long_ago),
             settled=max((revision for time, revision in self._revisions if time < long_ago), default=0),
@@ -272,9 +275,11 @@ class _Reader:
     def _note(self, item: Operation | Response | Watch, line: int) -> None:
         self._lines[id(item)] = line
 
-    def _add_violation(self, guarantee: str, line: int, reason: str) -> None:
+    def _add_violation(
+        self, guarantee: str, line: int, reason: str, kind: str = ANY_KIND, operation: Operation | None = None
+    ) -> None:
         """Record that the response on a line violates a guarantee."""
-        broken = Broken(Response(), reason)
+        broken = Broken(Response(), reason, kind, operation)
         self._compared.setdefault(guarantee, []).append(broken)
         self._note(broken.item, line)
 

@@ -16,6 +16,9 @@ from kubeproof.conformance.systems.etcd.histories.watching import Response
 
 LINEARIZABLE = "linearizable"
 CAUSAL = "revision_causal"
+HEADER_REVISION = "header_revision"
+MONOTONE = "revision_monotone"
+NO_ORDER = "no legal order of the operations"
 
 
 class Coverage(NamedTuple):
@@ -56,9 +59,9 @@ SUBJECTS = {
     "lease_kept": ("expired", "leases that have expired"),
     "serializable_revision": ("past_reads", "reads at past revisions"),
     "serializable_stale": ("stale_reads", "reads that may be stale"),
-    "revision_monotone": ("succession", "successful operation that follows another"),
+    MONOTONE: ("succession", "successful operation that follows another"),
     "no_revision_reuse": ("repeated", "revision that two watches or reads return"),
-    "header_revision": ("headers", "headers of responses with events or keys"),
+    HEADER_REVISION: ("headers", "headers of responses with events or keys"),
     CAUSAL: ("sightings", "responses of watches, nor reads that may be stale"),
     "lease_terms": ("lease_terms", "responses with the TTL of a lease"),
     "error_justified": ("errors", "rejected reads or watches"),
@@ -110,8 +113,11 @@ def find_unchecked_guarantees(recording: Recording, coverage: Coverage, *, is_or
         if not recording.log:
             need_order += "serializable_revision", "serializable_stale"
     absent = {name: f"no {subject}" for name, (field, subject) in SUBJECTS.items() if not getattr(coverage, field)}
-    lacking = dict.fromkeys(need_order, "no legal order of the operations") | absent | dict(recording.lacking)
-    return {name: reason for name, reason in lacking.items() if name not in recording.compared}
+    if coverage.answers:
+        absent.pop(HEADER_REVISION, None)
+    lacking = dict.fromkeys(need_order, NO_ORDER) | absent | dict(recording.lacking)
+    lacking = {name: reason for name, reason in lacking.items() if name not in recording.compared}
+    return lacking if is_ordered else lacking | {HEADER_REVISION: NO_ORDER}
 
 
 def _reads_past(operation: Operation) -> bool:

@@ -18,12 +18,18 @@ from kubeproof.conformance.systems.etcd.histories.store import describe_differen
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
 from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent, Response, Watch
 
+ANY_KIND = "any"
+
 
 class Broken(NamedTuple):
     """An operation, a response or a watch that violates a guarantee, and why."""
 
     item: Operation | Response | Watch
     reason: str
+    kind: str = ANY_KIND
+    """Tells it from the other ways to violate the guarantee, so that a user can accept it alone."""
+    operation: Operation | None = None
+    """The operation, if the item is only its response."""
 
 
 class Known(NamedTuple):
@@ -55,6 +61,10 @@ def iter_events(watch: Watch) -> Iterator[tuple[Response, Event]]:
 
 def _name_event(event: Event) -> str:
     return f"an event of {event.key} at revision {event.revision}"
+
+
+def _classify_skipped(pair: Pair | None) -> str:
+    return "skipped deletion" if pair is None else "skipped put"
 
 
 def watch_filter(watch: Watch, _: Known) -> Iterator[Broken]:
@@ -101,12 +111,13 @@ def watch_bookmarkable(watch: Watch, _: Known) -> Iterator[Broken]:
     for response in watch.responses or ():
         for event in response.events or ():
             if event.revision <= progress:
-                yield Broken(response, f"the watch delivers {_name_event(event)} after reporting progress to revision {progress}")
+                reason = f"the watch delivers {_name_event(event)} after reporting progress to revision {progress}"
+                yield Broken(response, reason, "overtaken event")
             last = event.revision
         if response.is_progress_notify:
             if response.revision < max(progress, last):
                 reason = f"the watch reports progress to revision {response.revision}, but has reached {max(progress, last)}"
-                yield Broken(response, reason)
+                yield Broken(response, reason, "falling progress")
             progress = response.revision
 
 
@@ -115,11 +126,13 @@ def watch_resumable(watch: Watch, known: Known) -> Iterator[Broken]:
     first = next(iter_events(watch), None)
     if watch.request.revision and first is not None:
         response, event = first
+        first_skipped: dict[str, str] = {}
         for revision, changes in known.timeline.iter_changes(watch.request.revision, event.revision - 1):
-            if missed := [key for key, pair in changes.items() if watch.request.wants(key, pair)]:
-                skipped = f"the change of {missed[0]} at revision {revision}"
-                yield Broken(response, f"the watch skips {skipped}, and starts with revision {event.revision}")
-                return
+            for key, pair in changes.items():
+                if watch.request.wants(key, pair):
+                    first_skipped.setdefault(_classify_skipped(pair), f"the change of {key} at revision {revision}")
+        for kind, skipped in first_skipped.items():
+            yield Broken(response, f"the watch skips {skipped}, and starts with revision {event.revision}", kind)
 
 
 def watch_is_create(watch: Watch, known: Known) -> Iterator[Broken]:
@@ -136,21 +149,27 @@ def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
     """No change is missing between the first and the last revision of a watch, and each event is what has happened."""
     for response, event in iter_events(watch):
         if event.revision < watch.request.revision:
-            yield Broken(response, f"the watch from revision {watch.request.revision} delivers {_name_event(event)}")
+            yield Broken(response, f"the watch from revision {watch.request.revision} delivers {_name_event(event)}", "old event")
         elif event.revision <= known.timeline.last:
             changed = known.timeline.changes.get(event.revision, {})
             pair = changed.get(event.key)
             is_put = event.type == PUT
             value = NO_VALUE if pair is None else pair.value
             if event.key not in changed or is_put != (pair is not None) or not value.is_same(event.value):
-                yield Broken(response, f"the watch delivers {_name_event(event)}, but the store has made no such change")
+                reason = f"the watch delivers {_name_event(event)}, but the store has made no such change"
+                yield Broken(response, reason, "invented event")
             elif isinstance(event, FullEvent) and (problem := _check_event_fields(event, pair, known)):
-                yield Broken(response, f"in the event at revision {event.revision}, {problem}")
+                yield Broken(
+                    response,
+                    f"in the event at revision {event.revision}, {problem}",
+                    f"fields of a {'put' if is_put else 'deletion'}",
+                )
     delivered = {(event.revision, event.key) for _, event in iter_events(watch)}
     for revision, changes in known.timeline.iter_changes(watch.first, watch.last):
         for key, pair in changes.items():
             if (revision, key) not in delivered and watch.request.wants(key, pair):
-                yield Broken(_find_response_after(watch, revision), f"the watch skips the change of {key} at revision {revision}")
+                reason = f"the watch skips the change of {key} at revision {revision}"
+                yield Broken(_find_response_after(watch, revision), reason, _classify_skipped(pair))
     keys = known.uncertain_keys
     # If the watch selects every key that a guessed revision can have changed, it must deliver something for each.
     if keys is not None and not watch.request.omitted and all(map(watch.request.selects, keys)):
@@ -160,6 +179,7 @@ def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
                 yield Broken(
                     _find_response_after(watch, revision),
                     f"the watch skips the change at revision {revision}, whichever request has made it",
+                    "skipped change",
                 )
 
 
@@ -197,7 +217,9 @@ def watch_prev_kv(watch: Watch, known: Known) -> Iterator[Broken]:
         delivered = event.prev_value
         if delivered is None:
             if watch.request.with_prev_kv and not event.is_create and event.revision > known.compacted:
-                yield Broken(response, f"the watch omits the previous value of {event.key} at revision {event.revision}")
+                yield Broken(
+                    response, f"the watch omits the previous value of {event.key} at revision {event.revision}", "omitted"
+                )
         elif event.revision <= known.timeline.last and known.timeline.is_known(event.key, event.revision - 1):
             before = known.timeline.get_pair(event.key, event.revision - 1)
             if not known.timeline.is_certain(event.revision - 1):
@@ -207,7 +229,9 @@ def watch_prev_kv(watch: Watch, known: Known) -> Iterator[Broken]:
             else:
                 pair = Pair(event.key, delivered.value, delivered.mod_revision, delivered.version)
             if before is None or pair.key != event.key or _compare_pairs(before, pair, known):
-                yield Broken(response, f"the watch delivers a wrong previous value of {event.key} at revision {event.revision}")
+                yield Broken(
+                    response, f"the watch delivers a wrong previous value of {event.key} at revision {event.revision}", "wrong"
+                )
 
 
 WATCH_GUARANTEES: tuple[WatchGuarantee, ...] = (

@@ -10,7 +10,8 @@ from typing import Any
 import msgspec
 import pytest
 
-from benchmarks.etcd_report import write_report
+from benchmarks.etcd_report import MISTAKES, write_report
+from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.compiling import Compiler
 from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
@@ -37,8 +38,9 @@ def write(folder: Path, **files: list[Any]) -> Path:
 @pytest.mark.parametrize(
     "seeds", [(*range(150), 10_513, 20_723, 21_783, 22_564), pytest.param(range(150, 20_000), marks=pytest.mark.slow)]
 )
-def test_random_reports(tmp_path: Path, seeds: Iterable[int]) -> None:
-    """Some are changed. What an excerpt shows, with its explanation, is what the whole report shows."""
+def test_random_reports(tmp_path: Path, seeds: Iterable[int], monkeypatch: pytest.MonkeyPatch) -> None:
+    """Some are changed. What an excerpt shows, with its explanation, is what the whole report shows if headers are trusted."""
+    monkeypatch.setattr(f"{judge.__module__}.find_moves", lambda *_: [])
     judged = {True: 0, False: 0}
     for seed in seeds:
         random = Random(seed)
@@ -74,6 +76,13 @@ def test_ordinary_reports_are_confirmed(tmp_path: Path) -> None:
         is_simple = len({each.revision for each in events}) == len(events)
         found = check_long_report(write(tmp_path, operations=operations, watch=[everything]), Limits(), 0)
         assert not is_simple or (found is not None and set(decide(found.account).properties.values()) == {Verdict.HOLDS}), seed
+
+
+def test_an_excerpt_does_not_decide_what_is_accepted(tmp_path: Path) -> None:
+    write_report(tmp_path, 100, mistake=MISTAKES[0], at=50)
+    assert check_long_report(tmp_path, Limits(), 0) is not None
+    with accept_keys(()):
+        assert check_long_report(tmp_path, Limits(), 0) is None
 
 
 def test_only_the_longest_reports_wait_for_the_compiler(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

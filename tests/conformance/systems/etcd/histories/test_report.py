@@ -98,7 +98,7 @@ def test_a_good_report(tmp_path: Path, indent: int | None) -> None:
 def test_promises_about_which_nothing_is_shown(tmp_path: Path) -> None:
     silent = {"Request": {"Key": ""}}
     result = judged(tmp_path, OPERATIONS[:5], silent)
-    assert result.details["properties"] == dict.fromkeys(["linearizable", "revision_monotone"], "holds")
+    assert result.details["properties"] == dict.fromkeys(["linearizable", "revision_monotone", "header_revision"], "holds")
     assert {"watch_filter", "watch_reliable", "serializable_stale"} < dict(result.details["not_judged"]).keys()  # type: ignore[call-overload]
 
 

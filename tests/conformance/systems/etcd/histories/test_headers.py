@@ -1,0 +1,203 @@
+"""A wrong revision in a header is a violation of its own, which a user can accept, and which hides nothing else."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from kubeproof.conformance.histories import REJECTED, UNKNOWN
+from kubeproof.conformance.run.acceptance import accept_keys
+from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.systems.etcd.histories.describe import classify_operation
+from kubeproof.conformance.systems.etcd.histories.judge import MOST_VIOLATIONS, judge
+from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
+from kubeproof.conformance.systems.etcd.histories.order import READS, rank
+from kubeproof.conformance.systems.etcd.histories.recording import Recording
+from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch, WatchRequest
+from tests.commands import run
+from tests.conformance.histories.wing_gong import is_linearizable
+from tests.conformance.systems.etcd.histories.etcd_model import EtcdModel, called
+from tests.conformance.systems.etcd.histories.random_etcd import changed, watched_history
+from tests.conformance.systems.etcd.histories.test_run import ALL, call, judged, resp, watched
+
+Events = list[dict[str, Any]]
+
+
+class WithoutHeaders(EtcdModel):
+    """The oracle's model if a response to a read or a transaction may have any revision."""
+
+    def step(self, state: Any, request: Any, answer: Any) -> Any:
+        if answer is UNKNOWN or not (answer.range or answer.txn):
+            return super().step(state, request, answer)
+        for revision in (state.revision, state.revision + 1):
+            if (after := super().step(state, request, replace(answer, revision=revision))) is not REJECTED:
+                return after
+        return REJECTED
+
+
+def decide_properties(operations: list[Operation], watches: list[Watch]) -> dict[str, Verdict]:
+    recording = Recording(operations, (), watches, None, False, lambda _: ("file", 1))
+    return dict(decide(judge(recording, Limits()).account).properties)
+
+
+def spoil_headers(operations: list[Operation], random: Random) -> None:
+    """A revision that is too high might be the work of a request without a response, so with one of these none is raised."""
+    shifts = (-3, -2, -1) if any(operation.end == NEVER for operation in operations) else (-2, -1, 1, 2)
+    for operation in operations:
+        is_read = rank(operation) == READS and (operation.answer.range or operation.answer.txn)
+        if is_read and random.random() < 0.4:
+            operation.answer.revision = max(1, operation.answer.revision + random.choice(shifts))
+
+
+SEEDS = [range(400), pytest.param(range(400, 20_000), marks=pytest.mark.slow)]
+
+
+@pytest.mark.parametrize("seeds", SEEDS)
+def test_wrong_headers_alone_leave_a_history_linearizable(seeds: range) -> None:
+    violated = 0
+    for seed in seeds:
+        random = Random(seed)
+        operations, events = watched_history(random, random.randrange(4, 14), 3, random.choice((0, 0.2)))
+        watch = Watch(
+            WatchRequest(revision=2, with_prefix=True), [Response(events, revision=events[-1].revision)] if events else []
+        )
+        spoil_headers(operations, random)
+        puts = [op for op in operations if op.end != NEVER and classify_operation(op) == "put"]
+        if puts and random.random() < 0.3:
+            random.choice(puts).answer.revision += 1
+        try:
+            verdicts = decide_properties(operations, [watch])
+        except InvalidInput:  # The first revision is that of a store with a past.
+            continue
+        is_right = is_linearizable(EtcdModel(operations), called(operations))
+        assert verdicts.get("linearizable") is not Verdict.VIOLATED, seed
+        assert is_right or verdicts["header_revision"] is Verdict.VIOLATED, seed
+        assert not is_right or verdicts.get("header_revision") is not Verdict.VIOLATED, seed
+        violated += not is_right
+    assert len(seeds) / 4 < violated < len(seeds)
+
+
+@pytest.mark.parametrize("seeds", SEEDS)
+def test_wrong_headers_hide_no_other_mistake(seeds: range) -> None:
+    found = 0
+    for seed in seeds:
+        random = Random(seed)
+        operations = changed(watched_history(random, random.randrange(4, 12), 3, random.choice((0, 0.2)))[0], random)
+        spoil_headers(operations, random)
+        if sum(op.end != NEVER for op in operations) < 2 or is_linearizable(WithoutHeaders(operations), called(operations)):
+            continue
+        try:
+            assert decide_properties(operations, [])["linearizable"] is Verdict.VIOLATED, seed
+        except InvalidInput:
+            continue
+        found += 1
+    assert found > len(seeds) / 20
+
+
+# ---- Runs, and their accepted differences
+
+
+def pair(key: str, revision: int) -> dict[str, Any]:
+    return {"key": key, "value": key, "create_revision": revision, "mod_revision": revision, "version": 1}
+
+
+def create(key: str, header: int, *, succeeded: bool = True) -> Events:
+    request = {"compare": [{"target": "MOD", "key": key}], "success": [{"request_put": {"key": key, "value": key}}]}
+    return call(1, "Txn", request, resp=resp(header, succeeded=succeeded, responses=[{"response_put": {}}] * succeeded))
+
+
+def read(key: str, header: int, *pairs: dict[str, Any], member: str = "m1", **fields: Any) -> Events:
+    events = call(1, "Range", {"key": key, **fields}, resp=resp(header, kvs=pairs, count=len(pairs)))
+    events[0]["args"]["member"] = member
+    return events
+
+
+def deliver(key: str, revision: int, header: int = 0) -> Events:
+    return [watched(1, header or revision, events=[{"kv": pair(key, revision)}])]
+
+
+WATCH = [{"action": "watch_request", "actor": "watcher-0", "time_ms": 0, "args": {"member": "m1", "req": ALL}}]
+TWO_KEYS = [*WATCH, *create("a", 2), *deliver("a", 2), *create("b", 3), *deliver("b", 3)]
+KNOWN = [*TWO_KEYS, *create("a", 2, succeeded=False), *read("x", 2)]
+DELETION = watched(1, 4, events=[{"type": "DELETE", "kv": {"key": "a", "mod_revision": 4}}])
+LATER = call(60_000, "Range", {"key": "x"}, resp=resp(4))
+
+
+def list_keys(path: Path, events: Events) -> set[str]:
+    with accept_keys(()) as found:
+        verdicts = judged(path, events).details["properties"]
+    assert verdicts["linearizable"] == "holds"  # type: ignore[index]
+    return {key.removeprefix("header_revision: ") for key in found if key.startswith("header_revision")}
+
+
+@pytest.mark.parametrize(
+    ("events", "keys"),
+    [
+        (read("x", 3), set()),
+        (create("a", 2, succeeded=False), {"behind failed creation"}),
+        (read("a", 2, pair("a", 2)), {"behind get"}),
+        (read("x", 2), {"behind get of an absent key"}),
+        (read("x", 2, member="m2"), {"behind_another_member get of an absent key"}),
+        ([*read("x", 3, member="m2"), *read("x", 2, member="m2")], {"behind get of an absent key"}),
+        ([*read("c", 4, range_end="d"), *create("c", 4)], {"ahead list"}),
+        ([*create("c", 5), *read("c", 4, pair("c", 4))], {"ahead creation"}),
+        ([*call(1, "DeleteRange", {"key": "a"}, resp=resp(5, deleted=1)), DELETION], {"ahead deletion"}),
+        (
+            [{**create("c", 4)[0], "actor": "client-1"}, *read("c", 4), {**create("c", 4)[1], "actor": "client-1"}],
+            {"other_state get of an absent key"},
+        ),
+    ],
+)
+def test_a_difference_has_its_kind_and_its_operation(tmp_path: Path, events: Events, keys: set[str]) -> None:
+    assert list_keys(tmp_path / "run", [*TWO_KEYS, *events]) == keys
+
+
+@pytest.mark.parametrize(
+    ("events", "broken"),
+    [
+        pytest.param(read("y", 2), None, id="the same again"),
+        pytest.param([*create("c", 4), *read("c", 4)], "linearizable", id="a lost write"),
+        pytest.param(read("b", 2), "linearizable", id="a stale read"),
+        pytest.param([*create("c", 4), *create("d", 5), *deliver("d", 5)], "watch_reliable", id="a lost event"),
+        pytest.param([*create("c", 4), *LATER], "watch_alive", id="a silent watch"),
+        pytest.param(read("x", 2, member="m2"), "header_revision", id="another member"),
+        pytest.param([*read("x", 2) * MOST_VIOLATIONS, *read("a", 2, pair("a", 2))], "header_revision", id="after many"),
+    ],
+)
+def test_accepted_differences_hide_no_other(tmp_path: Path, events: Events, broken: str | None) -> None:
+    with accept_keys(()) as known:
+        assert judged(tmp_path / "run", KNOWN).verdict is Verdict.VIOLATED
+    with accept_keys(known):
+        result = judged(tmp_path / "run", [*KNOWN, *events])
+    assert result.verdict is (Verdict.VIOLATED if broken else Verdict.HOLDS)
+    assert not broken or result.details["properties"][broken] == "violated"  # type: ignore[index]
+
+
+def test_a_stale_read_is_blamed_for_its_keys_and_cannot_be_accepted(tmp_path: Path) -> None:
+    judged(tmp_path / "known", KNOWN)
+    judged(tmp_path / "stale", [*KNOWN, *read("b", 2)])
+    accepted = ("--accepted", str(tmp_path / "accepted.toml"))
+    assert run(["check", str(tmp_path / "known"), *accepted, "--update-accepted"]).returncode == 1
+    assert run(["check", str(tmp_path / "known"), *accepted]).returncode == 0
+    run(["check", str(tmp_path / "stale"), *accepted, "--update-accepted"])
+    stale = run(["check", str(tmp_path / "stale"), *accepted])
+    assert stale.returncode == 1
+    assert "b is not returned, but it exists" in stale.stdout
+    assert "put b = 'b'" in stale.stdout
+
+
+def test_a_deletion_of_a_range_without_a_response_explains_an_absent_key(tmp_path: Path) -> None:
+    deletion = call(1, "DeleteRange", {"key": "_", "range_end": "c"}, unknown="timeout")
+    verdicts = judged(tmp_path / "run", [*TWO_KEYS, *deletion, *deliver("c", 4), *read("b", 4)]).details["properties"]
+    assert (verdicts["linearizable"], verdicts["watch_reliable"]) == ("holds", "violated")  # type: ignore[index]
+
+
+def test_the_header_of_an_event_does_not_excuse_a_silent_watch(tmp_path: Path) -> None:
+    events = [*WATCH, *create("a", 2), *create("b", 3), *create("c", 4), *deliver("a", 2, header=4), *LATER]
+    assert judged(tmp_path / "run", events).details["properties"]["watch_alive"] == "violated"  # type: ignore[index]
