@@ -17,6 +17,8 @@ from dataclasses import replace
 from itertools import filterfalse, groupby, product
 from math import inf
 
+from msgspec import UNSET
+
 from kubeproof.conformance.proofs import narration
 from kubeproof.conformance.proofs.attempt import Attempt
 from kubeproof.conformance.proofs.custom_file import (
@@ -574,6 +576,7 @@ class _Proof:
 
     def _refute(self, attempt: Attempt, message: str, lines: list[str], run: Run) -> None:
         attempt.account.gaps.clear()  # The run settles what the prover has left open.
+        attempt.details.advice = UNSET  # It was about the proof.
         attempt.add_finding(message)
         attempt.details.counterexample = str(narration.save_run(self._spec, attempt.name, run, self._lassos.get(attempt.name)))
         attempt.details.steps = len(run.steps)

@@ -53,7 +53,7 @@ from kubeproof.models.logic.formulas import TRUE
 from kubeproof.models.logic.hints import Hints
 from kubeproof.models.logic.obligations import all_names, names_below, rests_on
 from kubeproof.models.logic.prover import Outcome, Task
-from kubeproof.models.logic.rankings import explain_premise
+from kubeproof.models.logic.rankings import advise_on_premise, explain_premise
 from kubeproof.models.logic.restatements import restates_guard
 from kubeproof.models.logic.specification import Kind, Property, Specification, Strength
 from kubeproof.models.logic.theorems import Shape, Theorem
@@ -236,11 +236,11 @@ def _assess_proof(spec: Specification, target: Property | Theorem, outcomes: Seq
     seconds = sum(outcome.seconds for outcome in finished)
     details = make_proof_details(spec.name, len(outcomes), len(proved))
     _describe_target(details, spec, target)
-    details.outside_epr = [f"{outcome.task.obligation}: {' '.join(outcome.cycle)}" for outcome in finished if outcome.cycle]
+    worst = refuted or undecided or doubted
     if double_checked:
         details.confirmed = sum(each.second is Status.PROVED for each in double_checked)
     attempt = Attempt(target.name, details, seconds)
-    if worst := refuted or undecided or doubted:
+    if worst:
         _add_failure(attempt, spec, target, worst)
     elif len(proved) < len(outcomes):
         attempt.add_stop(missing)
@@ -252,6 +252,9 @@ def _assess_proof(spec: Specification, target: Property | Theorem, outcomes: Seq
         attempt.add_gap(GapKind.UNCHECKED, "the proof has no obligation")
     else:
         attempt.add_success()
+    # Without a proof, only the obligation that has failed is of interest. Those of the lower layers would bury it.
+    noted = finished if attempt.holds else filter(None, [worst])
+    details.outside_epr = [f"{outcome.task.obligation}: {' '.join(outcome.cycle)}" for outcome in noted if outcome.cycle]
     return attempt
 
 
@@ -267,6 +270,8 @@ def _add_failure(attempt: Attempt, spec: Specification, target: Property | Theor
         message += f", in {outcome.task.spec}"
     elif failed in spec.theorems and spec.theorems[failed].shape is not Shape.CHOOSES:
         message += f"; {explain_premise(premise)}"
+        if outcome.picture:
+            attempt.details.advice = advise_on_premise(premise)
     attempt.lacks_facts = outcome.status is Status.REFUTED and not outcome.picture
     attempt.failed = failed
     attempt.failed_in = outcome.task.spec

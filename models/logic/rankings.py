@@ -61,7 +61,7 @@ from kubeproof.models.logic.theorems import Part, Shape, Theorem, Tuples
 After = Callable[[Any], Any]
 
 
-_ADVICE = {
+_DEMANDS = {
     "anywhere": "the invariants of `start_anywhere` must be inductive by themselves, and keep the counted sets finite",
     "finite": "declare each sort of that part of the rank `finite` or `in_use`; a number must never be negative",
     "exists": "where the goal is false, some action must be helpful",
@@ -74,11 +74,29 @@ _ADVICE = {
     "produces": "where the outputs miss the inner goal, an action of this specification must be able to change them",
     "approaches": "a step that changes the outputs must bring them closer to the goal, unless `stop` or `calms` excludes it",
 }
+_REMEDIES = {
+    "anywhere": "add the invariant that this state lacks to `start_anywhere`",
+    "finite": "bound that part of the rank, or replace it",
+    "exists": "if a guard disables each helpful action in this state, weaken it; otherwise name another helpful action",
+    "enabled": "weaken the guard that disables the helpful action in this state, or narrow the condition under which it helps",
+    "lowers": "add a part to the rank that this step lowers, or narrow the condition under which the action helps",
+    "keeps": "put a part that this step lowers before the one that it raises, or exclude the step with `stop` or `calms`",
+    "stays": "add a part to the rank that this step lowers, or widen the condition under which the action helps",
+    "waits": "widen the condition or the goal, so that one of them holds after this step",
+    "drives": "add a part to the rank that this change of an input lowers",
+    "produces": "weaken the guard that keeps the outputs from changing in this state",
+    "approaches": "strengthen the guard of this step, or exclude the step with `stop` or `calms`",
+}
+
+
+def advise_on_premise(name: str) -> str:
+    """Say what may repair a premise of a ranking, below the state or the step that refutes it."""
+    return f"{_REMEDIES[name.split()[0]]}. If the state cannot occur, rule it out with an invariant or with `assume`"
 
 
 def explain_premise(name: str) -> str:
     """Say what a premise of a ranking asks for."""
-    return _ADVICE[name.split()[0]]
+    return _DEMANDS[name.split()[0]]
 
 
 def list_premises(spec: Specification, theorem: Theorem) -> Premises:

@@ -143,10 +143,11 @@ def _state_open(result: Result) -> str:
 
 
 def _advise_on_gaps(result: Result, limits: Sequence[Limit], *, has_others: bool) -> Iterator[str]:
-    if result.get_details(ProofDetails).picture:
+    proof = result.get_details(ProofDetails)
+    if proof.advice:
+        yield proof.advice
+    elif proof.picture:
         yield "add an invariant that rules out the state before this step, or strengthen the step's guard"
-    if advice := result.get_details(ProofDetails).advice:
-        yield advice
     if reached := name_reached_limits(result.gaps, limits):
         yield f"run it again with a higher {reached}"
     if has_others and _is_cut_short(result):

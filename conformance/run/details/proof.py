@@ -154,7 +154,7 @@ class ProofDetails(SolverDetails):
     rests_on: list[str] | UnsetType = UNSET
     """The other properties and lemmas that its proof uses."""
     outside_epr: list[str] | UnsetType = UNSET
-    """The obligations outside the decidable fragment EPR, each with its cycle of sorts."""
+    """The obligations outside the decidable fragment EPR, each with its cycle of sorts. Without a proof, only the failed one."""
     confirmed: int | UnsetType = UNSET
     """With `--second-opinion`, the number of obligations that the second solver has proven, too."""
     strengthening: str | UnsetType = UNSET
@@ -184,7 +184,7 @@ class ProofDetails(SolverDetails):
     ending: list[str] | UnsetType = UNSET
     """For a design that does not converge, why nothing follows these writes, or which of them repeat."""
     advice: str | UnsetType = UNSET
-    """For a design that is not proven to converge, a change that may help. It was not tested."""
+    """For a liveness theorem or a design that is not proven, a change that may help. It was not tested."""
     endless_decisions: list[str] | UnsetType = UNSET
     """For a design without a goal, decisions that can write for ever."""
     is_design: bool | UnsetType = UNSET

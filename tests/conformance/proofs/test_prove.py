@@ -15,23 +15,25 @@ from typing import Any
 
 import pytest
 
+from kubeproof.conformance.commands.prove.failures import list_failures
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.proofs import second_opinion, work
 from kubeproof.conformance.proofs.chain import list_hypotheses
 from kubeproof.conformance.proofs.describe import describe_specification
 from kubeproof.conformance.proofs.mutants import check_shipped_mutants
-from kubeproof.conformance.proofs.prove import load_hints, prove, select_targets
+from kubeproof.conformance.proofs.prove import load_hints, prove, prove_loaded, select_targets
 from kubeproof.conformance.proofs.work import EVERY_ACTION, ProofOptions
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.models import catalogue
-from kubeproof.models.logic import ANY, FALSE, Action, Element, Formula, Specification, forall, hints, ite
+from kubeproof.models.logic import ANY, FALSE, Action, Element, Formula, Specification, exists, forall, hints, ite
 from kubeproof.models.logic.obligations import obligation
 from kubeproof.models.logic.prover import Opinion, Prover
 from kubeproof.models.logic.smtlib import smtlib
 from tests import commands
+from tests.models import jobs
 from tests.models.lock import build
 from tests.timing import TIMEOUT_S
 
@@ -65,6 +67,24 @@ def test_one_result_for_each_promise_and_control(lock: Specification) -> None:
         assert each.details["proved"] == each.details["obligations"] != 0
         assert str(each.details["solver"]).startswith("z3 ")
     assert [each.details["obligations"] for each in results] == [6, 8, 7, 1, 1]
+
+
+def test_a_failed_proof_has_one_note_and_the_advice_for_its_premise() -> None:
+    def prove_jobs(*, is_blocked: bool) -> Result:
+        spec = jobs.build().spec
+        # With this axiom, every obligation is outside EPR.
+        spec.axiom("cycle", forall(jobs.Job, lambda j: exists(jobs.Job, lambda k: j == k)), "each job is a job")
+        if is_blocked:
+            spec.actions["work"].require(FALSE, "never")
+        [result] = prove_loaded({"jobs": spec}, "all_done", ProofOptions(), Limits())
+        return result
+
+    assert len(prove_jobs(is_blocked=False).details["outside_epr"]) > 1
+    [problem] = list_failures([prove_jobs(is_blocked=True)], (), ())
+    [note] = [line for line in problem.why if "may not finish" in line]
+    assert "enabled work: all_done" in note
+    [fix] = problem.fixes
+    assert "weaken the guard that disables the helpful action" in repr(fix)
 
 
 def test_a_property_by_itself(lock: Specification) -> None:
