@@ -174,6 +174,15 @@ class NotAllowed(Exception):
         return "" if self.symbol is None else self.symbol.name
 
 
+class Undetermined(NotAllowed):
+    """A guard is neither true nor false. It reads the `unmapped` symbols, of which the step gives no value at all."""
+
+    def __init__(self, call: Call, guard: str, unmapped: Sequence[Symbol]) -> None:
+        why = f"{call.action} is not possible: its guard {guard} is not known to hold"
+        super().__init__(call.action, guard, None, why, call)
+        self.unmapped = unmapped
+
+
 class StepChecker:
     """Checks the steps of one world. Changes of the symbols in `ignoring` are not checked, as a control for tests."""
 
@@ -310,13 +319,13 @@ class StepChecker:
         """Apply the actions one after the other, and compare the result with the step."""
         done: list[str] = []
         for call in step.calls:
-            state = self._apply_action(call, state)
+            state = self._apply_action(call, state, step)
             done.append(call.action)
         self._require_known(step, state, done)
         self._require_claims(step.claims, state, done)
         return tuple(done)
 
-    def _apply_action(self, call: Call, state: Structure) -> Structure:
+    def _apply_action(self, call: Call, state: Structure, step: Abstract) -> Structure:
         action = self._actions[call.action]
         arguments = _bind(action, call)
         for parameter, value in arguments.items():
@@ -326,11 +335,23 @@ class StepChecker:
                 what = f"{value} is no {name_of(parameter.sort)}"
                 raise NotAllowed(call.action, parameter.name, None, f"{call.action} is not possible: {what}")
         for guard, holds in enabled(action, state, arguments).items():
+            if holds is False:
+                why = f"{call.action} is not possible: its guard {guard} does not hold"
+                raise NotAllowed(call.action, guard, None, why, call)
             # A guard that is unknown might be false, so it rejects the step, too.
             if holds is not True:
-                how = "does not hold" if holds is False else "is not known to hold"
-                raise NotAllowed(call.action, guard, None, f"{call.action} is not possible: its guard {guard} {how}", call)
+                raise Undetermined(call, guard, self._list_unmapped(action.guards[guard], step, call))
         return after(action, state, arguments)
+
+    def _list_unmapped(self, guard: Formula, step: Abstract, call: Call) -> list[Symbol]:
+        """Return the symbols without any value that a guard reads, also through the actions before its call."""
+        read = {*symbols_of(guard)}
+        earlier = [self._actions[each.action].updates for each in step.calls[: step.calls.index(call)]]
+        for updates in reversed(earlier):
+            read |= {source for symbol in read & updates.keys() for source in symbols_of(updates[symbol].body)}
+        tables = self._world.rigid, self._world.values, step.values, step.before.true, step.before.closed, step.before.values
+        mapped = {*chain(*tables, *earlier), *(relation for relation, _ in step.given)}
+        return sorted(read - mapped, key=lambda symbol: symbol.name)
 
     def _require_known(self, step: Abstract, state: Structure, done: Sequence[str]) -> None:
         """Compare the local state after the step with the result of the actions. All else must be as it was before."""

@@ -28,7 +28,7 @@ store = ObjectsOnApi(
 )
 pods, claims, sets = store.versions
 store.hold_names(pods, is_stored)
-store.link_cache(pods, upper.pod_cache, using=["pods_are_named"])
+store.link_cache(pods, upper.pod_cache, using=["pods_are_named", "readiness_is_recorded"])
 store.link_cache(claims, upper.claim_cache, using=["history_has_the_present"])
 store.link_cache(sets, upper.replicas_cache)
 store.link_cache(sets, upper.template_cache)

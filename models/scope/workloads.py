@@ -131,12 +131,12 @@ TABLES: dict[str, Table] = {
     "stateful_set": {
         "apps.v1.StatefulSet": {
             MODELLED: (
-                "spec: replicas template minReadySeconds spec.ordinals: start spec.updateStrategy: type"
+                "spec: replicas template minReadySeconds podManagementPolicy spec.ordinals: start spec.updateStrategy: type"
                 " spec.updateStrategy.rollingUpdate: partition spec.persistentVolumeClaimRetentionPolicy: whenScaled"
                 " status: currentRevision updateRevision currentReplicas"
             ),
-            Irrelevant("It only orders the steps, and the specification allows any order."): (
-                "spec: podManagementPolicy spec.updateStrategy.rollingUpdate: maxUnavailable"
+            Irrelevant("It only orders the deletions, and the specification allows any order of them."): (
+                "spec.updateStrategy.rollingUpdate: maxUnavailable"
             ),
             stateful_set.UNBLOCKED: "spec: podManagementPolicy",
             stateful_set.FREE_NAMES: "spec: volumeClaimTemplates",

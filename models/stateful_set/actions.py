@@ -38,6 +38,7 @@ from kubeproof.models.stateful_set.state import (
     ordered,
     outdated,
     pod_cache,
+    precedes,
     queued,
     ready,
     replicas_cache,
@@ -48,6 +49,7 @@ from kubeproof.models.stateful_set.state import (
     terminating,
     wanted,
     was_outdated,
+    was_ready,
     was_unwanted,
     was_wanted,
 )
@@ -55,6 +57,15 @@ from kubeproof.models.stateful_set.state import (
 
 def is_missing(c: Any, i: Any) -> Formula:
     return cached_wanted(c, i) & forall(Pod, lambda p: ~cached(c, p, i))
+
+
+def has_ready_predecessor(c: Any, i: Any) -> Formula:
+    """OrderedReady waits for the pod before (processReplica). It asks only its cache, in which that pod may be long gone."""
+
+    def is_up(j: Any) -> Formula:
+        return exists(Pod, lambda p: cached(c, p, j) & cached_healthy(c, p, j))
+
+    return ordered() >> forall(Ordinal, lambda j: precedes(j, i) >> is_up(j))
 
 
 def must_go(c: Any, p: Any, i: Any) -> Formula:
@@ -215,6 +226,7 @@ def request_pod(do: Action, c: Controller, p: Pod, i: Ordinal) -> None:
     do.require(queued(c), "syncs")
     do.require(~created(p), "new_pod")
     do.require(is_missing(c, i), "is_missing")
+    do.require(has_ready_predecessor(c, i), "has_ready_predecessor")
     do.require(~cached_outdated(c, p), "has_cached_template")
     do.require(~cached_claim(c, i), "claim_is_not_stale")
     creations.send(do, p, i)
@@ -291,6 +303,7 @@ def become_ready(do: Action, p: Pod, i: Ordinal) -> None:
     """A pod has been ready for minReadySeconds."""
     do.require(stored(p, i), "exists")
     do.add(ready, p)
+    do.set(was_ready, lambda j: was_ready(j) | stored(p, j))
 
 
 @stateful_set.action

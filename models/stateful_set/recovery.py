@@ -39,6 +39,7 @@ from kubeproof.models.stateful_set.state import (
     leads,
     outdated,
     pod_cache,
+    precedes,
     queued,
     ready,
     replicas_cache,
@@ -71,6 +72,14 @@ def may_proceed(c: Any) -> Formula:
 
 def is_unrequested(i: Any) -> Formula:
     return forall(Pod, lambda p: ~creating(p, i))
+
+
+def lacks_pod(i: Any) -> Formula:
+    return wanted(i) & is_vacant(i)
+
+
+def is_first_gap(i: Any) -> Formula:
+    return lacks_pod(i) & forall(Ordinal, lambda j: precedes(j, i) >> (wanted(j) & ~is_vacant(j)))
 
 
 def is_unwanted(p: Any, i: Any) -> Formula:
@@ -155,6 +164,11 @@ live.settles(
         "collect_claim": ENABLED,
         "observe_claim": lambda c, i: leads(c) & is_vacant(i) & ~claim_cache.is_current(c, i),
     },
+)
+live.assume(
+    "gaps_have_a_first",
+    exists(Ordinal, lacks_pod) >> exists(Ordinal, is_first_gap),
+    "the wanted ordinals are consecutive numbers, so one of those without a pod is the lowest",
 )
 # With pods at rest, no pod is removed any more, so each creation and deletion lowers one of these.
 writes = those(Ordinal, is_vacant), those(Pod, Ordinal, lambda p, i: stored(p, i) & ~terminating(p))

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from kubeproof.models.hypotheses import LISTS, ONE_WRITER
-from kubeproof.models.logic import Action, Formula, exists, forall
+from kubeproof.models.logic import Action, Formula, exists, forall, iff
 from kubeproof.models.logic.specification import Script, Steps
 from kubeproof.models.stateful_set.state import (
     BY_UID,
@@ -19,8 +19,11 @@ from kubeproof.models.stateful_set.state import (
     cached_failed,
     cached_outdated,
     cached_wanted,
+    failed,
     is_healthy,
     leads,
+    ordered,
+    precedes,
     queued,
     stateful_set,
     stored,
@@ -92,6 +95,33 @@ stateful_set.never(
     breaks="pods_are_bounded",
     without=["create.named_after_ordinal"],
     script=Script((("start", SUCCESSOR), *begin, *make_pod(1, c=1)), two_leaders),
+)
+
+# ---- in which order they start
+
+two = one | {"ordinal": 2}
+in_order = ordered() & forall(Ordinal, lambda i, j: iff(precedes(i, j), (i != j) & ~precedes(j, i)))
+
+stateful_set.sometimes(
+    "predecessor_has_failed",
+    "With OrderedReady, a pod is created after the one before it has failed, because the cache still has that one as ready.",
+    # In the link to api.py, the StatefulSet and its two claims need names, too.
+    Script((*begin, "become_ready", "observe", ("fail", FIRST), *make_pod(1)), two | {"name": 5}, in_order),
+    exists(Pod, Pod, Ordinal, Ordinal, lambda p, q, i, j: precedes(i, j) & stored(p, i) & failed(p) & stored(q, j)),
+)
+stateful_set.never(
+    "predecessor_is_not_awaited",
+    "With OrderedReady, the controller sends the creation of the second pod while the first is still starting.",
+    breaks="first_pods_start_in_order",
+    without=["request_pod.has_ready_predecessor"],
+    script=Script((*begin, "observe", ("request_pod", SECOND)), two, in_order),
+)
+stateful_set.never(
+    "second_ordinal_starts_first",
+    "With OrderedReady, the second ordinal gets a pod without a request, and the first has none.",
+    breaks="first_pods_start_in_order",
+    without=["create.requested"],
+    script=Script(("create",), two, in_order, ends=exists(Pod, Ordinal, Ordinal, lambda p, i, j: precedes(i, j) & stored(p, j))),
 )
 
 # ---- which pods are deleted

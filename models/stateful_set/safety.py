@@ -34,7 +34,10 @@ from kubeproof.models.stateful_set.state import (
     missed_update,
     name,
     name_for,
+    ordered,
     outdated,
+    precedes,
+    ready,
     replicas_cache,
     stale_claim,
     stateful_set,
@@ -42,6 +45,7 @@ from kubeproof.models.stateful_set.state import (
     template_cache,
     wanted,
     was_outdated,
+    was_ready,
     was_unwanted,
     was_wanted,
 )
@@ -67,7 +71,12 @@ def one_pod_per_ordinal(p: Pod, q: Pod, i: Ordinal) -> Formula:
     return (stored(p, i) & stored(q, i)) >> (p == q)
 
 
-WELL_FORMED = ("pods_are_named", "pod_cache_shows_the_past", "one_pod_per_ordinal", "leader_has_led")
+@stateful_set.invariant
+def readiness_is_recorded(p: Pod, i: Ordinal) -> Formula:
+    return (stored(p, i) & ready(p)) >> was_ready(i)
+
+
+WELL_FORMED = ("pods_are_named", "readiness_is_recorded", "pod_cache_shows_the_past", "one_pod_per_ordinal", "leader_has_led")
 """What recovery needs of its first state."""
 
 
@@ -81,6 +90,14 @@ def pods_are_bounded(p: Pod, q: Pod, i: Ordinal) -> Formula:
     """A StatefulSet with a fixed `ordinals.start` never has more pods than its highest `replicas` so far. Each pod has an ordinal
     of its own that the StatefulSet has wanted at some time, whatever the number of leaders and faults."""
     return stored(p, i) >> (was_wanted(i) & (stored(q, i) >> (p == q)))
+
+
+@stateful_set.invariant(source="StatefulSet, deployment and scaling guarantees")
+def first_pods_start_in_order(p: Pod, i: Ordinal, j: Ordinal) -> Formula:
+    """With OrderedReady, an ordinal gets its first pod only after a pod of the ordinal before it has been ready, unless it is the
+    `ordinals.start` of some version of the StatefulSet. That holds with any number of leaders and with stale caches. But by the
+    time of the creation, the earlier pod may have failed or be gone."""
+    return (ordered() & precedes(j, i) & (creating(p, i) | existed(p, i))) >> was_ready(j)
 
 
 def was_disturbed(i: Any) -> Formula:

@@ -63,6 +63,13 @@ stateful_set = Specification(
 
 name_for = stateful_set.function("name_for", Ordinal, to=Name, rigid=True, says="the pod name of the ordinal, such as db-0")
 ordered = stateful_set.relation("ordered", rigid=True, says="the podManagementPolicy is OrderedReady")
+precedes = stateful_set.relation(
+    "precedes",
+    Ordinal,
+    Ordinal,
+    rigid=True,
+    says="the first ordinal is one less than the second, and no version of the StatefulSet has the second as `ordinals.start`",
+)
 wanted = stateful_set.relation(
     "wanted", Ordinal, says="the StatefulSet wants a pod of this ordinal; their number is spec.replicas"
 )
@@ -85,6 +92,7 @@ displaced = stateful_set.relation(
 )
 was_wanted = stateful_set.relation("was_wanted", Ordinal, ghost=True, says="some version of the StatefulSet wants the ordinal")
 was_unwanted = stateful_set.relation("was_unwanted", Ordinal, ghost=True, says="some version does not want it")
+was_ready = stateful_set.relation("was_ready", Ordinal, ghost=True, says="a pod of the ordinal is or was ready")
 was_outdated = stateful_set.relation("was_outdated", Pod, ghost=True, says="some version wants another template than the pod's")
 missed_scaling = stateful_set.relation(
     "missed_scaling", Controller, Ordinal, ghost=True, says="a version after the cached one has added or dropped the ordinal"
@@ -100,6 +108,7 @@ stateful_set.init("first_version", forall(Ordinal, lambda i: (was_wanted(i) | ~w
 stateful_set.init("no_other_version", forall(Ordinal, lambda i: ~(was_wanted(i) & was_unwanted(i))))
 stateful_set.init("no_ordinals", forall(Pod, Ordinal, lambda p, i: ~stored(p, i)))
 stateful_set.init("no_claims", forall(Ordinal, lambda i: ~stale_claim(i)))
+stateful_set.init("never_ready", forall(Ordinal, lambda i: ~was_ready(i)))
 stateful_set.init("no_pods", forall(Pod, lambda p: ~outdated(p) & ~ready(p) & ~failed(p) & ~terminating(p) & ~condemned(p)))
 stateful_set.init(
     "no_history", forall(Pod, Ordinal, lambda p, i: ~created(p) & ~existed(p, i) & ~deleted(p) & ~displaced(p) & ~was_outdated(p))
@@ -150,7 +159,9 @@ pod_cache = environment.cache(
         cached_healthy: lambda p, i: stored(p, i) & is_healthy(p),
         cached_failed: lambda p, i: stored(p, i) & failed(p) & ~terminating(p),
     },
-    was_stored=lambda p, i, is_present, _, has_failed: is_present >> (existed(p, i) & (has_failed >> failed(p))),
+    was_stored=lambda p, i, is_present, is_up, has_failed: (
+        is_present >> (existed(p, i) & (is_up >> was_ready(i)) & (has_failed >> failed(p)))
+    ),
     is_not_older=lambda *_: TRUE,
 )
 claim_cache = environment.cache(

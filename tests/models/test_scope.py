@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterator
 from dataclasses import replace
+from pathlib import Path
+from zlib import crc32
 
 import pytest
 
@@ -23,12 +25,25 @@ from kubeproof.models.scope.reads import READS, Reason, explain_read, list_reads
 from kubeproof.models.scope.rows import MODELLED, Irrelevant, list_paths
 
 OF_ETCD = {"raft", "membership", "reads", "lease_reads", "mvcc", "watch", "lease", "backup"}
+REVIEWED = Path(__file__).with_name("reviewed.tsv")
 WITHOUT_CONTROLLER = {"api", "end_to_end", "election"}
 """Their actions read only the object that they write."""
 
 
 def list_assumed(spec: Specification) -> set[Hypothesis]:
     return {*list_hypotheses(spec), *spec.list_own_hypotheses()}
+
+
+@pytest.mark.parametrize("name", TABLES)
+def test_what_a_specification_omits_was_read_again_since_it_changed(name: str) -> None:
+    """No program can tell whether these sentences are true, and a new symbol or guard is what makes them false."""
+    spec = catalogue.load(name)
+    guards = [f"{action.name}.{guard}" for action in spec.actions.values() for guard in action.guards]
+    digest = f"{crc32(' '.join(sorted([*guards, *(symbol.name for symbol in spec.symbols)])).encode()):08x}"
+    assert f"{name}\t{digest}" in REVIEWED.read_text().splitlines(), (
+        f"the symbols or guards of {name} have changed. Correct what its docstring, models/scope/, models/coverage.toml and"
+        f" conformance/systems/refinements.toml say that it omits. Then set its digest in {REVIEWED} to {digest}"
+    )
 
 
 # ---- fields

@@ -68,8 +68,9 @@ def claims_of(spec):
 def test_hints_are_up_to_date(spec: Specification) -> None:
     known = hints.load(spec.name)
     stale = [name for name, (print_, _) in known.proofs.items() if obligation(spec, name).fingerprint() != print_]
-    assert known.proofs
-    assert stale == []
+    cure = f"run `kubeproof prove {spec.name} --update-hints`"
+    assert known.proofs, cure
+    assert stale == [], cure
 
 
 @pytest.mark.parametrize(

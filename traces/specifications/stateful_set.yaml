@@ -16,6 +16,12 @@ guards:
     changes:
       - {line: 3, set: {requestObject.spec.replicas: 0, responseObject.spec.replicas: 0}}
       - {line: 6, end: true}
+  request_pod.has_ready_predecessor:
+    says: A StatefulSet with two replicas gets its second pod while the first is not ready yet.
+    file: audit/ordinals.log.gz
+    changes:
+      - {line: 3, set: {requestObject.spec.replicas: 2, responseObject.spec.replicas: 2}}
+      - {line: 6, copy_after: 6, replace: {db-0: db-1, '"1361"': '"1362"', d421606a: e532717b}, end: true}
   condemn.has_failed_or_is_displaced:
     says: The controller deletes a wanted pod that runs, although the template is unchanged.
     file: audit/ordinals.log.gz

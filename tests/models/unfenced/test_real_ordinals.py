@@ -1,4 +1,4 @@
-"""The real StatefulSet controller takes the runs `each_replacement_is_deleted` and `ended_pods_block_each_other`."""
+"""The real StatefulSet controller takes the runs of models/stateful_set that are unexpected, and keeps its order of starts."""
 
 import pytest
 
@@ -32,6 +32,22 @@ def test_one_stale_leader_deletes_each_replacement_of_a_failed_pod_and_no_other(
         cluster.report(cluster.wait_for_pods(2)[-1])
         former.resume()
     assert cluster.get(PODS, "web-0") == undisturbed
+
+
+def test_an_ordinal_awaits_its_predecessor_but_only_in_the_cache(cluster):
+    """This is `first_pods_start_in_order` from a later `ordinals.start`, and then the run `predecessor_has_failed`."""
+    leader = cluster.elect("statefulset")
+    cluster.create_workload(STATEFUL_SETS, {"nodeName": "node"}, replicas=2, ordinals={"start": 5})
+    # A sync writes the status after its creations.
+    wait_until(lambda: cluster.get(STATEFUL_SETS, "web")["status"]["replicas"])
+    leader.settle()
+    assert [*map(name, cluster.list_objects(PODS))] == ["web-5"]
+    leader.hold_events(PODS)
+    cluster.report("web-5")
+    cluster.report("web-5", "Failed")
+    wait_until(lambda: leader.deliver_event(PODS))
+    wait_until(lambda: cluster.get(PODS, "web-6"))
+    assert cluster.get(PODS, "web-5")["status"]["phase"] == "Failed"
 
 
 def test_two_surplus_pods_that_have_ended_stay_until_a_user_deletes_one(cluster):

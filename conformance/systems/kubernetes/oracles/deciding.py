@@ -9,13 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from kubeproof.conformance.refinement.judge import Abstract, NotAllowed, StepChecker, World
+from kubeproof.conformance.refinement.judge import Abstract, NotAllowed, StepChecker, Undetermined, World
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
 from kubeproof.conformance.systems.kubernetes.oracles.cluster import CLUSTER, is_for_default_scheduler
 from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Excerpt, Oracle
 from kubeproof.conformance.systems.kubernetes.oracles.workloads import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.rules.identities import STATEFUL_SET_CONTROLLER
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.models.logic.specification import Specification
 
@@ -44,9 +45,28 @@ class Decision(NamedTuple):
     """Whether the write is accepted only from a cache that lacks a write of another leader."""
 
 
+class _RealStepChecker(StepChecker):
+    """Checks the steps of real components, which are not to blame for what our mapping lacks."""
+
+    def __init__(self, specification: Specification) -> None:
+        super().__init__(specification, World({}, {}, {}))
+        self._name = specification.name
+
+    def check(self, step: Abstract) -> tuple[str, ...]:
+        try:
+            return super().check(step)
+        except Undetermined as error:
+            if not error.unmapped:
+                raise
+            names = ", ".join(symbol.name for symbol in error.unmapped)
+            raise RuntimeError(
+                f"the mapping to {self._name} gives no value to {names}, which the guard {error.reason} reads"
+            ) from None
+
+
 def make_step_checker(specification: Specification) -> StepChecker:
     """Return a checker for steps that bring their own elements and rigid relations."""
-    return StepChecker(specification, World({}, {}, {}))
+    return _RealStepChecker(specification)
 
 
 class Decider:
@@ -109,7 +129,10 @@ def is_accounted_for(write: Write, actor: str) -> bool:
 
     Specifications demand that of its own writes, if it has got their responses. Another scheduler may have the same name.
     An eviction is listed in the budget until the disruption controller has observed it. Any other may miss it.
+    The StatefulSet controller awaits none of its writes of pods. But a creation shows that its cache is past the former pod.
     """
+    if actor == STATEFUL_SET_CONTROLLER and write.kind == "pods" and not write.creates:
+        return False
     if write.request.path.endswith("/eviction") and actor == DISRUPTION_CONTROLLER:
         return True
     if write.change == BINDS and not is_for_default_scheduler(write.value):

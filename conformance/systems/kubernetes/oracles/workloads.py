@@ -21,7 +21,9 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     is_deleted,
     is_healthy,
     labels,
+    name,
     namespace,
+    owners,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
@@ -32,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.availability import Ava
 from kubeproof.conformance.systems.kubernetes.refinement.job import TRACKING, Job, count_successes, list_successes
 from kubeproof.conformance.systems.kubernetes.refinement.replica_set import ReplicaSetWrites
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.rolling_update import RollingUpdate
-from kubeproof.conformance.systems.kubernetes.refinement.stateful_set import REVISION_LABEL, StatefulSet, get_ordinal
+from kubeproof.conformance.systems.kubernetes.refinement.stateful_set import REVISION_LABEL, StatefulSet, get_ordinal, is_ordered
 from kubeproof.conformance.systems.kubernetes.refinement.surge import Surge
 from kubeproof.conformance.systems.kubernetes.rules.replicas import compute_rollout_limits, get_spec_replicas
 
@@ -180,29 +182,43 @@ def _get_strategy(deployment: Object) -> str:
 
 
 def _select_stateful_pod(objects: Objects, write: Write) -> Excerpt | None:
-    """Select a StatefulSet and the created or deleted pod. Other pods do not matter: the API server has accepted the name."""
+    """Select a StatefulSet and the created or deleted pod, with the pod for which a creation had to wait."""
     stateful_set = _find_workload(objects, "statefulsets", write.value)
     if write.kind != "pods" or stateful_set is None or not (write.creates or write.deletes):
         return None
     revision = objects.get("controllerrevisions", labels(write.value).get(REVISION_LABEL, ""), namespace(write.value))
+    short = _keep_ordinals(stateful_set, write)
+    predecessor = _find_predecessor(objects, short, write.value) if get_spec_replicas(short) > 1 else None
     past = [
-        *create_all("statefulsets", [_keep_ordinal(stateful_set, write.value)]),
+        *create_all("statefulsets", [short]),
         *create_all("controllerrevisions", filter(None, [revision])),
-        *create_all("pods", filter(None, [write.old])),
+        *create_all("pods", filter(None, [predecessor, write.old])),
     ]
     return Excerpt(past, write)
 
 
-def _keep_ordinal(stateful_set: Object, pod: Object) -> Object:
-    """Return a StatefulSet without the ordinals of other pods, so that the work does not grow with its replicas."""
-    suffix = get_ordinal(pod).rpartition("-")[2]
+def _find_predecessor(objects: Objects, short: Object, pod: Object) -> Object | None:
+    """Return the first pod of a shortened StatefulSet, as a sibling of `pod`. The same sync may have adopted it."""
+    found = objects.get("pods", f"{name(short)}-{short['spec']['ordinals']['start']}", namespace(pod))
+    if found is None or controller(found) not in (uid(short), ""):
+        return None
+    return found | {"metadata": found["metadata"] | {"ownerReferences": owners(pod)}, "spec": {}}
+
+
+def _keep_ordinals(stateful_set: Object, write: Write) -> Object:
+    """Return a StatefulSet with only the written ordinal, and the one for which a creation waits.
+
+    So the work does not grow with its replicas.
+    """
+    suffix = get_ordinal(write.value).rpartition("-")[2]
     ordinal = int(suffix) if suffix.isdecimal() else -1
     position = ordinal - (at(stateful_set, "spec", "ordinals", "start") or 0)
     is_wanted = 0 <= position < get_spec_replicas(stateful_set)
     strategy = stateful_set["spec"].get("updateStrategy") or {}
     is_held_back = position < (at(strategy, "rollingUpdate", "partition") or 0)
-    strategy = strategy | {"rollingUpdate": {"partition": int(is_held_back)}}
-    return set_spec(stateful_set, replicas=int(is_wanted), ordinals={"start": ordinal}, updateStrategy=strategy)
+    awaited = int(write.creates and is_wanted and position > 0 and is_ordered(stateful_set))
+    strategy = strategy | {"rollingUpdate": {"partition": awaited + is_held_back}}
+    return set_spec(stateful_set, replicas=awaited + is_wanted, ordinals={"start": ordinal - awaited}, updateStrategy=strategy)
 
 
 # ---- Jobs
@@ -345,7 +361,7 @@ WORKLOADS = (
         StatefulSet,
         ["statefulset-controller"],
         _select_stateful_pod,
-        cached=("statefulsets",),
+        cached=("statefulsets", "pods"),
         kinds=["pods"],
         changes=(CREATES, DELETES),
         needs="a StatefulSet whose controller creates or deletes pods",

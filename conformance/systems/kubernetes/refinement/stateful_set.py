@@ -6,7 +6,7 @@ name in the store differs, the specification rejects its creation.
 
 There is one process at a time, and a request is applied in the step that sends it. failover/stateful_set.py has the other cases.
 In scripts, a creation or deletion is checked against the controller's cache. Where only writes are known, as of a real
-controller, it is checked against the stored pods.
+controller, it is checked against the stored pods, and against the last state in which the pod before was ready.
 
 When all informers of a script have caught up, the mapping declares the work queue empty. The specification allows that only if no
 work is left, which detects a lost wake-up.
@@ -15,6 +15,7 @@ work is left, which detects a lost wake-up.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Model
@@ -70,13 +71,15 @@ class StatefulSet(StoreAbstraction):
 
     specification = spec.stateful_set
     kinds = ("statefulsets", "controllerrevisions", "pods", "persistentvolumeclaims")
-    progress = Progress(unneeded=frozenset({"uids_remain", "one_leader_remains"}), settled=IS_SETTLED)
+    progress = Progress(unneeded=frozenset({"uids_remain", "one_leader_remains", "gaps_have_a_first"}), settled=IS_SETTLED)
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
         self._members = Members(set(), {}, set(), set(), set(), set())
         self._pods: dict[str, Write] = {}
         """The latest write of each pod that belonged to a StatefulSet when it was created."""
+        self._last_healthy: dict[str, Object] = {}
+        """By ordinal, the latest version of a pod that was healthy."""
         self._stale_claims: set[str] = set()
         self._may_retry = False
         self._process = 0
@@ -85,11 +88,24 @@ class StatefulSet(StoreAbstraction):
         """The cache with which the controller has decided on the latest step, if that is known."""
 
     def compute_rigid(self, elements: Elements) -> Tuples:
-        policies = {at(each, "spec", "podManagementPolicy") for each in self.list_versions("statefulsets")}
+        ordinals = elements[spec.Ordinal]
         return {
-            spec.name_for: [(ordinal, ordinal) for ordinal in elements[spec.Ordinal]],
-            spec.ordered: [] if policies == {"Parallel"} else [()],
+            spec.name_for: [(ordinal, ordinal) for ordinal in ordinals],
+            spec.precedes: [(previous, each) for each in ordinals if (previous := self._find_predecessor(each)) in ordinals],
+            spec.ordered: [()] if any(map(is_ordered, self.list_versions("statefulsets"))) else [],
         }
+
+    @cached_property
+    def _independent(self) -> set[str]:
+        """The ordinals that wait for no other in some version: the first, or with Parallel all."""
+        versions = self.list_versions("statefulsets")
+        return {ordinal for each in versions for ordinal in list_ordinals(each)[: 1 if is_ordered(each) else None]}
+
+    def _find_predecessor(self, ordinal: str) -> str | None:
+        prefix, _, number = ordinal.rpartition("-")
+        if ordinal in self._independent or not number.isdecimal() or int(number) == 0:
+            return None
+        return f"{prefix}-{int(number) - 1}"
 
     def list_fixed_elements(self) -> Elements:
         ordinals = [ordinal for stateful_set in self.list_versions("statefulsets") for ordinal in list_ordinals(stateful_set)]
@@ -142,13 +158,17 @@ class StatefulSet(StoreAbstraction):
         if self._cache is None:
             yield self._act("observe_claim", i=ordinal)
             return
+        yield from self._replace_cached(ordinal, members, self._cache.pods)
+        holders = [owner["name"] for claim in self._cache.claims for owner in owners(claim) if owner["kind"] == "Pod"]
+        yield self._act("deliver_claim", i=ordinal, is_stale=ordinal in holders)
+
+    def _replace_cached(self, ordinal: str, members: Members, pods: Sequence[Object]) -> Iterator[Proposal]:
+        """Give the process the one of some pods that has an ordinal, instead of the stored one."""
         for pod, its_ordinal in members.stored.items():
             if its_ordinal == ordinal:
                 yield self._act("deliver_pod", p=pod, i=ordinal, is_present=False, is_up=False, has_failed=False)
-        if cached := find_member(self._cache.pods, ordinal):
+        if cached := find_member(pods, ordinal):
             yield self._deliver(cached)
-        holders = [owner["name"] for claim in self._cache.claims for owner in owners(claim) if owner["kind"] == "Pod"]
-        yield self._act("deliver_claim", i=ordinal, is_stale=ordinal in holders)
 
     def _deliver(self, pod: Object) -> Proposal:
         state = {"is_present": True, "is_up": is_healthy(pod), "has_failed": has_ended(pod)}
@@ -167,9 +187,11 @@ class StatefulSet(StoreAbstraction):
         is_member = pod in self._pods or (write.kind == "pods" and write.creates and _has_stateful_set(write.value))
         if is_member:
             self._pods[pod] = write
+            if is_healthy(write.new):
+                self._last_healthy[get_ordinal(write.value)] = write.value
         self._members = self._find_members()
         if is_member and write.creates:
-            yield from self._explain_creation(write.value, old)
+            yield from self._explain_creation(write, old)
         elif is_member and write.deletes and write.actor == AGENT:
             yield from self._explain_deletion(write, old)
             old = old._replace(terminating=old.terminating | {pod})
@@ -189,10 +211,16 @@ class StatefulSet(StoreAbstraction):
             self._stale_claims.remove(ordinal)
             yield "collect_claim", {"i": ordinal}
 
-    def _explain_creation(self, pod: Object, old: Members) -> Iterator[Proposal]:
+    def _explain_creation(self, write: Write, old: Members) -> Iterator[Proposal]:
+        pod = write.value
         ordinal = get_ordinal(pod)
         yield self._act("observe_spec")
         yield from self._explain_cache(ordinal, old)
+        previous = self._find_predecessor(ordinal)
+        if previous and write.actor == AGENT:
+            yield from self._replace_cached(previous, old, self._cache.pods if self._cache else [*self._last_healthy.values()])
+        elif previous:  # A scenario may start with any pods. They have a past that no write shows.
+            yield self._act("deliver_pod", p=uid(pod), i=previous, is_present=True, is_up=True, has_failed=False)
         yield self._act("request_pod", p=uid(pod), i=ordinal)
         yield "create", {"p": uid(pod), "i": ordinal, "n": name(pod)}
 
@@ -277,6 +305,11 @@ def _has_stateful_set(pod: Object) -> bool:
 def get_ordinal(pod: Object) -> str:
     """Return the name under which the peers of a pod know it."""
     return at(pod, "spec", "hostname") or name(pod)
+
+
+def is_ordered(stateful_set: Object) -> bool:
+    """Whether each pod of a StatefulSet waits for the one before it."""
+    return bool(at(stateful_set, "spec", "podManagementPolicy") != "Parallel")
 
 
 def list_ordinals(stateful_set: Object) -> list[str]:

@@ -46,6 +46,18 @@ def check(folder, claims, trace=TRACE, **options):
     return check_coverage(NAME, Limits(), folder=folder, **options)
 
 
+@pytest.mark.parametrize("name", catalogue.NAMES)
+def test_no_action_or_guard_of_a_shipped_specification_is_open(name):
+    """A guard that reads what the mapping of logs omits accepts every log. Only an edit that it must reject shows that."""
+    spec = catalogue.load(name)
+    actions, guards = measure_coverage(spec, load_claims(spec))
+    assert [*actions.open, *guards.open] == [], (
+        f"add a recording, an edit or a reason to traces/specifications/{name}.yaml, and run"
+        f" `python -m tools.trace_coverage {name}`. If the edit is accepted, the guard is empty in logs: keep the objects that it"
+        " reads in the excerpt of conformance/systems/kubernetes/oracles/"
+    )
+
+
 def test_true_claims_hold(tmp_path):
     result = check(tmp_path, claim_edit(TOO_FEW))
     assert (result.verdict, result.message) == (Verdict.HOLDS, "2 of 10 actions occur, 1 of 3 guards reject an edit")

@@ -83,7 +83,8 @@ class StatefulSet(stateful_set.StatefulSet):
         self._ordinals: set[str] = set()
 
     def list_fixed_elements(self) -> Elements:
-        return {spec.Name: [*super().list_fixed_elements()[spec.Name], *self._members.wanted, *self._ordinals]}
+        names = [*super().list_fixed_elements()[spec.Name], *self._members.wanted, *self._ordinals]
+        return {spec.Name: names, spec.Ordinal: [*self._ordinals]}
 
     def take(self, writes: Iterable[Write], step: FailoverStep) -> MappedStep:
         move = step.move
@@ -136,6 +137,9 @@ class StatefulSet(stateful_set.StatefulSet):
         for ordinal in map(_get_target, _select(requests, "POST")):
             pod = self._note_creation(ordinal, may_arrive=True)
             yield from self._explain_view(owner, pod, ordinal, is_outdated=False)
+            if previous := self._find_predecessor(ordinal):
+                self._ordinals.add(previous)
+                yield from self._replace_cached(previous, self._members, pods)
             yield self._act("request_pod", p=pod, i=ordinal)
         for ordinal in map(_get_target, _select(requests, "DELETE")):
             cached = find_member(pods, ordinal)
@@ -156,7 +160,8 @@ class StatefulSet(stateful_set.StatefulSet):
             yield self._act("deliver_template", p=pod, is_outdated=is_outdated)
         yield from self._explain_cache(ordinal, self._members)
 
-    def _explain_creation(self, pod: Object, _old: Members) -> Iterator[Proposal]:
+    def _explain_creation(self, write: Write, _old: Members) -> Iterator[Proposal]:
+        pod = write.value
         self._creating.pop(uid(pod), None)
         yield "create", {"p": uid(pod), "i": get_ordinal(pod), "n": name(pod)}
 

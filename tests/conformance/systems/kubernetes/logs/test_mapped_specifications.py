@@ -21,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import 
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cloud import OWN_CONTROLLER
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.coordinated_election import NO_RESPONSE
 from kubeproof.conformance.systems.kubernetes.logs.specifications.registry import NOT_SHOWN, OF_VERSIONS, OF_WRITES
+from kubeproof.conformance.systems.kubernetes.refinement.stateful_set import StatefulSet
 from kubeproof.conformance.systems.kubernetes.rules.jobs import TRACKING
 from kubeproof.models import catalogue
 from tests.recorded import TESTDATA, find_recording, skip_without
@@ -261,6 +262,56 @@ def test_a_stateful_set_may_have_any_number_of_replicas(check, start, verdict):
     fields = {"responseObject.spec.replicas": 2**31 - 1, "responseObject.spec.ordinals": {"start": start}}
     huge = {"where": {"responseObject.kind": "StatefulSet"}, "set": fields}
     assert check("stateful_set", "ordinals", huge, {"line": 14, "end": True}).verdict is verdict
+
+
+def create_second_ordinal(after, **spec):
+    """Edit `ordinals`, in which db-0 is created in line 6, is ready in 10, is evicted in 16, and is removed in 20."""
+    fields = {f"responseObject.spec.{field}": value for field, value in {"replicas": 2, **spec}.items()}
+    renamed = {"db-0": "db-1", '"1361"': '"1410"', "d421606a": "e532717b", "T12:19:5": "T12:29:5"}
+    return (
+        {"where": {"responseObject.kind": "StatefulSet"}, "set": fields},
+        {"line": 6, "copy_after": after, "replace": renamed, "end": True},
+    )
+
+
+@pytest.mark.parametrize(
+    ("changes", "verdict"),
+    [
+        pytest.param(create_second_ordinal(6), Verdict.VIOLATED, id="starting"),
+        pytest.param(create_second_ordinal(6, podManagementPolicy="Parallel"), Verdict.HOLDS, id="parallel"),
+        pytest.param(create_second_ordinal(10), Verdict.HOLDS, id="ready"),
+        pytest.param(create_second_ordinal(20), Verdict.HOLDS, id="removed since"),
+        pytest.param(create_second_ordinal(33), Verdict.HOLDS, id="deleted by the controller since"),
+        pytest.param([*create_second_ordinal(6), {"line": 6, "drop": True}], Verdict.VIOLATED, id="never created"),
+    ],
+)
+def test_an_ordinal_waits_until_some_cache_has_a_ready_predecessor(check, changes, verdict):
+    result = check("stateful_set", "ordinals", *changes)
+    assert result.verdict is verdict, result.message
+    assert ("has_ready_predecessor" in repr(result)) is (verdict is Verdict.VIOLATED)
+
+
+def test_the_first_ordinal_waits_for_none(check):
+    started_later, _ = create_second_ordinal(6, ordinals={"start": 1})
+    renamed = {"line": 6, "replace": {"db-0": "db-1"}, "end": True}
+    assert check("stateful_set", "ordinals", started_later, renamed).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    "lacking", [{"lines": [1, 10]}, {"where": {"objectRef.resource": "pods", "objectRef.subresource": "status"}}]
+)
+def test_a_log_that_lacks_the_readiness_of_a_predecessor_proves_nothing(check, lacking):
+    assert check("stateful_set", "ordinals", *create_second_ordinal(20), lacking | {"drop": True}).verdict is not Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(("method", "symbol"), [("compute_rigid", "precedes"), ("compute_state", "wanted")])
+def test_a_symbol_that_a_mapping_lacks_is_an_internal_error(check, monkeypatch, method, symbol):
+    compute = getattr(StatefulSet, method)
+    monkeypatch.setattr(
+        StatefulSet, method, lambda *all_: {key: rows for key, rows in compute(*all_).items() if key.name != symbol}
+    )
+    with pytest.raises(RuntimeError, match=f"the mapping to stateful_set gives no value to {symbol}"):
+        check("stateful_set", "ordinals")
 
 
 def test_a_pod_that_names_its_node_may_be_unknown_to_the_scheduler(check):

@@ -66,6 +66,13 @@ def test_a_leader_that_exceeds_the_bound_is_rejected(monkeypatch):
     assert find_rejections("stateful_set", exploration) == {"request_pod.is_missing"}
 
 
+def test_a_leader_that_does_not_await_the_predecessor_is_rejected(monkeypatch):
+    settings = {"replicas": 2, "nodes": 2, "fault": "none", "deletions": 1, "delays": 1}
+    assert not find_rejections("stateful_set", search(**settings))
+    monkeypatch.setattr(CONTROLLER.Situation, "is_ordered", False)
+    assert find_rejections("stateful_set", search(**settings)) == {"request_pod.has_ready_predecessor"}
+
+
 def test_a_leader_that_keeps_an_outdated_pod_does_not_recover(monkeypatch):
     monkeypatch.setattr(CONTROLLER, "_next_outdated", lambda _: [])
     exploration = search()
