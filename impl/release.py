@@ -294,6 +294,11 @@ class Behaviour(Enum):
 
     # ---- clients and leader election
 
+    STALE_LEASE_RELEASED = Row(
+        Release.V1_34,
+        "A former leader that stops releases the Lease of its successor.",
+        "client-go, tools/leaderelection/leaderelection.go, release",
+    )
     SCHEDULER_STARTS_CONSISTENTLY = Row(
         Release.V1_35,
         "A new scheduler starts with the latest state, not with that of an API server that lags.",

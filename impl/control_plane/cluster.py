@@ -257,7 +257,7 @@ class Cluster:
             ELECTION,
             release_on_cancel=lease == SCHEDULER or release.has(Behaviour.MANAGERS_RELEASE_LEASES),
             release_retries=release.has(Behaviour.LEASE_RELEASE_RETRIED),
-            release_only_own=release.has(Behaviour.LEADERS_FENCED),
+            release_only_own=not release.has(Behaviour.STALE_LEASE_RELEASED),
             cancel_before_release=release.has(Behaviour.LEADERS_FENCED),
             bugs=self.options.bugs.election,
             coordinated=self.options.flags.coordinator is not None and lease in (CONTROLLER_MANAGER, SCHEDULER),

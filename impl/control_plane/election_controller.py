@@ -24,7 +24,7 @@ class ElectionController(Elected):
             request_timeout=TICKS,  # Its lock is given a renew deadline of 10 nanoseconds, and so has the shortest timeout.
             release_on_cancel=True,
             release_retries=release.has(Behaviour.LEASE_RELEASE_RETRIED),
-            release_only_own=release.has(Behaviour.LEADERS_FENCED),
+            release_only_own=not release.has(Behaviour.STALE_LEASE_RELEASED),
             cancel_before_release=release.has(Behaviour.LEADERS_FENCED),
         )
         start = make_coordinator(lambda: machine.wall, coordinator)

@@ -284,7 +284,8 @@ def stop_leader(release, lease):
     """Return a world whose leader was told to stop, with the options that a simulated component has for this Lease."""
     cluster = simulated.Cluster(World(1), simulated.Options(masters=1, nodes=1, release=release), Unobserved())
     options = cluster._election(0, lease)
-    world = Electors({"a": Options(release_on_cancel=options.release_on_cancel, release_retries=options.release_retries)})
+    of_release = {name: getattr(options, name) for name in ("release_on_cancel", "release_retries", "release_only_own")}
+    world = Electors({"a": Options(**of_release)})
     world.start("a")
     world.do("a", Signal.CANCEL)
     return world
@@ -329,6 +330,14 @@ def set_the_clock_of_a_worker_back(release):
     cluster = start_simulation(release, nodes=1)
     set_clock(cluster, cluster.kubelets[0].machine, -600)
     return cluster.nodes[0].clock_s
+
+
+@experiment(Behaviour.STALE_LEASE_RELEASED, having="", lacking="b")
+def take_a_lease_over_before_its_release(release):
+    world = stop_leader(release, "kube-scheduler")
+    world.lease = world.lease._replace(record=world.lease.record._replace(holder_identity="b"))
+    world.exchange("a")
+    return world.holder
 
 
 @experiment(Behaviour.LEASE_RELEASE_RETRIED, having="", lacking="a")

@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.properties import H
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS
+from kubeproof.conformance.systems.kubernetes.simulation.responses import ONCE
 from kubeproof.conformance.systems.kubernetes.simulation.safety import RULES as SIMULATED
 from kubeproof.conformance.systems.kubernetes.whole.failovers import BOUNDED, BOUNDED_SENTENCE
 from kubeproof.conformance.systems.kubernetes.whole.mistypings import TYPED, TYPED_SENTENCE
@@ -72,6 +73,7 @@ def find_checks() -> Iterator[Check]:
         if system in EXPLORED:
             for explored in (each for kind in CHECKED for each in getattr(model, kind)):
                 yield Check(explored.id, EXPLORED[system], explored.sentence)
+    yield Check(ONCE, "simulate cluster", "An API server applies one request at most once, even if its outcome was unknown.")
     for name in NEEDS:
         yield Check(name, "simulate cluster", ONLY_SIMULATED.get(name, ""))
     for name, hazard in HAZARDS.items():

@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.kubernetes.answers.controllers.checker import
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.checker import SAME_DECISIONS
 from kubeproof.conformance.systems.kubernetes.logs.rules import hazards as of_logs
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS as OF_FAILOVERS
-from kubeproof.conformance.systems.kubernetes.simulation.fencing import UNFENCED
+from kubeproof.conformance.systems.kubernetes.simulation.fencing import STALE_RELEASE, UNFENCED
 from kubeproof.models import catalogue
 from kubeproof.models.logic.hypotheses import Hypothesis
 from kubeproof.models.typed_store import assumptions as of_safety
@@ -58,7 +58,8 @@ def tabulate_other_hazards() -> str:
 
 def list_real_hazards() -> list[Excuse[Any]]:
     """Return the hazards that excuse a finding in a real component, in its logs, or in a simulation."""
-    excuses: list[Excuse[Any]] = [*of_logs.HAZARDS.values(), *of_logs.TOLERATED.values(), *OF_ETCD, *progress.EXCUSES, UNFENCED]
+    excuses: list[Excuse[Any]] = [*of_logs.HAZARDS.values(), *of_logs.TOLERATED.values(), *OF_ETCD, *progress.EXCUSES]
+    excuses += UNFENCED, STALE_RELEASE
     for hazards in (OF_COMPONENTS, *HAZARDS_BY_PLAN.values(), *HAZARDS_BY_SCRIPT.values()):
         excuses += hazards
     return excuses

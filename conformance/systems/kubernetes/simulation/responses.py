@@ -55,8 +55,8 @@ class Exchange:
     since: int
     changes: list[tuple[Write, Sequence[Exchange]]] = field(default_factory=list)
     """The writes of its kind that it may have made, each with all the requests that have proposed the same."""
-    rejection: int = 0
-    """The status code, if it was rejected."""
+    code: int = 0
+    """The status code of its latest response."""
 
     def describe(self) -> str:
         """Return who has requested what."""
@@ -89,7 +89,7 @@ class Responses:
         if not makers:
             return
         first = makers[0]
-        if first.rejection:
+        if first.code in REJECTED:
             self._check_no_effect(first)
         if first.call.request.method == "DELETE" and not first.scope.name:
             return
@@ -102,8 +102,8 @@ class Responses:
         """Check the response to a request other than a watch."""
         call = exchange.call
         told = f"{server} responds {response.code} to {exchange.describe()}"
+        exchange.code = response.code
         if response.code in REJECTED:
-            exchange.rejection = response.code
             if call.request.method != "GET":
                 self._check_no_effect(exchange)
             self._check_rejection(told, exchange, response.body)
@@ -121,8 +121,8 @@ class Responses:
         return self._commits.list_versions(exchange.scope.kind, (exchange.scope.namespace, name_), since)
 
     def _check_no_effect(self, exchange: Exchange) -> None:
-        made = [write for write, makers in exchange.changes if all(maker.rejection for maker in makers)]
-        effect = f"{exchange.describe()} is rejected with {exchange.rejection}, but has taken effect at resourceVersion"
+        made = [write for write, makers in exchange.changes if all(maker.code in REJECTED for maker in makers)]
+        effect = f"{exchange.describe()} is rejected with {exchange.code}, but has taken effect at resourceVersion"
         self._report(NO_EFFECT, f"{effect} {made[0].revision}" if made else "")
 
     def _check_rejection(self, told: str, exchange: Exchange, status: Object) -> None:
@@ -143,10 +143,12 @@ class Responses:
         request = exchange.call.request
         scope = exchange.scope
         is_object = bool(get_version(body)) and scope.subresource in ("", "status") and "items" not in body
-        if exchange.changes:
-            write = exchange.changes[-1][0]
-            is_stored = not is_object or write.new is None or any(is_same(body, own.new) for own, _ in exchange.changes)
-            # Of two equal requests, the second finds nothing to do, possibly in a later version.
+        # Of several requests that have proposed the same write, only one has made it. The others may find nothing to do.
+        own = [
+            write for write, makers in exchange.changes if all(each is exchange or each.code not in SUCCEEDED for each in makers)
+        ]
+        if own:
+            is_stored = not is_object or own[-1].new is None or any(is_same(body, write.new) for write in own)
             if is_stored or len(exchange.changes[-1][1]) == 1:
                 self._report(KEPT, "" if is_stored else f"{told} with an object that differs from the one that it has stored")
                 return
@@ -157,7 +159,7 @@ class Responses:
             self._report(KEPT, "" if is_done else f"{told}, but has not deleted it")
         elif is_object:
             self._check_object(told, exchange, body)
-            if request.method == "PUT" and (sent := get_version(json.decode(request.body))):
+            if request.method == "PUT" and not exchange.changes and (sent := get_version(json.decode(request.body))):
                 ignored = f"{told} at resourceVersion {get_version(body)}, although it has stored nothing, and was sent {sent}"
                 self._report(CONDITIONAL, "" if sent == get_version(body) else ignored)
 

@@ -30,7 +30,6 @@ FRESH = "watch_starts_fresh"
 
 @dataclass(slots=True)
 class _Watch:
-    client: str
     scope: Scope
     subject: str
     position: int
@@ -55,15 +54,20 @@ class Watches:
         scope = exchange.scope
         version = call.request.query.get("resourceVersion")
         subject = f"{call.sender}'s watch of {scope.describe()} at {server}"
-        watch = self._open[server, call.sender, call.number] = _Watch(call.sender, scope, subject, int(version or exchange.since))
-        if "sendInitialEvents" in call.request.query:
+        key = server, call.sender, call.number
+        watch = self._open[key] = _Watch(scope, subject, int(version or exchange.since))
+        if call.request.is_set("sendInitialEvents"):
             watch.initial = []
+        elif version in (None, "", "0"):
+            del self._open[key]  # Nothing tells at which revision it starts. No simulated client opens such a watch.
         elif reached := self._reached.get((call.sender, scope)):
             self._check_nothing_between(watch, reached, watch.position, f"resumes at resourceVersion {watch.position}")
 
     def take(self, client: str, message: Events) -> None:
         """Check the next events of a watch."""
-        watch = self._open[message.sender, client, message.number]
+        watch = self._open.get((message.sender, client, message.number))
+        if watch is None:
+            return
         for event in message.events:
             if event.type == "ERROR":
                 return
