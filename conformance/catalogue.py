@@ -222,7 +222,9 @@ SUBJECTS = (
 MODELS = {subject.name: subject.model for subject in SUBJECTS if subject.model is not None}
 MAPS = {name: next(first.maps[name] for first in SUBJECTS if name in first.maps) for subject in SUBJECTS for name in subject.maps}
 """The first refinement mapping of each specification. Later subjects may have others."""
-OF_KUBERNETES = tuple(name for name, model in MODELS.items() if model.startswith("conformance.systems.kubernetes."))
+SWEEP = "sweep"
+"""The system of the scenarios that have no model: they try each single fault in one run of a simulated cluster."""
+OF_KUBERNETES = (*(name for name, model in MODELS.items() if model.startswith("conformance.systems.kubernetes.")), SWEEP)
 """The systems in which the reference stands in for Kubernetes. Their models take a `release`."""
 SIMULATIONS = {subject.name: subject.simulation for subject in SUBJECTS if subject.simulation is not None}
 FORMAT_NAMES = (

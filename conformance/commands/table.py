@@ -32,11 +32,15 @@ BY_KIND = {
     "requirement": "requirements:RequirementPresenter",
 }
 """These take all results of their kind, also those without details, as when the input cannot be read."""
+SWEEP = "explore.sweep:SweepPresenter"
+"""A sweep has the details of an exploration, but no states to tell of."""
 
 
 def present(result: Result) -> AnyPresenter:
     """Return the presenter of a result, with its default settings."""
     row = BY_KIND.get(result.kind) or BY_DETAILS.get(type(result.details).__name__)
+    if getattr(result.details, "sweep", None):
+        row = SWEEP
     if row is None:
         return Presenter(result)
     module, _, name = row.partition(":")

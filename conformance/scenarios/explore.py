@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 from msgspec import UNSET
 
+from kubeproof.conformance.catalogue import MAPS, SWEEP
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.explore import known_steps, liveness, saving, symmetry
 from kubeproof.conformance.explore.checkpoint import EVERY_S, Checkpoint
@@ -188,6 +189,8 @@ def explore(name: str, settings: Iterable[str], limits: Limits, how: How = How()
 
 def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = How()) -> Result:
     """Explore a scenario, or return the result that an earlier run has kept. `name` is its name in the result."""
+    if scenario.system == SWEEP:
+        return _sweep(name, scenario, limits, how)
     has_other_inputs = how.checkpoint or how.cluster or any(map(is_file_name, (*scenario.refines, *how.refines)))
     if not how.keeps_result or scenario.system not in KEPT_SYSTEMS or has_other_inputs:
         return _search_scenario(name, scenario, limits, how)
@@ -201,6 +204,20 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     if is_final(result) and not limits.is_reached():
         entry.keep(pack_result(result))
     return result
+
+
+def _sweep(name: str, scenario: Scenario, limits: Limits, how: How) -> Result:
+    from kubeproof.conformance.scenarios.sweeping import sweep_scenario  # It loads all of the reference.
+    from kubeproof.conformance.workers.processes import make_local_executor
+
+    if how.exact or how.checkpoint:
+        raise InvalidInput(name, None, "expected no --exact or --checkpoint for a sweep, which stores no states")
+    refines = [*dict.fromkeys((*scenario.refines, *how.refines))]
+    for spec in refines:
+        if spec not in MAPS:
+            raise InvalidInput("--refines", None, explain_unknown_value(spec, MAPS))
+    scenario = msgspec.structs.replace(scenario, forbid=[*scenario.forbid, *how.forbids], refines=refines)
+    return sweep_scenario(name, scenario, limits, how.cluster or make_local_executor(how.threads))
 
 
 def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) -> Result:

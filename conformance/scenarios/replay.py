@@ -21,7 +21,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.catalogue import OF_KUBERNETES, SIMULATIONS, load_simulation
+from kubeproof.conformance.catalogue import OF_KUBERNETES, SIMULATIONS, SWEEP, load_simulation
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.manifests import incidents
@@ -199,6 +199,8 @@ def _choose_replayer(path: str, header: Header, limits: Limits, node: str | None
     """Return what repeats the Run with this header. Raises InvalidInput if the header is incomplete or invalid."""
     options = header.options
     try:
+        if header.system == SWEEP:
+            return _make_branch_replayer(header, limits)
         if recorded.WAY in options:
             return _make_counterexample_replayer(header, limits, node, own)
         name = options.get("simulation", header.system)
@@ -222,6 +224,18 @@ def _simulate(simulated: Callable[[Limits, Comparison], object], limits: Limits,
     if isinstance(outcome, Outcome | Result) and outcome.verdict is Verdict.VIOLATED and outcome.property:
         return Finding(outcome.property, outcome.message)
     return None
+
+
+def _make_branch_replayer(header: Header, limits: Limits) -> Replayer:
+    from kubeproof.conformance.scenarios.sweeping import restore_branch  # It loads all of the reference.
+
+    write, sentences = restore_branch(header, limits)
+
+    def make(comparison: Comparison) -> AnyFinding:
+        comparison.have_descriptions = True
+        return write(comparison)
+
+    return Replayer(make, len(sentences), sentences)
 
 
 def _make_counterexample_replayer(header: Header, limits: Limits, node: str | None, own: OwnModel | None) -> Replayer:

@@ -22,7 +22,15 @@ from typing import Annotated, Any
 
 import msgspec
 
-from kubeproof.conformance.catalogue import MAPS, MODELS, OF_KUBERNETES, find_system_of_bug, load_model_factory, locate_model_file
+from kubeproof.conformance.catalogue import (
+    MAPS,
+    MODELS,
+    OF_KUBERNETES,
+    SWEEP,
+    find_system_of_bug,
+    load_model_factory,
+    locate_model_file,
+)
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.failures import SEARCH, explain_unknown_failure, find_id
@@ -163,14 +171,22 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         """Return whether a violation of this property is the expected outcome. Without a `property`, that of any is."""
         return self.expected is Verdict.VIOLATED and (self.property is None or broken in find_ids(self.property))
 
-    def maker(self) -> Callable[..., Model]:
-        """Return the function that builds the model. Its arguments are the sizes and options."""
+    def maker(self) -> Callable[..., Any]:
+        """Return the function that builds the model, or the plan of a sweep. Its arguments are the sizes and options."""
+        if self.system == SWEEP:
+            from kubeproof.conformance.systems.kubernetes.sweep.plan import make_plan  # It loads all of the reference.
+
+            return make_plan
         if self.system not in MODELS:
-            raise InvalidInput("system", None, explain_unknown_value(self.system, MODELS))
+            raise InvalidInput("system", None, explain_unknown_value(self.system, [*MODELS, SWEEP]))
         return load_model_factory(self.system)
 
     def model(self) -> Model:
         """Build the model at this size."""
+        if self.system == SWEEP:
+            raise InvalidInput(
+                "system", None, f"expected one with states and steps to choose, got {SWEEP}, which runs as a whole"
+            )
         if self.node_options and self.node is None:
             raise InvalidInput("node_options", None, "expected --node, whose options these are")
         if self.files:
@@ -186,7 +202,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
             "node_options": self.node_options,
             "release": self.find_release(),
         }
-        model = self.maker()(**self.size, **self.options, **{name: value for name, value in others.items() if value})
+        model: Model = self.maker()(**self.size, **self.options, **{name: value for name, value in others.items() if value})
         hazards = _omit_goals(self.forbid)
         return forbid_hazards(model, hazards) if hazards else model
 

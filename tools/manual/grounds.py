@@ -21,7 +21,7 @@ from kubeproof.models.logic.necessity import find_needed
 from kubeproof.models.logic.specification import Property, Specification
 from kubeproof.models.logic.theorems import Theorem
 from tools.manual import guarantees, ids
-from tools.manual.scenarios import CHECKED, all_scenarios, list_models
+from tools.manual.scenarios import CHECKED, list_modelled, list_models
 
 OF_FAILOVER = ("fencing", "fencing_tokens", "current_standbys", "known_outcomes", "slice_removals_delivered", "evictions_succeed")
 """The assumptions that a change of leader or the loss of an API server breaks, the most typical first."""
@@ -78,7 +78,6 @@ class _Search(NamedTuple):
 @cache
 def _list_searches() -> list[_Search]:
     """Return the scenarios of Kubernetes that inject no bug, the smallest first."""
-    own = [(path, scenario) for path, scenario in all_scenarios() if scenario.node is None]
     searches = [
         _Search(
             path.stem,
@@ -87,7 +86,7 @@ def _list_searches() -> list[_Search]:
             [each.id for kind in CHECKED for each in getattr(model, kind)],
             {each.id: each.sentence for each in model.observable},
         )
-        for (path, scenario), (_, model) in zip(own, list_models(), strict=False)
+        for (path, scenario), (_, model) in zip(list_modelled(), list_models(), strict=False)
         if scenario.system in guarantees.EXPLORED and not scenario.bugs
     ]
     return sorted(searches, key=lambda each: max((pinned.states for pinned in each.scenario.distinct), default=0))

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
+from kubeproof.conformance.catalogue import SWEEP
 from kubeproof.conformance.commands.bugs.references import spell_out
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.failures import name_faults
@@ -65,10 +66,15 @@ def _list_settings(scenario: Scenario) -> Iterator[tuple[str, str, str]]:
             yield code(key), default, code(*choices)
 
 
+def list_modelled() -> list[tuple[Path, Scenario]]:
+    """Return the scenarios that have a model, and need no third-party node."""
+    return [(path, scenario) for path, scenario in all_scenarios() if scenario.node is None and scenario.system != SWEEP]
+
+
 @cache
 def list_models() -> list[tuple[str, Model]]:
-    """Return the system and the model of each scenario that needs no third-party node."""
-    shipped = [(scenario.system, scenario.model()) for _, scenario in all_scenarios() if scenario.node is None]
+    """Return the system and the model of each of these scenarios."""
+    shipped = [(scenario.system, scenario.model()) for _, scenario in list_modelled()]
     return [*shipped, (takeover.SYSTEM, takeover.model())]  # Only a user's files lead to that system.
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from kubeproof.conformance.catalogue import SWEEP
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.run import Header, peek_header
 from kubeproof.conformance.run.verdict import InvalidInput, Result
@@ -27,6 +28,8 @@ def _list_hazards_of_model(header: Header) -> Collection[object]:
         forbidden = header.options.get("forbid")
         # The other entries are goals of specifications, as SPEC.THEOREM.
         return [name for name in forbidden if "." not in str(name)] if isinstance(forbidden, list) else ()
+    if header.system == SWEEP:
+        return (header.options.get("hazard"),)
     if header.system == "manifests":
         from kubeproof.conformance.manifests import traffic
 

@@ -49,6 +49,8 @@ if TYPE_CHECKING:
 @click.option("--pairs", is_flag=True, help="With --all: also try pairs of faults.")
 @set_option
 @click.option("--faults", cls=Option, stands_for="--set fault=NAME", multiple=True, metavar="NAME")
+@click.option("--workload", cls=Option, stands_for="--set workload=NAME", metavar="NAME")
+@click.option("--topology", cls=Option, stands_for="--set topology=NAME", metavar="NAME")
 @release_option
 @jobs_option
 @click.option("--exact", is_flag=True, help="Store complete states instead of fingerprints.")
@@ -88,6 +90,8 @@ if TYPE_CHECKING:
 def explore(
     list_: bool,
     faults: tuple[str, ...],
+    workload: str | None,
+    topology: str | None,
     interactive: bool,
     out: Path | None,
     jobs: int | None,
@@ -116,13 +120,14 @@ def explore(
     """
     options = fill_options(ExploreOptions, values)
     if interactive:
-        reject_other_options("--set", "--faults", "--release", "--node", "--model", "--always", "--eventually")
+        reject_other_options("--set", "--faults", "--workload", "--release", "--node", "--model", "--always", "--eventually")
     if list_:
         print_scenarios(options.scenarios, options.group, report)
         return 0
     execution = report.make_execution(jobs, cluster, out)
     arguments, settings = split_settings(options.scenarios, list_assignments(options.settings))
     settings += [f"fault={fault}" for fault in faults]
+    settings += [f"{key}={value}" for key, value in (("workload", workload), ("topology", topology)) if value is not None]
     scenarios, files = split_arguments(arguments)
     options = structs.replace(options, scenarios=[*scenarios], files=[*files], settings=settings)
     return run_exploration(options, execution, report, is_interactive=interactive)

@@ -13,7 +13,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.check.coverage.checking import check_coverage
@@ -149,6 +149,8 @@ def _verify_scenario(name: str, load: Callable[[str], Scenario], guards: Sequenc
     if result.verdict is Verdict.UNKNOWN:
         return result
     details = result.get_details(ExplorationDetails)
+    if details.sweep:
+        return _drop_hazards(result, details)
     account = Account([AS_EXPECTED], gaps=[gap for gap in result.gaps if gap.kind in (GapKind.LIMIT, GapKind.FAILED_WORK)])
     if not (details.as_expected or account.gaps):
         account.findings.append(Finding(AS_EXPECTED, _describe_surprise(scenario, result)))
@@ -177,6 +179,13 @@ def _verify_scenario(name: str, load: Callable[[str], Scenario], guards: Sequenc
             guard=details.guard,
         )
     return decision.make_summary(result.subject, "exploration", summary, message=message, seconds=result.seconds)
+
+
+def _drop_hazards(result: Result, details: ExplorationDetails) -> Result:
+    """Return the result of a sweep without the stories of its hazards, which are expected."""
+    for hazard in details.observable or ():
+        shutil.rmtree(Path(str(hazard.run)).parent)
+    return replace(result, details=structs.replace(details, observable=UNSET))
 
 
 def _describe_surprise(scenario: Scenario, result: Result) -> str:

@@ -8,6 +8,9 @@ from typing import NamedTuple
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
 
+WHOLE = "end_to_end"
+"""The specification of the whole control plane. Its part also has the sweeps."""
+
 
 class Part(NamedTuple):
     """A part of the control plane, with the evidence that is about it."""
@@ -57,7 +60,7 @@ PARTS = (
         "apiserver",
         "API server",
         "versions, deletions, admission",
-        ("api", "admission", "end_to_end"),
+        ("api", "admission"),
         ("apiserver/*",),
         (
             *("apiserver/binding-2", "apiserver/eviction-1", "apiserver/status-1", "apiserver/watch-2"),
@@ -118,6 +121,16 @@ PARTS = (
         ("controllers/node-all-silent",),
         "scripted-lost-nodes",
         "nodes are lost, a leader crashes",
+    ),
+    Part(
+        "whole",
+        "whole control plane",
+        "acknowledged writes, from a client to Raft",
+        (WHOLE,),
+        (),
+        (),
+        "sweep-binding",
+        "each process crashes or pauses during a binding",
     ),
 )
 PAUSED_LEADERS = {

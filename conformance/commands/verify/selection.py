@@ -4,7 +4,7 @@ The main job (`--quick`) has a check only if it serves one of these claims:
 
 - The reference keeps each proven safety property: the checks that claims.tsv names.
 - It survives a failure of each part, and a paused leader of each component: the scenarios that parts.py names.
-- It survives a failover of a whole cluster: one seeded simulation.
+- It survives a failover of a whole cluster: one seeded simulation, and the sweep that parts.py names.
 - It agrees with real traces: the recordings that parts.py names.
 - Each specification allows a real trace: the first one, and an edit of it that it must reject.
 """

@@ -12,11 +12,11 @@ from dataclasses import dataclass, field
 
 from kubeproof.conformance.commands.prove.text import is_restatement
 from kubeproof.conformance.commands.verify.claims import NO_CODE, RAFT_SEEDS, Row, assess_properties, get_subject
-from kubeproof.conformance.commands.verify.parts import PAUSED_LEADERS, Part, find_part_of_recording
+from kubeproof.conformance.commands.verify.parts import PAUSED_LEADERS, WHOLE, Part, find_part_of_recording
 from kubeproof.conformance.commands.verify.simulations import SIMULATED
 from kubeproof.conformance.report.diagnosis import Note, Table, make_table
 from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, SweepSummary
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.properties import list_violated
@@ -67,6 +67,8 @@ class Totals:
         for result in results:
             if isinstance(result.details, ProofDetails):
                 self._add_proof(result, result.details)
+            elif result and isinstance(result.details, ExplorationDetails) and result.details.sweep:
+                self._add_sweep(result.details.sweep)
             elif result and isinstance(result.details, ExplorationDetails):
                 self._add_exploration(result, result.details)
             elif result and isinstance(result.details, SimulationDetails):
@@ -95,6 +97,11 @@ class Totals:
             evidence.runs += runs
         else:
             evidence.searches.append(details.distinct)
+
+    def _add_sweep(self, sweep: SweepSummary) -> None:
+        """A sweep is not exhaustive, so each of its branches is a single run."""
+        if evidence := self._owners.get(WHOLE):
+            evidence.runs += sweep.tried
 
     def _add_simulation(self, result: Result, details: SimulationDetails) -> None:
         subject = "raft" if result.subject == RAFT_SEEDS else SIMULATED[result.subject][0]

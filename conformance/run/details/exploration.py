@@ -293,6 +293,50 @@ class WorkloadSearch(Struct):
     """The path to the property that it violates."""
 
 
+class SweepOutcome(Struct):
+    """The branches of a sweep that end alike."""
+
+    elections: list[str]
+    """The components that have held an election: `etcd`, `kube-controller-manager` or `kube-scheduler`."""
+    created_pods: int
+    """The number of pods that were created."""
+    has_unacknowledged_write: bool
+    """Whether a write has taken effect although its sender got no success, or was no longer the leader."""
+    hazards: list[str]
+    """The hazards that have occurred."""
+    faults: dict[str, int]
+    """The number of these branches for each kind of fault."""
+
+
+class SweepSummary(Struct):
+    """What a sweep has tried, and what has come of it."""
+
+    workload: str
+    """What the users do."""
+    faults: list[str]
+    """The kinds of fault."""
+    masters: int
+    """The number of control-plane nodes."""
+    nodes: int
+    """The number of worker nodes."""
+    topology: str
+    """Whether etcd is `stacked` on the control plane or `external`."""
+    seed: int
+    """The seed of the schedule."""
+    selection: str
+    """The setting `moments`, which says at which moments faults are tried."""
+    moments: int
+    """The number of moments of the schedule that have a fault to try."""
+    branches: int
+    """The number of faults to try at all these moments."""
+    tried: int
+    """The number of branches that were run. A violation or a limit ends the sweep early."""
+    outcomes: list[SweepOutcome]
+    """These branches by their outcome, the most frequent first."""
+    forbidden_hazard: str | None
+    """The forbidden hazard that has ended the sweep; null if none has."""
+
+
 class ExplorationDetails(EvidenceDetails):
     """The result of `kubeproof explore` for one scenario or model."""
 
@@ -302,6 +346,8 @@ class ExplorationDetails(EvidenceDetails):
     """With `--all`, the column of the table."""
     settings: str | UnsetType = UNSET
     """For the system `failover`, the sizes and options of the search, as `--set` takes them."""
+    sweep: SweepSummary | UnsetType = UNSET
+    """For the system `sweep`, its branches. It has no states."""
     control_plane: str | UnsetType = UNSET
     """With files, what the search has taken from those of the control plane."""
     searches: list[WorkloadSearch] | UnsetType = UNSET

@@ -335,6 +335,7 @@ def select_one_scenario_per_system():
     for path in list_shipped(QUICK):
         lines = path.read_text().splitlines()
         paths.setdefault(next(line for line in lines if line.startswith("system:")), path.stem)
+    del paths["system: sweep"]  # It runs as a whole.
     return [pytest.param(name, marks=pytest.mark.slow if name.startswith(COSTLY) else ()) for name in paths.values()]
 
 

@@ -26,7 +26,7 @@ TEXTS = {path.stem: path.read_text() for group in GROUPS for path in list_shippe
 PINNED = {
     name: sorted({*re.findall(r"states: \d+, (?:release|since): ([\w.]+)", text)})
     for name, text in TEXTS.items()
-    if re.search(r"^system: (.*)", text, re.MULTILINE)[1] in OF_KUBERNETES
+    if re.search(r"^system: (.*)", text, re.MULTILINE)[1] in {*OF_KUBERNETES} - {"sweep"}  # It has no states.
 }
 """The releases that the counts of each scenario about Kubernetes name. To load all scenarios would slow down the collection."""
 WITH_MUTATING_POLICIES = ["scripted-webhooks", "scripted-policies"]

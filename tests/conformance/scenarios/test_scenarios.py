@@ -25,7 +25,7 @@ def test_what_ships_comes_out_as_expected(path: Path, tmp_path: Path, monkeypatc
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     result = explore(path.stem, (), Limits())
     assert result.details["as_expected"], result.message
-    assert load(path.stem).get_pinned_count() == result.details["distinct"]
+    assert load(path.stem).get_pinned_count() == result.details.get("distinct")
     is_searched_to_the_end = result.verdict is Verdict.HOLDS or result.property == "refinement"  # That is checked afterwards.
     assert result.details["complete"] is is_searched_to_the_end
     if not is_searched_to_the_end:
@@ -131,5 +131,5 @@ def test_whatever_holds_refines_a_specification_that_speaks_of_it() -> None:
     assert unrefined == set(NOT_REFINING)
     # `kubeproof verify --shipped` explores the quick ones, and needs their mappings for that.
     for name in sorted(holding.keys() & {path.stem for path in list_shipped(FULL)}):
-        for spec in holding[name].refines:
+        for spec in holding[name].refines if holding[name].system != "sweep" else ():
             find_refinement_map(spec, holding[name].model())

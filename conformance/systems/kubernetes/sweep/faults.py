@@ -1,0 +1,115 @@
+"""The kinds of fault of a sweep, and how one is injected."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import NamedTuple
+
+from kubeproof.impl.control_plane.cluster import Cluster
+from kubeproof.impl.control_plane.machine import Machine, Process
+from kubeproof.impl.control_plane.operations import turn_off, turn_on
+
+CRASH = "crash"
+PAUSE = "pause"
+PARTITION = "partition"
+MACHINE_LOSS = "machine_loss"
+COLD_START = "cold_start"
+LOST_MESSAGE = "lost_message"
+LATE_MESSAGE = "late_message"
+KINDS = (CRASH, PAUSE, PARTITION, MACHINE_LOSS, COLD_START, LOST_MESSAGE, LATE_MESSAGE)
+OF_PROCESSES = (CRASH, PAUSE, PARTITION)
+OF_MACHINES = (MACHINE_LOSS, PAUSE, PARTITION)
+OF_MESSAGES = (LOST_MESSAGE, LATE_MESSAGE)
+RESTART_MS = 500
+LATE_MS = 100
+"""That is the time for several writes, so these overtake a late message."""
+LASTS_MS = {CRASH: RESTART_MS, COLD_START: RESTART_MS, LOST_MESSAGE: 0, LATE_MESSAGE: LATE_MS}
+"""The other faults last until the rest of the cluster has taken over."""
+
+Heal = Callable[[], object]
+
+
+class Fault(NamedTuple):
+    """One fault at one moment."""
+
+    moment: int
+    """The number of events between the start of the workload and the fault."""
+    kind: str
+    target: str = ""
+    """The name of a process or a machine. The fault of a message hits the one that arrives next."""
+
+
+def list_processes(cluster: Cluster) -> list[Process]:
+    """Return the processes that can fail. Users and the load balancer do not."""
+    return [*cluster.etcd, *cluster.servers, *cluster.components, *cluster.kubelets]
+
+
+def list_machines(cluster: Cluster) -> list[Machine]:
+    """Return the machines of the control plane."""
+    return [*dict.fromkeys([*cluster.masters, *(member.machine for member in cluster.etcd)])]
+
+
+def find_process(cluster: Cluster, endpoint: object) -> Process:
+    """Return the process that has an address in the network. The members of etcd use their ids among each other."""
+    return cluster.connections.processes[f"etcd-{endpoint}" if isinstance(endpoint, int) else str(endpoint)]
+
+
+def list_victims(cluster: Cluster, fault: Fault) -> list[Process]:
+    """Return the processes that a fault hits, or the receiver of the message that it hits."""
+    if fault.kind in OF_MESSAGES:
+        arrival = cluster.network.find_arrival()
+        return [find_process(cluster, arrival.receiver)] if arrival else []
+    processes = cluster.connections.processes.values()
+    if fault.kind == COLD_START:
+        return [process for process in processes if process.machine in list_machines(cluster)]
+    return [process for process in processes if fault.target in (process.name, process.machine.name)]
+
+
+def inject(cluster: Cluster, fault: Fault) -> list[Heal]:
+    """Begin a fault now, and return what ends it."""
+    victims = list_victims(cluster, fault)
+    if fault.kind in OF_MESSAGES:
+        _disturb_link(cluster, is_lost=fault.kind == LOST_MESSAGE)
+        return []
+    if fault.kind == PARTITION:
+        return _cut_off(cluster, victims)
+    if fault.kind == PAUSE:
+        for process in victims:
+            process.pause()
+        return [process.resume for process in victims]
+    if fault.kind == CRASH:
+        for process in victims:
+            process.crash()
+        return [process.start for process in victims]
+    machines = dict.fromkeys(process.machine for process in victims)
+    for machine in machines:
+        turn_off(cluster, machine)
+    return [partial(turn_on, cluster, machine) for machine in machines]
+
+
+def _cut_off(cluster: Cluster, victims: list[Process]) -> list[Heal]:
+    inside = [endpoint for process in victims for endpoint in process.endpoints]
+    others = [process for process in cluster.connections.processes.values() if process not in victims]
+    outside = [endpoint for process in others for endpoint in process.endpoints]
+    directions = (inside, outside), (outside, inside)
+    for direction in directions:
+        cluster.network.cut(*direction)
+    return [partial(cluster.network.restore, *direction) for direction in directions]
+
+
+def _disturb_link(cluster: Cluster, *, is_lost: bool) -> None:
+    """Delay or lose the next message. A link keeps its order, and only Raft's can lose a message without breaking."""
+    network = cluster.network
+    arrival = network.find_arrival()
+    assert arrival is not None
+    in_flight = network.withdraw(arrival.sender, arrival.receiver)
+    if not is_lost:
+        for held in in_flight:
+            network.deliver_after(LATE_MS, held)
+    elif isinstance(arrival.sender, int):
+        for held in in_flight[1:]:
+            network.deliver_after(0, held)
+    else:
+        network.withdraw(arrival.receiver, arrival.sender)
+        cluster.connections.reset(arrival.sender, arrival.receiver)

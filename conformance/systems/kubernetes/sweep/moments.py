@@ -1,0 +1,112 @@
+"""Finds the faults to try at each moment of a schedule.
+
+Others notice a process only by its messages. So a fault of a process at a later moment is the same as at an earlier one, unless
+it has sent something in between, and it is tried only at the first moment and after each such event. Likewise a machine fails
+only after a message has left it or its member of etcd, which has the only disk. The heartbeats of an idle Raft repeat without
+changing anything, and make no moment. A smaller sweep ignores further messages.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubeproof.conformance.systems.kubernetes.sweep.faults import (
+    COLD_START,
+    OF_MACHINES,
+    OF_MESSAGES,
+    OF_PROCESSES,
+    Fault,
+    find_process,
+    list_machines,
+    list_processes,
+)
+from kubeproof.impl.control_plane.cluster import Cluster
+from kubeproof.impl.control_plane.machine import Machine, Process
+from kubeproof.impl.control_plane.messages import Call, Reply, StoreAnswer, StoreCall
+from kubeproof.impl.raft.types import Message, MessageType
+from kubeproof.impl.store.requests import TxnRequest
+
+ALL = "all"
+REQUESTS = "requests"
+WRITES = "writes"
+BINDING = "binding"
+MOMENTS = {
+    ALL: "every moment",
+    REQUESTS: "every request, response and watch event, and each time that etcd's leader replicates an entry",
+    WRITES: "every request and response of a write",
+    BINDING: "every request and response of a binding, and each time that etcd's leader replicates an entry meanwhile",
+}
+"""The values of the setting `moments`, each with the moments that it selects."""
+_HEARTBEATS = (MessageType.MsgHeartbeat, MessageType.MsgHeartbeatResp)
+
+
+class Survey:
+    """Follows the messages of a schedule, and tells the faults that the selected `moments` have."""
+
+    def __init__(self, cluster: Cluster, moments: str) -> None:
+        self._cluster = cluster
+        self._moments = moments
+        self._processes = list_processes(cluster)
+        self._machines = list_machines(cluster)
+        self._changed: dict[Process | Machine, None] = {}
+        """Those that may have made a difference since the last moment."""
+        if moments != BINDING:
+            self._changed = dict.fromkeys([*self._processes, *self._machines])
+        self._has_leader_sent = moments != BINDING
+        self._selected: dict[int, object] = {}
+        """The messages that make a moment, by their identities. They are kept, so that no other message gets the same one."""
+        self._awaited: set[tuple[type, object, int]] = set()
+        """The type, the receiver and the number of each missing response to a selected write."""
+        cluster.network.tap = self._take_message
+
+    def list_faults(self, moment: int) -> Iterator[Fault]:
+        """Yield the faults of the present moment. It must be called before each event."""
+        for changed in self._changed:
+            for kind in OF_MACHINES if isinstance(changed, Machine) else OF_PROCESSES:
+                yield Fault(moment, kind, changed.name)
+        if self._has_leader_sent:
+            yield Fault(moment, COLD_START)
+        self._changed = {}
+        self._has_leader_sent = False
+        arrival = self._cluster.network.find_arrival()
+        if arrival and id(arrival.message) in self._selected:
+            yield from (Fault(moment, kind) for kind in OF_MESSAGES)
+
+    def _take_message(self, sender: object, receiver: object, message: object) -> None:
+        if not self._select(receiver, message):
+            return
+        self._selected[id(message)] = message
+        process = find_process(self._cluster, sender)
+        if process not in self._processes:
+            return
+        self._changed[process] = None
+        member = next((member for member in self._cluster.etcd if member is process), None)
+        leaves_machine = find_process(self._cluster, receiver).machine is not process.machine
+        if process.machine in self._machines and (member or leaves_machine):
+            self._changed[process.machine] = None
+        self._has_leader_sent |= member is not None and member.is_leader
+
+    def _select(self, receiver: object, message: object) -> bool:
+        if isinstance(message, Message):
+            if self._moments == ALL:
+                return message.type not in _HEARTBEATS or bool(message.context)  # A context confirms a read.
+            is_replication = message.type is MessageType.MsgApp and bool(message.entries)
+            return is_replication and (self._moments == REQUESTS or (self._moments == BINDING and bool(self._awaited)))
+        return self._moments in (ALL, REQUESTS) or self._follow_write(receiver, message)
+
+    def _follow_write(self, receiver: object, message: object) -> bool:
+        """Return whether a message is the request or the response of a selected write, to an API server or to etcd."""
+        if isinstance(message, Reply | StoreAnswer):
+            response = type(message), receiver, message.number
+            is_awaited = response in self._awaited
+            self._awaited.discard(response)
+            return is_awaited
+        if isinstance(message, Call) and message.request.method != "GET":
+            if self._moments == WRITES or message.request.path.endswith("/binding"):
+                self._awaited.add((Reply, message.sender, message.number))
+                return True
+        elif isinstance(message, StoreCall) and isinstance(message.request, TxnRequest):
+            if self._moments == WRITES or self._awaited:
+                self._awaited.add((StoreAnswer, message.sender, message.number))
+                return True
+        return False

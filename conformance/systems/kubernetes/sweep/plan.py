@@ -1,0 +1,50 @@
+"""The parameters of a sweep, which determine each of its branches."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from kubeproof.conformance.run.simulation import ALL_FAULTS
+from kubeproof.conformance.systems.kubernetes.simulation.plan import MASTERS_MAX, TOPOLOGIES
+from kubeproof.conformance.systems.kubernetes.simulation.rivals import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.sweep.faults import KINDS
+from kubeproof.conformance.systems.kubernetes.sweep.moments import ALL, MOMENTS
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """A cluster, its workload, and the kinds of fault to try."""
+
+    masters: int
+    nodes: int
+    seed: int
+    """It chooses the schedule: the latency of each message, and who wins the elections."""
+    workload: str
+    faults: tuple[str, ...]
+    topology: str
+    moments: str
+    release: Release
+
+
+def make_plan(
+    masters: int = 3,
+    nodes: int = 2,
+    seed: int = 1,
+    workload: str = "creation",
+    fault: str = ALL_FAULTS,
+    topology: str = "stacked",
+    moments: str = ALL,
+    release: Release = DEFAULT_RELEASE,
+) -> Plan:
+    """Return the plan for the validated sizes and options of a scenario."""
+    named = fault.split(",")
+    faults = tuple(kind for kind in KINDS if kind in named or ALL_FAULTS in named)
+    return Plan(masters, nodes, seed, workload, faults, topology, moments, release)
+
+
+vars(make_plan).update(
+    choices={"workload": (*WORKLOADS,), "fault": (*KINDS, ALL_FAULTS), "topology": TOPOLOGIES, "moments": (*MOMENTS,)},
+    may_be_mixed=("fault",),
+    sizes_max={"masters": MASTERS_MAX, "seed": 999_999_999},
+)

@@ -1,0 +1,172 @@
+"""Tells one branch of a sweep: who leads, the fault, the writes of the workload, and each change of leader.
+
+Each step is an event whose actor is a machine, so a picture of them has a lane for each master. Reads, renewals and the messages
+of Raft are omitted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.run.findings import AnyFinding
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.objects.fields import name
+from kubeproof.conformance.systems.kubernetes.objects.sentences import (
+    compose_sentence,
+    describe_object_change,
+    describe_write_request,
+    join_with_and,
+)
+from kubeproof.conformance.systems.kubernetes.sweep import faults
+from kubeproof.conformance.systems.kubernetes.sweep.branch import REST_MS, Branch, is_renewal
+from kubeproof.conformance.systems.kubernetes.sweep.faults import Fault, find_process, list_machines, list_victims
+from kubeproof.impl.control_plane.machine import Process
+from kubeproof.impl.control_plane.messages import Call, Reply
+from kubeproof.impl.control_plane.port import Port
+from kubeproof.impl.raft.types import Message, MessageType
+
+BEGINNINGS = {
+    faults.CRASH: "{} crashes",
+    faults.PAUSE: "{} is paused",
+    faults.PARTITION: "the network cuts {} off",
+    faults.MACHINE_LOSS: "{} loses power",
+    faults.COLD_START: "all machines of the control plane lose power",
+    faults.LOST_MESSAGE: "{} is lost",
+    faults.LATE_MESSAGE: f"{{}} is delayed by {faults.LATE_MS} ms",
+}
+ENDS = {
+    faults.CRASH: "{} restarts",
+    faults.PAUSE: "{} resumes",
+    faults.PARTITION: "the network reaches {} again",
+    faults.MACHINE_LOSS: "{} restarts",
+    faults.COLD_START: "the machines restart",
+}
+ELECTION = "election"
+RECOVERY = "recovery"
+REQUEST = "request"
+KEY_ACTIONS = (*faults.KINDS, ELECTION, RECOVERY, REQUEST)
+"""These steps tell a branch from the schedule."""
+MESSAGES = {
+    "Call": "a request",
+    "Reply": "a response",
+    "Events": "a watch event",
+    "StoreCall": "a request",
+    "StoreAnswer": "a response",
+    "StoreEvents": "a watch event",
+}
+
+
+class Step(NamedTuple):
+    """Something that happens on a machine."""
+
+    time_ms: int
+    machine: str
+    action: str
+    sentence: str
+
+
+class Story(NamedTuple):
+    """The steps of a branch, and what the checks have found in it."""
+
+    steps: list[Step]
+    findings: list[AnyFinding]
+
+
+def tell_branch(branch: Branch, fault: Fault | None, limits: Limits) -> Story:
+    """Run a branch from its start, and return its story."""
+    narrator = _Narrator(branch)
+    branch.start()
+    if fault:
+        branch.advance(fault.moment)
+        narrator.tell_fault(fault)
+    findings = branch.finish(fault, limits).account.findings
+    return Story(sorted([*narrator.steps, *narrator.tell_writes()], key=lambda step: step.time_ms), findings)
+
+
+class _Narrator:
+    def __init__(self, branch: Branch) -> None:
+        self.steps: list[Step] = []
+        self._branch = branch
+        self._cluster = branch.cluster
+        self._term = max(member.member.node.raft.term for member in self._cluster.etcd if member.member)
+        self._calls: list[tuple[int, Call]] = []
+        """The requests to API servers, each with the time at which it was sent."""
+        self._cluster.connections.taps.append(self._take_request)
+        self._cluster.network.tap = self._take_message
+        self._tell_leaders()
+
+    def _add(self, process: Process, action: str, sentence: str) -> None:
+        self.steps.append(Step(self._branch.world.now_ms, process.machine.name, action, sentence))
+
+    def _tell_leaders(self) -> None:
+        cluster = self._cluster
+        leaders = [*(each for each in cluster.etcd if each.is_leader), *(each for each in cluster.components if each.leads)]
+        for machine in list_machines(cluster):
+            names = [leader.name for leader in leaders if leader.machine is machine]
+            roles = f"the leader{'s' if names[1:] else ''} {join_with_and(names)}" if names else "no leader"
+            self.steps.append(Step(cluster.world.now_ms, machine.name, "start", f"{machine.name} runs {roles}"))
+
+    def tell_fault(self, fault: Fault) -> None:
+        """Tell a fault that is about to be injected, and later its end."""
+        victim = list_victims(self._cluster, fault)[0]
+        target = fault.target
+        arrival = self._cluster.network.find_arrival()
+        if arrival and fault.kind in faults.OF_MESSAGES:
+            sender = find_process(self._cluster, arrival.sender)
+            target = f"{_name_message(arrival.message)} from {_name_process(sender)} to {_name_process(victim)}"
+        sentence = BEGINNINGS[fault.kind].format(target)
+        if arrival and fault.kind == faults.LOST_MESSAGE and not isinstance(arrival.sender, int):
+            sentence += ", and their connection breaks"
+        self._add(victim, fault.kind, sentence)
+        if fault.kind in ENDS:
+            self._branch.after_healing = lambda: self._add(victim, RECOVERY, ENDS[fault.kind].format(target))
+
+    def _take_request(self, _sender: str, _receiver: str, message: object) -> None:
+        if isinstance(message, Call):
+            self._calls.append((self._branch.world.now_ms, message))
+
+    def _take_message(self, sender: object, receiver: object, message: Any) -> None:
+        if isinstance(message, Message) and message.type is MessageType.MsgApp and message.term > self._term:
+            self._term = message.term
+            member = find_process(self._cluster, sender)
+            self._add(member, ELECTION, f"{member.name} wins the election of term {message.term}")
+        elif isinstance(message, Reply) and message.response.code >= 400:
+            self._tell_failure(find_process(self._cluster, receiver), message)
+
+    def _tell_failure(self, client: Process, reply: Reply) -> None:
+        calls = reversed(self._calls)
+        call = next((call for _, call in calls if (call.sender, call.number) == (client.name, reply.number)), None)
+        if call is None or "/leases" in call.request.path:
+            return
+        if clause := describe_write_request(call.request, reply.response):
+            self._add(client, "failure", compose_sentence(_name_process(client), [clause]))
+
+    def tell_writes(self) -> Iterator[Step]:
+        """Yield each committed write, and also its request if that is much older."""
+        branch = self._branch
+        calls: dict[int, tuple[int, Call]] = {id(call.request): (sent_ms, call) for sent_ms, call in self._calls}
+        for write in branch.list_writes():
+            if is_renewal(write) or id(write.request) not in calls:
+                continue
+            sent_ms, call = calls[id(write.request)]
+            client = find_process(self._cluster, call.sender)
+            time_ms = branch.get_time_ms(write)
+            if write.kind == "leases":
+                yield Step(time_ms, client.machine.name, ELECTION, f"{client.name} acquires the Lease {name(write.value)}")
+                continue
+            clause = describe_object_change(write.old, write.new)
+            sentence = compose_sentence(_name_process(client), [clause._replace(detail=clause.gist or clause.detail)])
+            if (delay_ms := time_ms - sent_ms) > REST_MS:
+                request = f"{_name_process(client)} sends a request to {clause.verb} {clause.object}"
+                yield Step(sent_ms, client.machine.name, REQUEST, request)
+                sentence += f", {delay_ms / 1000:.1f} s after it has sent the request"
+            yield Step(time_ms, client.machine.name, clause.verb, sentence)
+
+
+def _name_process(process: Process) -> str:
+    return f"a client of {process.name.removesuffix('-port')}" if isinstance(process, Port) else process.name
+
+
+def _name_message(message: object) -> str:
+    return message.type.name if isinstance(message, Message) else MESSAGES.get(type(message).__name__, "a message")
