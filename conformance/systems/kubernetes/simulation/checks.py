@@ -24,6 +24,7 @@ from kubeproof.conformance.run.findings import AnyFinding, Finding, apply_excuse
 from kubeproof.conformance.run.format import TraceFinding, cite_finding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import LineSink
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import UNFENCED as RULE_BROKEN_BY_FORMER_LEADER
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.simulation import blame
@@ -48,6 +49,8 @@ from kubeproof.impl.release import Behaviour
 from kubeproof.impl.sim.world import World
 
 MEMBERS_RUN = "members_run"
+HAZARD_IDS = UNFENCED.id, STALE_RELEASE.id, RULE_BROKEN_BY_FORMER_LEADER
+"""The ids of the excuses that a finding can have."""
 OF_CLOUD_MANAGER = {"routes_lead_to_their_nodes", "services_have_their_balancer"}
 """The goals that no cluster reaches without a cloud controller manager."""
 OF_CONTROLLERS = "bind_within_capacity", "bind_to_existing_node", "no_evict_healthy"
@@ -58,6 +61,9 @@ class CheckedCluster:
     """The cluster, its trace, and the checks. `header` has the options in the header of the trace."""
 
     def __init__(self, world: World, options: Options, header: Mapping[str, Any], file: LineSink | None = None) -> None:
+        # The specifications load slowly, and `kubeproof serve` imports this package, too.
+        from kubeproof.conformance.systems.kubernetes.simulation.following import Following
+
         self.world = world
         self.recording = Recording(world, header, file)
         self.cluster = Cluster(world, options, self.recording)
@@ -76,6 +82,7 @@ class CheckedCluster:
         self._watches = Watches(self._commits, self._report)
         self._leaders = Leaders(self.cluster, self._report)
         self._renewals = Renewals(self.safety.history, self.safety.checked)
+        self._following = Following(self.cluster)
         self._store_history = StoreHistory(lambda: self.recording.line)
         for component in self.cluster.components:
             component.released = partial(self._run_check, self._renewals.take_release, component.name)
@@ -121,6 +128,7 @@ class CheckedCluster:
         account.findings += self._findings.values()
         for process in self.cluster.etcd:
             account.findings += [Finding(MEMBERS_RUN, f"{process.name} has crashed: {panic}") for panic in process.panics[:1]]
+        account.extend(self._following.conclude())
         return account
 
     def _explain_logged(self, found: TraceFinding) -> AnyFinding:

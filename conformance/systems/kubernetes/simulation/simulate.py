@@ -89,10 +89,10 @@ def remake(options: Mapping[str, object]) -> Callable[[Limits, LineSink], object
     return repetition.remake(plan, options) if repetition.has_clients(options) else partial(run_into, plan)
 
 
-def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
-    """Run a plan and write its Run."""
+def run_into(plan: Plan, limits: Limits, file: LineSink | None, faults_s: int = FAULTS_S) -> Outcome:
+    """Run a plan and write its Run. Only one with the default time for faults can be replayed."""
     with pause_collector():
-        return _Simulation(plan, limits, file).run()
+        return _Simulation(plan, limits, file).run(faults_s)
 
 
 def _raise(broken: PropertyViolated) -> None:
@@ -139,10 +139,10 @@ class _Simulation:
             for number, start in enumerate(workload.people, 1):
                 self._people[f"{name}-{number}"] = start(self._world.stream(f"{name}-{number}"), plan.nodes)
 
-    def run(self) -> Outcome:
+    def run(self, faults_s: int) -> Outcome:
         """Run all phases, and merge the accounts of all checks."""
         try:
-            failure = self._run_phases()
+            failure = self._run_phases(faults_s)
             account = self._checks.judge(self._limits)
         except PropertyViolated as broken:
             return self._report_violation(
@@ -210,13 +210,13 @@ class _Simulation:
         if call.sender in self._people and not self._people[call.sender].complaint:
             self._asked[call.sender] = self._world.now_ms
 
-    def _run_phases(self) -> Problem | None:
+    def _run_phases(self, faults_s: int) -> Problem | None:
         """Run the simulation. Return why the cluster has not converged, or None if it has."""
         for name, people in self._people.items():
             self._start_users(name, people)
         self._run_for(START_S)
         self._faults.start()
-        self._run_for(FAULTS_S)
+        self._run_for(faults_s)
         for name, people in self._people.items():
             if people.complaint:
                 raise PropertyViolated(*people.complaint, name)
