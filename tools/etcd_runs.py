@@ -17,7 +17,7 @@ from pathlib import Path
 
 from kubeproof.conformance.check.coverage.claims import FOLDER
 from kubeproof.conformance.record.etcd.client import JSON
-from kubeproof.conformance.record.etcd.record import Log
+from kubeproof.conformance.record.etcd.log import Log
 from kubeproof.conformance.record.etcd.server import Member, make_etcd_environment, run_etcd_cluster
 from kubeproof.conformance.run.run import Header, RunWriter
 from kubeproof.conformance.systems.etcd.recording import classify_outcome

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import shlex
 import sys
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 import click
@@ -18,9 +19,11 @@ import click
 from kubeproof.conformance.cli.command import Command, Group, Option, point_to_manual
 from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.durations import Seconds
-from kubeproof.conformance.cli.options import make_list_option
+from kubeproof.conformance.cli.fault_options import custom_fault_option, rounds_option
+from kubeproof.conformance.cli.options import Decorator, make_list_option
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.lines import make_printable
+from kubeproof.conformance.run.fault_commands import require_valid_commands
 from kubeproof.conformance.run.output_kinds import ETCD_TRACE, RESPONSES
 from kubeproof.conformance.run.progress import hide_progress
 
@@ -41,6 +44,15 @@ def ask_for_user(user: str | None) -> User | None:
     return User(*user.split(":", 1)) if user else None
 
 
+def make_endpoint_option(help_: str, *, required: bool = False) -> Decorator:
+    """Return `--endpoint`, whose URLs may be separated by commas or given one by one. The command gets them as one text."""
+
+    def join(_context: click.Context, _parameter: click.Parameter, texts: Sequence[str]) -> str | None:
+        return ",".join(texts) if texts else None
+
+    return click.option("--endpoint", multiple=True, required=required, metavar="URL,...", callback=join, help=help_)
+
+
 @click.group(cls=Group, epilog=point_to_manual("client-histories.md"))
 def record() -> None:
     """Record what a running cluster or etcd does, as a trace for `check`."""
@@ -51,7 +63,9 @@ def record() -> None:
     "--out", cls=Option, writes=ETCD_TRACE, metavar="FILE", required=True, help="The file to write, or - for standard output."
 )
 @click.option("--etcd", "binary", metavar="BINARY", help="The etcd to start. Default: the installed one.")
-@click.option("--endpoint", metavar="URL", help="Record this running store instead, under a key prefix of its own.")
+@make_endpoint_option("Record these members of a running store instead, under a key prefix of its own.")
+@custom_fault_option
+@rounds_option
 @click.option("--cacert", metavar="FILE", help="With --endpoint: the authority of the server's certificate.")
 @click.option("--cert", metavar="FILE", help="With --endpoint: the client's certificate.")
 @click.option("--key", metavar="FILE", help="With --endpoint: the key of that certificate.")
@@ -74,6 +88,8 @@ def record_etcd(
     out: str,
     binary: str | None,
     endpoint: str | None,
+    custom_faults: dict[str, str],
+    rounds: int,
     cacert: str | None,
     cert: str | None,
     key: str | None,
@@ -91,6 +107,9 @@ def record_etcd(
     kubeproof writes the requests, the responses and the watch events as a trace, in which `kubeproof check` looks for lost
     writes and stale reads. At the end, it stops that etcd and removes its data.
 
+    With --endpoint, it starts nothing, and injects only the faults that you give with --custom-fault. The exit code is 2 if one
+    of them has changed nothing, or if the store has not recovered.
+
     With --format etcd-answers, it records the whole responses instead, so that `kubeproof check` can compare each with that of
     its own etcd. This needs a fixed order of requests, and therefore one client, one member and no faults.
 
@@ -102,27 +121,40 @@ def record_etcd(
       kubeproof record etcd --out case.ndjson --scenario two-changes-open-range
     """
     from kubeproof.conformance.record.etcd.command import CannotBeRecorded, record, record_running
+    from kubeproof.conformance.record.etcd.custom_faults import list_faults
     from kubeproof.conformance.record.etcd.endpoint import Security
     from kubeproof.conformance.record.etcd.record import Plan
     from kubeproof.conformance.record.output import is_standard_output
 
     plan = Plan(members, clients, operations, seed, faults)
-    if endpoint and (binary or scenario or faults or members > 1 or format_ != "run"):
-        raise click.UsageError("--endpoint can be combined with --out, --clients, --operations, --seed and credentials only")
-    if not endpoint and (cacert or cert or key or user):
-        raise click.UsageError("--cacert, --cert, --key and --user need --endpoint")
+    if endpoint is not None and (binary or scenario or faults or members > 1 or format_ != "run"):
+        raise click.UsageError(
+            "--endpoint starts no etcd, so omit --etcd, --members, --format and --scenario, and use --custom-fault for --faults"
+        )
+    if endpoint is None and (custom_faults or cacert or cert or key or user):
+        raise click.UsageError("--custom-fault, --cacert, --cert, --key and --user need --endpoint")
+    if rounds > 1 and not custom_faults:
+        raise click.UsageError("--rounds needs --custom-fault")
+    require_valid_commands(custom_faults)
     security = Security(cacert, cert, key, ask_for_user(user))
     try:
-        if endpoint:
-            done = record_running(endpoint, plan, out, security, lambda line: click.echo(make_printable(line), err=True))
+        if endpoint is not None:
+            done = record_running(endpoint, plan, out, security, _warn, list_faults(custom_faults, rounds))
         else:
             done = record(binary, plan, format_, scenario, out)
     except CannotBeRecorded as problem:
         raise click.ClickException(str(problem)) from None
-    click.echo(f"{make_printable(out)}: {done.text}", err=is_standard_output(out))
+    for line in f"{make_printable(out)}: {done.text}".split("\n"):
+        click.echo(make_printable(line), err=is_standard_output(out))
     if not (scenario or is_standard_output(out)):
         click.echo(f"next: for a verdict, run `kubeproof check {make_printable(shlex.quote(out))}`")
+    if not done.is_complete:
+        return 2
     return 0 if done.as_expected else 1
+
+
+def _warn(line: str) -> None:
+    click.echo(make_printable(line), err=True)
 
 
 @record.command("kubernetes", cls=Command, manual="checking-kubernetes.md")

@@ -7,7 +7,7 @@ operators, so the limits in operators/limits.py apply to it, too.
 from __future__ import annotations
 
 from kubeproof.conformance.conform import components, versions
-from kubeproof.conformance.conform.apiserver import reads, testbed, work
+from kubeproof.conformance.conform.apiserver import reads, work
 from kubeproof.conformance.conform.cluster import (
     campaign,
     failovers,
@@ -24,7 +24,9 @@ from kubeproof.conformance.conform.generated import excusing, shrinking, trial
 from kubeproof.conformance.conform.store import concurrency, leases, progress
 from kubeproof.conformance.conform.whole import replay
 from kubeproof.conformance.operators.limits import HarnessLimit
+from kubeproof.conformance.record.etcd import load, members
 from kubeproof.conformance.record.kubernetes import retries
+from kubeproof.conformance.run import fault_commands
 
 OF_COMPONENTS = (
     HarnessLimit(
@@ -76,7 +78,7 @@ OF_CLUSTERS = (
 OF_API_SERVERS = (
     HarnessLimit("`--duration`", "A phase of load ends. A fault ends after up to twice this time."),
     HarnessLimit("`--timeout`", "A watch event is missing."),
-    HarnessLimit(f"{testbed.RECOVERY_FACTOR} times `--timeout`", "A server has not recovered from a fault."),
+    HarnessLimit(f"{fault_commands.RECOVERY_FACTOR} times `--timeout`", "A server has not recovered from a fault."),
     HarnessLimit(f"{work.ATTEMPTS} attempts", "An error counts as permanent."),
     HarnessLimit(f"{reads.PAGES_MAX} pages", "A list is not read any further."),
 )
@@ -84,6 +86,9 @@ OF_API_SERVERS = (
 OF_STORES = (
     HarnessLimit("`--timeout`", "A response, an event or a notification is missing."),
     HarnessLimit(f"{progress.BLOCK_S:g} s at the median", "Progress notifications are too slow for Kubernetes."),
+    HarnessLimit(f"{fault_commands.RECOVERY_FACTOR} times `--timeout`", "A member has not recovered from a fault."),
+    HarnessLimit(f"{load.CATCH_UP_S:g} s after a fault", "A watch that lacks events has fallen silent."),
+    HarnessLimit(f"{members.STALL_S:g} s", "A slow response shows that a fault has taken effect."),
     HarnessLimit(f"{leases.TOLERANCE_S:g} s before its time", "A lease has expired too early."),
     HarnessLimit(
         f"{concurrency.FURTHER_ROUNDS} further histories", "A kind of request that has never succeeded is not tried again."

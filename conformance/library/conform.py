@@ -248,7 +248,7 @@ def conform_elector(
 
 
 def conform_store(
-    endpoint: str,
+    endpoint: str | Sequence[str],
     *,
     cacert: Path | None = None,
     cert: Path | None = None,
@@ -259,6 +259,8 @@ def conform_store(
     timeout_s: float = STORE.timeout,
     duration_s: float = STORE.duration,
     release: str | None = None,
+    custom_faults: Mapping[str, str] | None = None,
+    rounds: int = STORE.rounds,
     accepted: Path | None = None,
     update_accepted: bool = False,
     time_limit_s: float | None = None,
@@ -274,7 +276,7 @@ def conform_store(
     options = read_arguments(
         StoreOptions,
         "conform_store",
-        endpoint=endpoint,
+        endpoint=list_names(endpoint),
         cacert=format_path(cacert),
         cert=format_path(cert),
         key=format_path(key),
@@ -283,6 +285,8 @@ def conform_store(
         timeout=timeout_s,
         duration=duration_s,
         release=release,
+        custom_faults=custom_faults or {},
+        rounds=rounds,
         accepted=format_path(accepted),
         update_accepted=update_accepted,
     )

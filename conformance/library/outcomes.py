@@ -260,12 +260,13 @@ class TestedCluster(Outcome, frozen=True, kw_only=True):
 
 
 class TestedStore(Outcome, frozen=True, kw_only=True):
-    """A tested store. `needs` are as in the JSON of `kubeproof conform store`."""
+    """A tested store. `needs` and `faults` are as in the JSON of `kubeproof conform store`."""
 
     __test__ = False
 
     version: str | None = None
     needs: list[dict[str, Any]] = []
+    faults: list[dict[str, Any]] = []
 
 
 class Outages(Outcome, frozen=True, kw_only=True):

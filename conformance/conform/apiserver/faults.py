@@ -7,10 +7,8 @@ the servers have recovered, so that faults never overlap and each violation has 
 from __future__ import annotations
 
 import signal
-import subprocess
-import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager
 from math import inf
 from typing import NamedTuple
 
@@ -23,8 +21,7 @@ from kubeproof.conformance.conform.apiserver.survey import Survey
 from kubeproof.conformance.conform.apiserver.testbed import MARKER, Testbed
 from kubeproof.conformance.conform.real.waiting import START_S, Inconclusive, wait_for
 from kubeproof.conformance.record.etcd.client import Failed
-from kubeproof.conformance.run.children import start_command
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.fault_commands import run_fault_command
 from kubeproof.impl.store.requests import CompactionRequest, RangeRequest
 
 NEW_LEADER = "new-leader"
@@ -112,12 +109,7 @@ FAULTS = (*UNDER_LOAD, COMPACT_DELETION)
 @contextmanager
 def run_command(bed: Testbed, name: str, command: str) -> Iterator[None]:
     """Run the user's shell command, which starts a fault and ends it. Raises InvalidInput if it fails."""
-    with (
-        tempfile.TemporaryFile() as log,
-        start_command(
-            ["/bin/sh", "-c", command], leaves_children=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log
-        ) as shell,
-    ):
+    with run_fault_command(name, command, bed.timeout_s) as shell:
         try:
             bed.wait(lambda: shell.poll() is not None, 1)  # Nothing tells when the fault takes effect.
             yield
@@ -125,14 +117,6 @@ def run_command(bed: Testbed, name: str, command: str) -> Iterator[None]:
         except BaseException:
             bed.stopped.set()
             raise
-        finally:
-            # An interrupted test still lets the command end its fault.
-            with suppress(subprocess.TimeoutExpired):
-                shell.wait(bed.timeout_s)
-        if shell.returncode:
-            log.seek(0)
-            last = log.read().decode(errors="replace").strip().rpartition("\n")[2] or "it has printed nothing"
-            raise InvalidInput("--custom-fault", None, f"{name}: expected exit code 0, got {shell.returncode}: {shortened(last)}")
 
 
 def inject(

@@ -30,6 +30,7 @@ from kubeproof.conformance.record.kubernetes.leftovers import Leftover, make_rel
 from kubeproof.conformance.record.kubernetes.ownership import Ownership
 from kubeproof.conformance.record.kubernetes.retries import TRANSIENT, send_with_retries
 from kubeproof.conformance.record.kubernetes.sender import Sender
+from kubeproof.conformance.run.fault_commands import RECOVERY_FACTOR
 from kubeproof.conformance.run.features import NUMERIC_VERSIONS
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -39,8 +40,6 @@ from kubeproof.impl.client.requests import Object
 
 MARKER = "marker"
 POLL_S = 0.1
-RECOVERY_FACTOR = 4
-"""A server may take so many times longer to recover from a fault than to deliver an event."""
 BUSY = (429, 502, 503, 504)
 """The statuses that overload can cause."""
 

@@ -13,19 +13,16 @@ is treated as a second fault when it ends. Plans with a failover are neither rep
 from __future__ import annotations
 
 import subprocess
-import tempfile
 import time
-from collections.abc import Callable, Collection, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Collection
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.cluster.api import KINDS, get_resource
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox
 from kubeproof.conformance.conform.cluster.steps import furnish, make_object, take_step
 from kubeproof.conformance.operators.harness.inputs import Step, Verb
-from kubeproof.conformance.run.children import start_command
 from kubeproof.conformance.run.details.cluster import MeasuredOutage
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.fault_commands import run_fault_command
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_active, is_healthy, labels, node_of
 from kubeproof.conformance.systems.kubernetes.whole.reference import collect_ports
 from kubeproof.impl.client.requests import get
@@ -109,7 +106,7 @@ class Canary:
     def measure(self, plan: str) -> MeasuredOutage:
         """Run the command, and wait for the recovery. Raises InvalidInput if the command fails."""
         failover = self._failover
-        with _run_command(failover, self._limit_s) as shell:
+        with run_fault_command(failover.name, failover.command, self._limit_s, "--failover") as shell:
             while shell.poll() is None:
                 self._run_round(shell)
                 self._sandbox.wait(PAUSE_S)
@@ -177,23 +174,3 @@ class Canary:
 
     def _list_pods(self) -> list[Object]:
         return [*filter(is_active, self._sandbox.list_own("Pod"))]
-
-
-@contextmanager
-def _run_command(failover: Failover, limit_s: float) -> Iterator[subprocess.Popen[bytes]]:
-    # A terminal sends Ctrl-C to the command, too, which would then leave its part of the cluster paused.
-    words = ["/bin/sh", "-c", f"trap '' INT; {failover.command}"]
-    with (
-        tempfile.TemporaryFile() as log,
-        start_command(words, leaves_children=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log) as shell,
-    ):
-        try:
-            yield shell
-        finally:
-            with suppress(subprocess.TimeoutExpired):  # An interrupted test still lets the command end its fault.
-                shell.wait(limit_s)
-        if shell.returncode:
-            log.seek(0)
-            last = log.read().decode(errors="replace").strip().rpartition("\n")[2] or "it has printed nothing"
-            problem = f"{failover.name}: expected exit code 0, got {shell.returncode}: {shortened(last)}"
-            raise InvalidInput("--failover", None, problem)

@@ -12,6 +12,7 @@ should.
 from __future__ import annotations
 
 from contextlib import suppress
+from functools import partial
 
 from kubeproof.conformance.conform.store.probe import (
     CLIENTS,
@@ -19,6 +20,7 @@ from kubeproof.conformance.conform.store.probe import (
     COMPACTED,
     Probe,
     Undecided,
+    Verification,
     Violated,
     expect,
 )
@@ -66,8 +68,16 @@ def _make_claim(key: bytes, version: int, value: bytes) -> etcd.TxnRequest:
 
 def check_compacted_reads(probe: Probe) -> None:
     """A compaction keeps the state from its revision on. An earlier read fails with etcd's error, or is still correct."""
+    span_compacted_reads(probe)()
+
+
+def span_compacted_reads(probe: Probe) -> Verification:
+    """No member forgets a compaction, and then returns what is left of an old revision."""
     past, revision = _write_history(probe)
-    is_compacted = _compact(probe, revision)
+    return partial(_expect_reads, probe, past, revision, _compact(probe, revision))
+
+
+def _expect_reads(probe: Probe, past: int, revision: int, is_compacted: bool) -> None:
     probe.expect_state("after a compaction")
     try:
         probe.expect_state(f"at revision {revision}, at which the store was compacted", revision=revision)
@@ -95,6 +105,12 @@ def check_compacted_watch(probe: Probe) -> None:
     with open_watch(probe, start=revision + 1) as watch:
         watch.expect_changes()
     _expect_canceled_or_complete(probe, past, is_compacted)
+
+
+def span_compacted_watch(probe: Probe) -> Verification:
+    """No member forgets a compaction, and then delivers what is left of the events."""
+    past, revision = _write_history(probe)
+    return partial(_expect_canceled_or_complete, probe, past, _compact(probe, revision))
 
 
 def check_compacted_deletion(probe: Probe) -> None:

@@ -7,9 +7,11 @@ revision, on a shared stream, under load, and to a slow reader. needs.py lists t
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import partial
 from random import Random
 
-from kubeproof.conformance.conform.store.probe import ADDED, COLLECTION, Probe, expect, expect_same, show_value
+from kubeproof.conformance.conform.store.probe import ADDED, COLLECTION, Probe, Verification, expect, expect_same, show_value
 from kubeproof.conformance.conform.store.reads import NEIGHBOURS
 from kubeproof.conformance.conform.store.watch import Canceled, Watch, WatchStream, open_watch
 from kubeproof.conformance.record.etcd.client import Failed
@@ -52,6 +54,11 @@ def check_watch_previous_values(probe: Probe) -> None:
         _expect_previous_values(probe, resumed)
 
 
+def span_watch_previous_values(probe: Probe) -> Verification:
+    """Old events keep their previous values, and a new event has the old value of its key."""
+    return _span_watch(probe, partial(_expect_previous_values, probe))
+
+
 def _expect_previous_values(probe: Probe, watch: Watch) -> None:
     watch.expect_changes()
     for change, previous in zip(watch.changes, watch.previous_values, strict=True):
@@ -68,6 +75,22 @@ def check_watch_resumed(probe: Probe) -> None:
         with open_watch(probe, start=change.revision + 1) as watch:
             probe.put("pods/z")
             watch.expect_changes()
+
+
+def span_watch_resumed(probe: Probe) -> Verification:
+    """A watch from an old revision delivers the old changes, and then a new one."""
+    return _span_watch(probe, Watch.expect_changes)
+
+
+def _span_watch(probe: Probe, expect_events: Callable[[Watch], None]) -> Verification:
+    write_history(probe)
+
+    def verify() -> None:
+        with open_watch(probe, start=probe.list_changes()[0].revision) as watch:
+            probe.put("pods/a")
+            expect_events(watch)
+
+    return verify
 
 
 def check_watch_shared_stream(probe: Probe) -> None:

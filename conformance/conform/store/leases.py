@@ -9,15 +9,28 @@ from __future__ import annotations
 
 import time
 
-from kubeproof.conformance.conform.store.probe import DELETED, Probe, Undecided, Violated, expect, expect_same, show_value
+from kubeproof.conformance.conform.store.probe import (
+    DELETED,
+    Probe,
+    Undecided,
+    Verification,
+    Violated,
+    expect,
+    expect_same,
+    show_value,
+)
 from kubeproof.conformance.conform.store.watch import Watch, open_watch
 from kubeproof.conformance.record.etcd.client import Failed
+from kubeproof.conformance.systems.etcd.histories.leases import TTL_FRACTION_MIN
 from kubeproof.impl.store.requests import LeaseGrantRequest
 
 SHORT_S = 2
 LONG_S = 600
 TOLERANCE_S = 0.5
 """Stores may round the time of an expiry."""
+EXPIRING_S = (3, 6)
+"""The TTLs of leases that end during a fault, or soon after it."""
+LASTING_S = (30, 60, LONG_S)
 
 
 def check_lease_expiry(probe: Probe) -> None:
@@ -41,19 +54,72 @@ def check_lease_expiry(probe: Probe) -> None:
     expect_same("list after the lease has expired", [], probe.read().entries)
 
 
+def span_lease_expiry(probe: Probe) -> Verification:
+    """A lease neither ends early nor is forgotten. A new leader may start its TTL again, as etcd does."""
+    started = time.monotonic()
+    granted_s = {ttl_s: _put_leased(probe, f"pods/{ttl_s}", ttl_s) for ttl_s in (*LASTING_S, *EXPIRING_S)}
+
+    def verify() -> None:
+        for ttl_s in LASTING_S:
+            name = f"pods/{ttl_s}"
+            entries = probe.read(name).entries
+            if (age_s := time.monotonic() - started) < ttl_s * TTL_FRACTION_MIN:
+                expect_same(
+                    f"read of {name} {age_s:.0f} s after its lease of {ttl_s} s began", probe.compute_state(name), entries
+                )
+        names = [f"pods/{ttl_s}" for ttl_s in EXPIRING_S]
+        with open_watch(probe, start=probe.list_changes()[0].revision) as watch:
+            _wait_for_deletion(watch, names, granted_s[max(EXPIRING_S)], enough=len(names))
+        for name in names:
+            expect_same(f"read of {name} after its lease has expired", [], probe.read(name).entries)
+
+    return verify
+
+
+def _put_leased(probe: Probe, name: str, ttl_s: int) -> int:
+    """Write a key with a new lease. Returns the granted TTL."""
+    started = time.monotonic()
+    lease, granted_s = _grant(probe, ttl_s)
+    _attach(probe, name, lease, started)
+    return granted_s
+
+
 def check_lease_replaced(probe: Probe) -> None:
     """A key that is written again with a longer lease, or with none, outlives its first lease."""
     with open_watch(probe) as watch:
-        longer, _ = _grant(probe, LONG_S)
-        started = time.monotonic()
-        lease, ttl_s = _grant(probe, SHORT_S)
-        for name in ("pods/renewed", "pods/permanent", "pods/expiring"):
-            _attach(probe, name, lease, started)
-        _attach(probe, "pods/renewed", longer, started)
-        _attach(probe, "pods/permanent", 0, started)
-        _wait_for_deletion(watch, ["pods/expiring"], ttl_s, enough=1)
+        _expect_replaced(watch, _replace_leases(probe, SHORT_S))
+
+
+def span_lease_replaced(probe: Probe) -> Verification:
+    """No member attaches a key to its former lease again."""
+    started = time.monotonic()
+    ttl_s = _replace_leases(probe, max(EXPIRING_S))
+
+    def verify() -> None:
+        if time.monotonic() - started > LONG_S / 2:
+            raise Undecided(f"the fault has lasted too long for a lease of {LONG_S} s")
+        with open_watch(probe, start=probe.list_changes()[0].revision) as watch:
+            _expect_replaced(watch, ttl_s)
+
+    return verify
+
+
+def _replace_leases(probe: Probe, short_s: int) -> int:
+    """Give three keys a short lease, and take it from two of them. Returns its granted TTL."""
+    longer, _ = _grant(probe, LONG_S)
+    started = time.monotonic()
+    lease, ttl_s = _grant(probe, short_s)
+    for name in ("pods/renewed", "pods/permanent", "pods/expiring"):
+        _attach(probe, name, lease, started)
+    _attach(probe, "pods/renewed", longer, started)
+    _attach(probe, "pods/permanent", 0, started)
+    return ttl_s
+
+
+def _expect_replaced(watch: Watch, ttl_s: int) -> None:
+    _wait_for_deletion(watch, ["pods/expiring"], ttl_s, enough=1)
     for name in ("pods/renewed", "pods/permanent"):
-        probe.expect_state("after its former lease has expired", name)
+        watch.stream.probe.expect_state("after its former lease has expired", name)
 
 
 def _grant(probe: Probe, ttl_s: int) -> tuple[int, int]:

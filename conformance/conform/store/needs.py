@@ -1,7 +1,7 @@
 """The checklist of `kubeproof conform store`: everything that Kubernetes needs of etcd or a replacement.
 
 Each `Need` has its id, the function that checks it, what breaks in Kubernetes without it, and the Kubernetes code that relies
-on it. result.py runs them in this order. Sources are below pkg/storage of k8s.io/apiserver v0.36, unless they name another
+on it. campaign.py runs them in this order. Sources are below pkg/storage of k8s.io/apiserver v0.36, unless they name another
 module.
 """
 
@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.store import compaction, concurrency, events, extras, leases, progress, reads, writes
-from kubeproof.conformance.conform.store.probe import Probe
+from kubeproof.conformance.conform.store.probe import Probe, Verification
 
 
 class Need(NamedTuple):
@@ -173,3 +173,23 @@ EXTRAS = (
     Need("lease_renewal", extras.check_lease_renewal, "Kubernetes only grants leases", "etcd3/lease_manager.go"),
 )
 """What etcd does beyond the needs. A store that differs here does not fail."""
+
+SPANS: dict[str, Callable[[Probe], Verification]] = {
+    "compacted_watch": compaction.span_compacted_watch,
+    "compacted_reads": compaction.span_compacted_reads,
+    "revisions": writes.span_revisions,
+    "list": reads.span_list,
+    "pages": reads.span_pages,
+    "past_reads": reads.span_past_reads,
+    "watch_previous_values": events.span_watch_previous_values,
+    "watch_resumed": events.span_watch_resumed,
+    "lease_expiry": leases.span_lease_expiry,
+    "lease_replaced": leases.span_lease_replaced,
+}
+"""The checks that span a fault, by their need, in the order in which they start: a compaction discards what was before it."""
+NOT_REPEATED = frozenset(
+    ("large_values", "watch_under_load", "watch_slow_reader", "progress_after_large_event", "progress_periodic", "linearizable")
+)
+"""The needs whose costly checks do not run again after a fault. The history of the fault stands in for those of load."""
+MOSTLY_WAITING = frozenset(("watch_slow_reader", "progress_periodic", "lease_expiry", "lease_replaced"))
+"""The needs that are checked at all members at the same time."""

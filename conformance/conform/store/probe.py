@@ -4,6 +4,9 @@ Each check gets a `Probe` with its own key prefix. The probe remembers every ack
 or a watch must return, and which keys to delete afterwards. A check reports its outcome by the exceptions and `expect` helpers
 here.
 
+A probe reads and watches at one member of the store, and writes through the others. So every check also tests that a member has
+what another one has acknowledged.
+
 The requests have exactly the form of etcd's client/v3/kubernetes/client.go, since stores such as kine accept no other. Of a
 response, only the fields that Kubernetes reads are kept.
 """
@@ -13,16 +16,22 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
+from functools import partial
 from itertools import count, zip_longest
 from typing import Any, NamedTuple, TypeVar
 
 from kubeproof.conformance.record.etcd.client import Client
+from kubeproof.conformance.record.etcd.endpoint import Endpoint
 from kubeproof.conformance.record.interruption import defer_signals
+from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.impl.etcd.requests import StatusRequest
 from kubeproof.impl.store import requests as etcd
 from kubeproof.impl.store.records import KeyValue
 
 T = TypeVar("T")
+Verification = Callable[[], object]
+"""The second half of a check, which tests after a fault what the first half has written before it."""
 
 ADDED = "ADDED"
 MODIFIED = "MODIFIED"
@@ -86,9 +95,16 @@ class Probe:
     """The keys of one check. Threads may share it, if each writes its own keys or uses `try_put`."""
 
     def __init__(
-        self, client: Client, prefix: str, timeout_s: float, limits: Limits, race_s: float = 0, version: str | None = None
+        self,
+        members: Sequence[Endpoint],
+        prefix: str,
+        timeout_s: float,
+        limits: Limits,
+        race_s: float = 0,
+        version: str | None = None,
     ) -> None:
-        self.client = client
+        self.members = members
+        """The first one gets the reads and the watches."""
         self.prefix = prefix
         self.timeout_s = timeout_s
         self.limits = limits
@@ -96,12 +112,25 @@ class Probe:
         """What the store has reported at the start, unless its Status has failed."""
         self.attempts = 0
         """How often the check has tried to provoke a race."""
+        self.findings: list[AnyFinding] = []
+        """The violations after which the check has gone on."""
         self._race_s = race_s
         self.names: set[str] = set()
         """All names that may exist, also by a write that was not acknowledged."""
         self._changes: list[Change] = []
         self._revisions: dict[str, int] = {}
         self._is_interrupted = False
+        self._is_concurrent = False
+        self._writes = count()
+
+    @property
+    def client(self) -> Client:
+        """The connection for reads and watches."""
+        return self.members[0].client
+
+    def interrupt(self) -> None:
+        """Make all threads stop before their next request."""
+        self._is_interrupted = True
 
     def require_running(self) -> None:
         """Raise unless another request may be sent. Only the main thread gets signals, so the others learn of them here."""
@@ -112,7 +141,11 @@ class Probe:
     def call(self, request: Any) -> Any:
         """Send a request, and return its response. Raises Failed."""
         self.require_running()
-        return self.client.call(request)
+        if isinstance(request, etcd.RangeRequest | StatusRequest):
+            return self.client.call(request)
+        # Concurrent writes must meet at different members, even if there are only two.
+        writers = self.members if self._is_concurrent else self.members[1:] or self.members
+        return writers[next(self._writes) % len(writers)].client.call(request)
 
     def repeat_race(self, attempts: int) -> Iterator[int]:
         """Yield the numbers of rounds with so many attempts each: one, and more until the time for a race is used up."""
@@ -204,21 +237,31 @@ class Probe:
 
     def run_clients(self, client: Callable[[int], T]) -> list[T]:
         """Call a function concurrently with the number of each client, and return the results. A signal stops all of them."""
-        with ThreadPoolExecutor(CLIENTS) as threads:
-            try:
-                with defer_signals():  # Clients that wait for each other must all start.
-                    running = [threads.submit(client, number) for number in range(CLIENTS)]
-                wait(running)
-            except KeyboardInterrupt:
-                with defer_signals():  # No write may be in flight when the keys are deleted.
-                    self._is_interrupted = True
-                    threads.shutdown()
-                raise
-        return [each.result() for each in running]
+        self._is_concurrent = True
+        try:
+            return run_together([partial(client, number) for number in range(CLIENTS)], [self])
+        finally:
+            self._is_concurrent = False
 
     def _send_if(self, expected: int | None, write: etcd.PutRequest | etcd.DeleteRangeRequest) -> etcd.TxnResponse:
         response: etcd.TxnResponse = self.call(_make_transaction(write, expected))
         return response
+
+
+def run_together(tasks: Sequence[Callable[[], T]], probes: Sequence[Probe]) -> list[T]:
+    """Call functions concurrently, and return their results. A signal interrupts the probes that they use."""
+    with ThreadPoolExecutor(len(tasks)) as threads:
+        try:
+            with defer_signals():  # Clients that wait for each other must all start.
+                running = [threads.submit(task) for task in tasks]
+            wait(running)
+        except KeyboardInterrupt:
+            with defer_signals():  # No write may be in flight when the keys are deleted.
+                for probe in probes:
+                    probe.interrupt()
+                threads.shutdown()
+            raise
+    return [each.result() for each in running]
 
 
 def _make_transaction(write: etcd.PutRequest | etcd.DeleteRangeRequest, expected: int | None) -> etcd.TxnRequest:

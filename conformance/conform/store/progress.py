@@ -11,7 +11,6 @@ is `ignored`.
 
 from __future__ import annotations
 
-import re
 import time
 from random import Random
 from statistics import median
@@ -19,6 +18,7 @@ from statistics import median
 from kubeproof.conformance.conform.store.probe import CLIENTS, Ignored, Probe, Undecided, Violated
 from kubeproof.conformance.conform.store.watch import Watch, open_watch
 from kubeproof.conformance.record.etcd.client import PERMISSION_DENIED, Failed
+from kubeproof.conformance.record.etcd.workload import is_progress_requested
 from kubeproof.conformance.run.findings import AnyFinding, Excuse, Releases
 from kubeproof.impl.etcd.requests import StatusRequest
 
@@ -51,16 +51,6 @@ EXCUSES = tuple(
     for releases in (Releases(fixed_in=(1, 32)), Releases((1, 33), (1, 34)))
 )
 """In these releases `WatchList` is off by default (apiserver, pkg/features/kube_features.go, and storage/cacher/cacher.go)."""
-
-
-def is_progress_requested(version: str) -> bool:
-    """Whether Kubernetes requests progress of a store with this version (storage/feature/feature_support_checker.go)."""
-    found = re.fullmatch(r"v?(\d+)\.(\d+)\.(\d+)(-[\w.-]+)?(\+[\w.-]+)?", version.strip())
-    if found is None:
-        return False
-    is_release = found[4] is None
-    number = int(found[1]), int(found[2]), int(found[3]), is_release
-    return (3, 4, 31, True) <= number < (3, 5, 0, True) or number >= (3, 5, 13, True)
 
 
 def check_progress_requested(probe: Probe) -> None:

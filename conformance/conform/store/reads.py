@@ -7,7 +7,7 @@ past or future revisions. needs.py lists the checks.
 
 from __future__ import annotations
 
-from kubeproof.conformance.conform.store.probe import COLLECTION, FUTURE, Probe, Violated, expect, expect_same
+from kubeproof.conformance.conform.store.probe import COLLECTION, FUTURE, Probe, Verification, Violated, expect, expect_same
 from kubeproof.conformance.record.etcd.client import Failed
 
 NEIGHBOURS = ("pods", "pods-x/a", "pods.x/a", "pods0", "podsx/a", "podr/a")
@@ -26,6 +26,18 @@ def check_list(probe: Probe) -> None:
     for collection in (COLLECTION, "pods/one/", "pods/two/"):
         probe.expect_state("among similar keys", collection)
     probe.expect_state("(absent, but other keys start with it)", "pods/one")
+
+
+def span_list(probe: Probe) -> Verification:
+    """Keys that nobody touches keep their values and revisions, and deleted ones do not come back."""
+    _fill(probe)
+    _change(probe)
+
+    def verify() -> None:
+        for name in (COLLECTION, *sorted(probe.names)):
+            probe.expect_state("after it was left alone", name)
+
+    return verify
 
 
 def check_key_names(probe: Probe) -> None:
@@ -47,6 +59,20 @@ def check_pages(probe: Probe) -> None:
     _change(probe)
     listed = [entry for page in (first, *pages) for entry in page.entries]
     expect_same(f"pages at revision {first.revision}, with writes after the first page", expected, listed)
+
+
+def span_pages(probe: Probe) -> Verification:
+    """A list in pages can be continued at any member."""
+    _fill(probe)
+    expected = probe.compute_state()
+    revision = probe.read(limit=2).revision
+    _change(probe)
+
+    def verify() -> None:
+        listed = [entry for page in probe.read_pages(limit=2, revision=revision) for entry in page.entries]
+        expect_same(f"pages at revision {revision}", expected, listed)
+
+    return verify
 
 
 def check_counts(probe: Probe) -> None:
@@ -72,11 +98,20 @@ def check_keys_only(probe: Probe) -> None:
 
 def check_past_reads(probe: Probe) -> None:
     """A get or a list at a past revision returns the state of that revision."""
+    span_past_reads(probe)()
+
+
+def span_past_reads(probe: Probe) -> Verification:
+    """The history of keys is kept."""
     _fill(probe)
     _change(probe)
-    for change in probe.list_changes():
-        for name in (COLLECTION, "pods/d", "pods/e"):
-            probe.expect_state(f"at the past revision {change.revision}", name, change.revision)
+
+    def verify() -> None:
+        for change in probe.list_changes():
+            for name in (COLLECTION, "pods/d", "pods/e"):
+                probe.expect_state(f"at the past revision {change.revision}", name, change.revision)
+
+    return verify
 
 
 def check_future_reads(probe: Probe) -> None:

@@ -75,7 +75,7 @@ class WatchStream:
             if now > deadline:
                 self.probe.read("health")  # The watch is not to blame if the whole store is unreachable.
                 return False
-            self.probe.limits.check()
+            self.probe.require_running()
             if requests_progress and now >= next_request:
                 self.request_progress()
                 next_request = now + POLL_S

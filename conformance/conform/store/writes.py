@@ -8,15 +8,22 @@ the current object, that revisions grow, and that binary and large values surviv
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from random import Random
 
-from kubeproof.conformance.conform.store.probe import Entry, Probe, Violated, expect_same, get_revision
+from kubeproof.conformance.conform.store.probe import Entry, Probe, Verification, Violated, expect_same, get_revision
 from kubeproof.conformance.conform.store.watch import open_watch
 from kubeproof.impl.store.requests import RangeResponse, TxnResponse
 
 NAME = "pods/a"
 LARGE_BYTES = 1_500_000
 """Just below the 1.5 MiB that etcd accepts by default (--max-request-bytes)."""
+
+
+class BehindAnotherMember(Violated):
+    """A member has reported a lower revision than another one before."""
+
+    code = "behind_another_member"
 
 
 def check_create(probe: Probe) -> None:
@@ -97,12 +104,24 @@ def check_revisions(probe: Probe) -> None:
         revision = write(name)
         if revision <= latest:
             raise Violated(f"write of {name}: expected a revision above {latest}, got {revision}")
+        latest = _expect_revision(probe, revision)
+
+
+def span_revisions(probe: Probe) -> Verification:
+    """No member falls back behind a revision, not even if no existing key has it."""
+    probe.put(NAME)
+    return partial(_expect_revision, probe, probe.delete(NAME))
+
+
+def _expect_revision(probe: Probe, latest: int) -> int:
+    """Return the revision of the last read. Those without a result come first: in kine, any other one refreshes a server."""
+    for read in ("pods/absent", "empty/", NAME, "pods/"):
+        revision = probe.read(read).revision
+        if revision < latest:
+            violation = BehindAnotherMember if len(probe.members) > 1 else Violated
+            raise violation(f"read of {read}: expected at least revision {latest} in the header, got {revision}")
         latest = revision
-        for read in (NAME, "pods/", "pods/absent", "empty/"):
-            revision = probe.read(read).revision
-            if revision < latest:
-                raise Violated(f"read of {read}: expected at least revision {latest} in the header, got {revision}")
-            latest = revision
+    return latest
 
 
 def check_binary_values(probe: Probe) -> None:

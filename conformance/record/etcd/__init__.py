@@ -4,7 +4,10 @@ command.py is the entry point, and chooses one of three recorders:
 
 - record.py runs random requests (traffic.py) on a new local cluster, and injects faults.
 - scenarios.py reproduces known bugs of etcd with fixed requests.
-- shared.py records a store that is already running, to which endpoint.py connects.
+- shared.py records a store that is already running, to which endpoint.py connects, under the faults of custom_faults.py.
+
+The first and the last share their clients and watchers with `kubeproof conform store`: load.py runs them, workload.py has their
+requests, members.py chooses the member for each, and log.py writes the trace.
 
 server.py manages the etcd processes on loopback, and client.py is the gRPC client. differential.py compares a live etcd with
 the reference store.

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Mapping, Sequence
 
 from kubeproof.conformance.record.etcd.client import Client, Failed
+from kubeproof.conformance.record.etcd.workload import PREFIX
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.impl.store import requests as etcd
 
@@ -14,8 +15,36 @@ PATIENCE_S = 8.0
 PAUSE_S = 0.25
 
 
-def remove_keys(client: Client, names_by_prefix: Mapping[str, Iterable[str]]) -> str:
-    """Delete the names under each prefix. Returns why some may remain, or nothing if the store has confirmed that none does."""
+def remove_keys(clients: Sequence[Client], names_by_prefix: Mapping[str, Collection[str]]) -> str:
+    """Delete the names under each prefix. Returns why some may remain, or nothing if the store has confirmed that none does.
+
+    The first member that responds does the work. Others have to repeat it only if they do not share its data.
+    """
+    if len(clients) > 1:
+        clients = [client for client in clients if _responds(client)] or clients[:1]
+    problem = _remove_at(clients[0], names_by_prefix)
+    for client in clients[1:]:
+        left = {prefix: names for prefix, names in names_by_prefix.items() if _may_have_keys(client, prefix)}
+        problem = _remove_at(client, left) or problem
+    return problem
+
+
+def _responds(client: Client) -> bool:
+    try:
+        _find_key(client, PREFIX)
+    except Failed as failure:
+        return not failure.is_transient
+    return True
+
+
+def _may_have_keys(client: Client, prefix: str) -> bool:
+    try:
+        return _find_key(client, prefix) is not None
+    except Failed:
+        return True
+
+
+def _remove_at(client: Client, names_by_prefix: Mapping[str, Collection[str]]) -> str:
     problems = []
     for prefix, names in names_by_prefix.items():
         try:
@@ -51,6 +80,10 @@ def _remove(client: Client, prefix: str, names: list[str]) -> str | None:
         for pair in client.call(etcd.RangeRequest(key)).kvs:
             compare = etcd.Compare(target=etcd.CompareTarget.MOD, key=key, mod_revision=pair.mod_revision)
             client.call(etcd.TxnRequest((compare,), (etcd.DeleteRangeRequest(key),), (etcd.RangeRequest(key),)))
+    return _find_key(client, prefix)
+
+
+def _find_key(client: Client, prefix: str) -> str | None:
     end = f"{prefix.removesuffix('/')}0"  # In ASCII, "0" follows "/".
     left = client.call(etcd.RangeRequest(prefix.encode(), end.encode(), limit=1)).kvs
     return left[0].key.decode(errors="replace") if left else None

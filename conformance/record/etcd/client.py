@@ -75,6 +75,8 @@ class _StatusResponse(NamedTuple):
     version: str = ""
     db_size: int = 0
     leader: int = 0
+    raft_index: int = 0
+    raft_term: int = 0
 
 
 METHODS: dict[type[Any], tuple[str, Any]] = {
@@ -134,6 +136,7 @@ class Status(NamedTuple):
     member: int
     leader: int
     version: str
+    term: int
 
 
 class Client:
@@ -182,9 +185,10 @@ class Client:
         return line
 
     def fetch_status(self) -> Status:
-        """Get the member's ids, leader and version. Raises Failed."""
-        header, version, _, leader = self.call(etcd.StatusRequest())
-        return Status(header.cluster_id, header.member_id, leader, version)
+        """Get the member's ids, leader, version and term. Raises Failed."""
+        status = self.call(etcd.StatusRequest())
+        header = status.header or etcd.MemberHeader()
+        return Status(header.cluster_id, header.member_id, status.leader, status.version, status.raft_term)
 
     @contextmanager
     def watch(self) -> Iterator[Stream]:

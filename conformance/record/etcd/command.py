@@ -7,10 +7,11 @@ or the output file all become CannotBeRecorded, which the command line prints as
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import BinaryIO, NamedTuple
 from warnings import warn
 
+from kubeproof.conformance.record.etcd.custom_faults import Fault
 from kubeproof.conformance.record.etcd.endpoint import NotReachable, Security
 from kubeproof.conformance.record.etcd.record import FAULTS, Plan, record_answers, record_run
 from kubeproof.conformance.record.etcd.scenarios import SCENARIOS
@@ -18,6 +19,7 @@ from kubeproof.conformance.record.etcd.server import NOT_INSTALLED, EtcdFailed, 
 from kubeproof.conformance.record.etcd.shared import record_endpoint
 from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
+from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 FAULT_NOUNS = {"crash": "kill", "stop": "shutdown", "pause": "pause", "move_leader": "leadership transfer", "panic": "panic"}
@@ -33,6 +35,8 @@ class RecordingSummary(NamedTuple):
 
     text: str
     as_expected: bool = True
+    is_complete: bool = True
+    """It is false if a fault has changed nothing, or the store has not recovered."""
 
 
 def record(binary: str | None, plan: Plan, format_: str, scenario: str | None, out: str) -> RecordingSummary:
@@ -48,15 +52,25 @@ def record(binary: str | None, plan: Plan, format_: str, scenario: str | None, o
 
 
 def record_running(
-    url: str, plan: Plan, out: str, security: Security | None = None, tell: Callable[[str], object] = warn
+    url: str,
+    plan: Plan,
+    out: str,
+    security: Security | None = None,
+    tell: Callable[[str], object] = warn,
+    faults: Sequence[Fault] = (),
 ) -> RecordingSummary:
     """Write a Run of a store that is already running, and `tell` the user if keys may remain. Raises CannotBeRecorded."""
     try:
         with interrupt_on_signals(), open_output(out) as file:
-            counts = record_endpoint(url, plan, file, security or Security(), tell)
+            counts, injected, recovery = record_endpoint(url, plan, file, security or Security(), tell, faults)
     except (NotReachable, CannotBeWritten) as problem:
         raise CannotBeRecorded(str(problem)) from problem
-    return RecordingSummary(_summarize(url, counts))
+    lines = [_summarize(url, counts), *(fault.describe() for fault in injected)]
+    if unrecovered := recovery.explain():
+        lines.append(f"at the end, {unrecovered}")
+    if omitted := faults[len(injected) :]:
+        lines.append(f"these faults were therefore not injected: {join_names(fault.name for fault in omitted)}")
+    return RecordingSummary("\n".join(lines), is_complete=not unrecovered and all(fault.effects for fault in injected))
 
 
 def _summarize(server: str, counts: Mapping[str, int]) -> str:

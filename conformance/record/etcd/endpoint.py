@@ -1,4 +1,4 @@
-"""Connects to an etcd endpoint that is already running, with the TLS and user options of etcdctl.
+"""Connects to the members of a store that is already running, with the TLS and user options of etcdctl.
 
 This handles `--endpoint`, `--cacert`, `--cert`, `--key` and `--user`. The URL and the PEM files are validated first, because
 gRPC would report any mistake in them only as a failure to connect.
@@ -7,10 +7,13 @@ gRPC would report any mistake in them only as a failure to connect.
 from __future__ import annotations
 
 import ssl
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
+from typing import NamedTuple
 from urllib.parse import urlsplit
 
-from kubeproof.conformance.record.etcd.client import Client, Tls, User
+from kubeproof.conformance.record.etcd.client import Client, Failed, Tls, User
 from kubeproof.conformance.run.files import read_small
 
 BYTES_MAX = 4 << 20
@@ -30,21 +33,50 @@ class Security:
     user: User | None = None
 
 
+class Endpoint(NamedTuple):
+    """A member of a store: its name in a trace, its URL as the user has written it, and a connection to it."""
+
+    name: str
+    url: str
+    client: Client
+
+    def fetch_version(self) -> str | None:
+        """Return the version that the member reports, unless its Status fails."""
+        with suppress(Failed):
+            return self.client.fetch_status().version
+        return None
+
+
+@contextmanager
+def connect_all(urls: str, security: Security, limit_s: float) -> Iterator[list[Endpoint]]:
+    """Connect to members whose URLs are separated by commas, as for etcdctl. Raises NotReachable."""
+    _reject_user(urls)  # A password may contain a comma.
+    with ExitStack() as stack:
+        yield [
+            Endpoint(f"m{number}", url, stack.enter_context(connect(url, security, limit_s)))
+            for number, url in enumerate(map(str.strip, urls.split(",")), 1)
+        ]
+
+
 def connect(url: str, security: Security, limit_s: float) -> Client:
     """Create a client for a URL. A bare HOST:PORT uses TLS if a certificate is given. Raises NotReachable."""
     has_files = bool(security.cacert or security.cert or security.key)
-    if "@" in url:  # the URL is printed and recorded
-        raise NotReachable("--endpoint: expected a URL without a user; name the user with --user")
+    _reject_user(url)
     try:
         parts = urlsplit(url if "//" in url else f"//{url}", scheme="https" if has_files else "http")
         is_url = parts.scheme in ("http", "https") and parts.hostname and parts.port != 0 and not parts.path.strip("/")
     except ValueError:
         is_url = False
     if not is_url:
-        raise NotReachable(f"--endpoint: expected a URL such as http://127.0.0.1:2379, got {url}")
+        raise NotReachable(f"--endpoint: expected a URL such as http://127.0.0.1:2379, got {url or 'an empty one'}")
     if has_files and parts.scheme == "http":
         raise NotReachable(f"--endpoint: expected https:// with --cacert, --cert or --key, got {url}")
     return Client(parts.netloc, limit_s, _load_tls(security) if parts.scheme == "https" else None, security.user)
+
+
+def _reject_user(url: str) -> None:
+    if "@" in url:  # the URL is printed and recorded
+        raise NotReachable("--endpoint: expected a URL without a user; name the user with --user")
 
 
 def _load_tls(security: Security) -> Tls:

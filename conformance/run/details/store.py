@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from msgspec import UNSET, Struct, UnsetType
+from msgspec import UNSET, Struct, UnsetType, field
 
 from kubeproof.conformance.run.verdict import Details
 
@@ -35,11 +35,22 @@ class IgnoredDifference(Struct):
     """What the store did."""
 
 
+class StoreFault(Struct):
+    """A fault of `--custom-fault` whose command has run."""
+
+    name: str
+    """The name that the user has given it."""
+    effects: list[str]
+    """What the clients have noticed of it; empty if it has changed nothing."""
+    survived: bool
+    """Whether it has taken effect, all members have recovered, and no check during or after it has failed."""
+
+
 class StoreDetails(Details):
     """The result of `kubeproof conform store`."""
 
     version: str | None
-    """The version that the store reports."""
+    """The version that the first member reports."""
     prefix: str
     """The prefix of the keys that the checks have used."""
     differences: list[IgnoredDifference]
@@ -48,3 +59,7 @@ class StoreDetails(Details):
     """A row for each checked behaviour."""
     leftover: str | UnsetType = UNSET
     """Why the keys under the prefix could not be deleted."""
+    endpoints: list[str] = field(default_factory=list)
+    """The URLs of the tested members."""
+    faults: list[StoreFault] = field(default_factory=list)
+    """The faults, in the order in which they were injected."""

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from threading import Lock
 
 from kubeproof.conformance.conform.store.probe import COMPACTED, FUTURE
-from kubeproof.conformance.record.etcd.client import Client, Failed
+from kubeproof.conformance.record.etcd.client import Client, Failed, Stream
 from kubeproof.impl.etcd.requests import StatusRequest
 from kubeproof.impl.store import requests as etcd
 from kubeproof.impl.store.records import EventType
@@ -61,6 +61,8 @@ class Proxy(Client):
 
 
 class ProxyStream:
+    receive = Stream.receive
+
     def __init__(self, proxy, stream):
         self.proxy = proxy
         self.stream = stream
@@ -70,6 +72,9 @@ class ProxyStream:
         with self.stream.pause():
             yield
         self.proxy.resumed()
+
+    def send(self, req):
+        self.stream.send(req)
 
     def send_message(self, request):
         for each in self.proxy.watch_request(request):

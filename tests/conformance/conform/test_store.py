@@ -19,8 +19,10 @@ from kubeproof.conformance.commands.conform.store.cli import store
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.conform.store import compaction, concurrency, events, probe, progress, result, watch
 from kubeproof.conformance.conform.store.needs import COMPACTION_NEEDS, EXTRAS, NEEDS
+from kubeproof.conformance.record.etcd import endpoint
 from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSION_DENIED, Client, Failed
 from kubeproof.conformance.record.etcd.endpoint import Security
+from kubeproof.conformance.record.etcd.workload import KubernetesTraffic
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.limits import Limits
@@ -76,7 +78,7 @@ def check(url, monkeypatch):
     monkeypatch.setattr(compaction, "RETAINED", 4)
 
     def check(proxy, only=".*", compact=True, limits=None, **more):
-        monkeypatch.setattr(result, "connect", lambda *_: proxy(url.removeprefix("http://"), 30))
+        monkeypatch.setattr(endpoint, "connect", lambda *_: proxy(url.removeprefix("http://"), 30))
         options = result.Options(compact=compact, only=re.compile(f"^({only})$"), timeout_s=proxy.timeout_s, **more)
         return result.check_store(url, options, limits or Limits())
 
@@ -189,17 +191,19 @@ def test_an_older_release_excuses_only_a_store_that_gets_no_requests(check, monk
     assert check(Proxy, "progress_requested", release=release).verdict == "violated"
 
 
-@pytest.mark.parametrize(("rejected", "sort"), [(etcd.PutRequest, "creation"), (etcd.DeleteRangeRequest, "deletion")])
-def test_a_history_without_successful_writes_does_not_hold(check, client, monkeypatch, rejected, sort):
-    class Rejecting(Proxy):
-        def txn(self, request):
-            if isinstance(request.success[0], rejected):
-                request = request._replace(compare=(request.compare[0]._replace(mod_revision=1),))
-            return self.forward(request)
+@pytest.mark.parametrize(("rejected", "sort"), [("request_put", "creation"), ("request_delete_range", "deletion")])
+def test_a_history_without_successful_writes_does_not_hold(check, monkeypatch, rejected, sort):
+    make_write = KubernetesTraffic._make_write
 
+    def make_stale_write(*arguments, **options):
+        req = make_write(*arguments, **options)
+        if rejected in req["success"][0]:
+            req["compare"][0]["mod_revision"] = 1
+        return req
+
+    monkeypatch.setattr(KubernetesTraffic, "_make_write", make_stale_write)
     monkeypatch.setattr(concurrency, "REQUESTS", 10)
-    checked = check(Rejecting, "linearizable")
-    client.call(etcd.DeleteRangeRequest(b"/kubeproof/", b"/kubeproof0"))
+    checked = check(Proxy, "linearizable")
     assert checked.verdict == "unknown"
     assert sort in checked.message
 
@@ -265,6 +269,8 @@ def test_a_wrong_endpoint_is_invalid():
             (f"http://{address}", "expected a store with etcd's gRPC API"),
             (f"ftp://{address}", "expected a URL such as"),
             (f"http://root:secret@{address}", "without a user"),
+            (f"http://{address},http://root:secret,secret@{address}", "without a user"),
+            (f"http://{address},", "got an empty one"),
         ):
             checked = result.check_store(url, result.Options(Security()), Limits())
             assert checked.verdict == "invalid"

@@ -47,10 +47,10 @@ def test_a_store_that_others_use(url: str, tmp_path: Path) -> None:
 
     def recorded(path: str) -> int:
         with open(path, "wb") as file:
-            return record_endpoint(url, Plan(clients=3, operations=120), file, Security(), pytest.fail)["invoke"]
+            return record_endpoint(url, Plan(clients=3, operations=120), file, Security(), pytest.fail).counts["invoke"]
 
     with ThreadPoolExecutor() as threads:
-        assert [*threads.map(recorded, paths)] == [120, 120]
+        assert [*threads.map(recorded, paths)] == [121, 121]  # with the last read
     for path in paths:
         assert (check_file(path, None, Limits()).verdict, check_file(path, None, Limits()).message) == ("holds", "")
     with connect(url, Security(), 5) as client:

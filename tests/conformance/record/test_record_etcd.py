@@ -90,7 +90,9 @@ def test_a_run_of_three_members_under_faults(tmp_path: Path) -> None:
     events = list(reader)
     assert reader.header.system == "etcd"
     count = Counter(event.action for event in events)
-    assert count["invoke"] == count["return"] == 600
+    assert count["invoke"] == count["return"]
+    senders = Counter(event.actor for event in events if event.action == "invoke")
+    assert [senders[f"client-{number}"] for number in range(4)] == [150] * 4
     assert count["start"] == 3 + count["crash"]
     assert count["pause"] == count["resume"]
     assert count["crash"] + count["pause"] + count["move_leader"] > 0

@@ -10,7 +10,7 @@ import pytest
 
 from kubeproof.conformance.conform.store import result
 from kubeproof.conformance.conform.store.probe import CLIENTS
-from kubeproof.conformance.record.etcd import cleanup, shared
+from kubeproof.conformance.record.etcd import cleanup, endpoint, shared
 from kubeproof.conformance.record.etcd.client import PERMISSION_DENIED, UNAVAILABLE, Client, Failed
 from kubeproof.conformance.record.etcd.endpoint import Security
 from kubeproof.conformance.record.etcd.record import Plan
@@ -119,8 +119,7 @@ def interrupt(request, url, monkeypatch):
         told = []
         address = url.removeprefix("http://")
         proxy = trouble(address, 30)
-        monkeypatch.setattr(result, "connect", lambda *_: proxy)
-        monkeypatch.setattr(shared, "connect", lambda *_: proxy)
+        monkeypatch.setattr(endpoint, "connect", lambda *_: proxy)
         with Client(address, 30) as client:
             client.call(etcd.DeleteRangeRequest(EVERYTHING.key, EVERYTHING.range_end))
             client.call(etcd.PutRequest(FOREIGN, b"kept"))

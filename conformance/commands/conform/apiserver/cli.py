@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Any
 
 import click
@@ -11,6 +10,7 @@ from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.durations import Seconds
+from kubeproof.conformance.cli.fault_options import custom_fault_option, rounds_option
 from kubeproof.conformance.cli.options import (
     add_acceptance_options,
     add_engine_options,
@@ -21,18 +21,6 @@ from kubeproof.conformance.cli.options import (
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.conform.apiserver.job import make_jobs
 from kubeproof.conformance.commands.conform.apiserver.options import DEFAULTS, ApiServerOptions
-from kubeproof.conformance.run.verdict import InvalidInput
-
-
-def parse_commands(_context: click.Context, parameter: click.Parameter, texts: Sequence[str]) -> dict[str, str]:
-    """Read the values of an option of the form NAME=COMMAND."""
-    commands = {}
-    for text in texts:
-        name, _, command = text.partition("=")
-        if not command or name in commands:
-            raise InvalidInput(parameter.opts[0], None, f"expected NAME=COMMAND with a name of its own, got {text!r}")
-        commands[name] = command
-    return commands
 
 
 def _list_faults() -> list[str]:
@@ -51,15 +39,7 @@ def _list_faults() -> list[str]:
 )
 @click.option("--context", "contexts", multiple=True, metavar="NAME", help="Test this running server instead. Repeatable.")
 @click.option("--kubeconfig", metavar="FILE", help="The file with those contexts. Default: as for kubectl.")
-@click.option(
-    "--custom-fault",
-    "custom_faults",
-    cls=Option,
-    multiple=True,
-    metavar="NAME=COMMAND",
-    callback=parse_commands,
-    help="A shell command that starts a fault and ends it. Repeatable.",
-)
+@custom_fault_option
 @click.option(
     "--resource",
     "resources",
@@ -78,14 +58,7 @@ def _list_faults() -> list[str]:
     show_default=True,
     help="Run the clients for this time without a fault, and then under each fault.",
 )
-@click.option(
-    "--rounds",
-    type=click.IntRange(1),
-    default=DEFAULTS.rounds,
-    show_default=True,
-    metavar="N",
-    help="Repeat the run under each fault N times.",
-)
+@rounds_option
 @click.option("--seed", type=click.IntRange(0), metavar="N", help="The seed of the clients' choices. Default: a random one.")
 @click.option(
     "--timeout",

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 
 from kubeproof.conformance.commands.options import Count, Options, Positive, Seconds
+from kubeproof.conformance.run.fault_commands import require_valid_commands
 from kubeproof.conformance.run.verdict import InvalidInput
 
 
@@ -37,9 +38,7 @@ class ApiServerOptions(Options):
 
     def require_valid(self) -> None:
         """Raise InvalidInput for an option that would be ignored, or that would select a cluster unasked."""
-        for name, command in self.custom_faults.items():
-            if not re.fullmatch(r"[\w.-]+", name) or not command.strip():
-                raise InvalidInput("--custom-fault", None, f"expected NAME=COMMAND, got {name!r} and {command!r}")
+        require_valid_commands(self.custom_faults)
         for name in self.resources:
             if not re.fullmatch(r"[a-z0-9-]+(\.[a-z0-9-]+)*", name):
                 raise InvalidInput(

@@ -9,6 +9,7 @@ import click
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.durations import Seconds
+from kubeproof.conformance.cli.fault_options import parse_commands
 from kubeproof.conformance.cli.options import (
     add_acceptance_options,
     add_engine_options,
@@ -18,7 +19,6 @@ from kubeproof.conformance.cli.options import (
     print_listing,
 )
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.conform.apiserver.cli import parse_commands
 from kubeproof.conformance.commands.conform.cluster.options import DEFAULTS, GENERATED, JOBS, ROUNDS, ClusterOptions
 from kubeproof.conformance.run.extras import require_extra
 from kubeproof.conformance.run.verdict import InvalidInput

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.commands.options import Options, Seconds
+from kubeproof.conformance.commands.options import Options, Positive, Seconds
+from kubeproof.conformance.run.fault_commands import require_valid_commands
+from kubeproof.conformance.run.verdict import InvalidInput
 
 
 class StoreOptions(Options):
     """A running store. There is no key for a user, since a password does not belong in a repository."""
 
-    endpoint: str
+    endpoint: str | list[str]
+    """The URLs of the members, as a list or separated by commas."""
     cacert: str | None = None
     cert: str | None = None
     key: str | None = None
@@ -17,10 +20,18 @@ class StoreOptions(Options):
     timeout: Seconds = 12
     duration: Seconds = 10
     release: str | None = None
+    custom_faults: dict[str, str] = {}
+    rounds: Positive = 1
     accepted: str | None = None
     update_accepted: bool = False
 
     kind = "conform"
+
+    def require_valid(self) -> None:
+        """Raise InvalidInput for a wrong fault, or for an option that would be ignored."""
+        require_valid_commands(self.custom_faults)
+        if self.rounds > 1 and not self.custom_faults:
+            raise InvalidInput("--rounds", None, "expected --custom-fault, too: only faults are repeated")
 
 
 DEFAULTS = StoreOptions(endpoint="")

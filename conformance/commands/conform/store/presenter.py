@@ -28,6 +28,7 @@ class StorePresenter(Presenter[StoreDetails]):
     def list_problems(self) -> Iterator[Problem]:
         problems = [_describe_unmet(need) for need in self._required if need.verdict == Verdict.VIOLATED]
         problems += self._describe_undecided()
+        problems += self._describe_untested_faults()
         yield from problems or super().list_problems()
         if self.details.leftover:
             sentence = f"keys may be left under {self.details.prefix}"
@@ -43,6 +44,11 @@ class StorePresenter(Presenter[StoreDetails]):
             sentence = "a need of Kubernetes is undecided" if len(ids) == 1 else f"{len(ids)} needs of Kubernetes are undecided"
             yield Problem(Heading.UNKNOWN, sentence, tuple(ids), why=(cause,), fixes=self.list_gap_fixes())
 
+    def _describe_untested_faults(self) -> Iterator[Problem]:
+        if reasons := dict.fromkeys(gap.reason for gap in self.result.gaps if gap.properties == ()):
+            fixes = make_fixes("look into the store's log, and check that each command starts a fault of this store and ends it")
+            yield Problem(Heading.UNKNOWN, "the store is not shown to survive each fault", why=tuple(reasons), fixes=fixes)
+
     def advise_on_gaps(self) -> str:
         if any(gap.kind is GapKind.FAILED_WORK for gap in self.result.gaps):
             return "look for the cause in the store's log, and repeat the undecided needs with --only"
@@ -51,11 +57,18 @@ class StorePresenter(Presenter[StoreDetails]):
     def list_passed(self) -> Iterator[str]:
         if met := [need.id for need in self._required if need.verdict == Verdict.HOLDS]:
             yield f"{self.result.subject} meets these needs of Kubernetes: {', '.join(met)}"
+        failed = {fault.name for fault in self.details.faults if not fault.survived}
+        if survived := dict.fromkeys(fault.name for fault in self.details.faults if fault.name not in failed):
+            yield f"it has survived these faults: {', '.join(survived)}"
 
     def list_scope(self) -> Iterator[str]:
         yield from (f"{need.id} is ignored: {need.message}" for need in self._required if need.verdict == "ignored")
         if self.details.needs:
-            yield "one endpoint was tested, without faults"
+            count = len(self.details.endpoints)
+            tested = f"{count} endpoints were tested" if count > 1 else "one endpoint was tested"
+            yield tested if self.details.faults else f"{tested}, without faults"
+        effective = (fault for fault in self.details.faults if fault.effects)
+        yield from dict.fromkeys(f"the fault {fault.name} took effect: {'; '.join(fault.effects)}" for fault in effective)
 
     def list_notes(self) -> Iterator[Note]:
         needs = self.details.needs

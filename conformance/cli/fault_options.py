@@ -1,0 +1,35 @@
+"""The options with which users inject their own faults, so that they are spelled and behave alike in each command."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import click
+
+from kubeproof.conformance.cli.command import Option
+from kubeproof.conformance.run.verdict import InvalidInput
+
+
+def parse_commands(_context: click.Context, parameter: click.Parameter, texts: Sequence[str]) -> dict[str, str]:
+    """Read the values of an option of the form NAME=COMMAND."""
+    commands = {}
+    for text in texts:
+        name, _, command = text.partition("=")
+        if not command or name in commands:
+            raise InvalidInput(parameter.opts[0], None, f"expected NAME=COMMAND with a name of its own, got {text!r}")
+        commands[name] = command
+    return commands
+
+
+custom_fault_option = click.option(
+    "--custom-fault",
+    "custom_faults",
+    cls=Option,
+    multiple=True,
+    metavar="NAME=COMMAND",
+    callback=parse_commands,
+    help="A shell command that starts a fault and ends it. Repeatable.",
+)
+rounds_option = click.option(
+    "--rounds", type=click.IntRange(1), default=1, show_default=True, metavar="N", help="Repeat the run under each fault N times."
+)

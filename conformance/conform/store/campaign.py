@@ -1,0 +1,256 @@
+"""The course of `kubeproof conform store`: checks each need at each member, and again after each fault.
+
+Every check works under its own key prefix. It runs once for each member, which then gets its reads and watches (probe.py).
+
+A fault is tested in three ways. Clients and watchers work while it lasts, and their history is checked (history.py). Some checks
+write before it, and test afterwards what has become of that (`SPANS` in needs.py). And the ordinary checks run again.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from typing import NamedTuple
+
+from kubeproof.conformance.conform.store.history import History
+from kubeproof.conformance.conform.store.needs import (
+    COMPACTION_NEEDS,
+    EXTRAS,
+    MOSTLY_WAITING,
+    NEEDS,
+    NOT_REPEATED,
+    SPANS,
+    Need,
+)
+from kubeproof.conformance.conform.store.probe import COMPACTED, Ignored, Probe, Undecided, Verification, Violated, run_together
+from kubeproof.conformance.conform.store.progress import EXCUSES
+from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSION_DENIED, Failed
+from kubeproof.conformance.record.etcd.custom_faults import Fault, Injected, run_under_faults
+from kubeproof.conformance.record.etcd.endpoint import Endpoint, Security, connect_all
+from kubeproof.conformance.record.etcd.load import CLIENT_TIMEOUT_S, Recovery
+from kubeproof.conformance.run.acceptance import is_accepting, make_key, omit_accepted
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.details.store import StoreFault
+from kubeproof.conformance.run.fault_commands import RECOVERY_FACTOR
+from kubeproof.conformance.run.findings import AnyFinding, Finding, Version, apply_excuses
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.verdict import shortened
+from kubeproof.conformance.systems.etcd.histories.subjects import LINEARIZABLE
+
+HOW_TO_COMPACT = "add --compact to check it, which discards the history of the whole store, or --no-compact to omit it"
+CLIENTS_PER_MEMBER = 2
+"""With fewer, a member that is paused would leave the others without concurrent requests."""
+ACROSS_FAULT = "across a fault"
+_BY_ID = {need.id: need for need in (*NEEDS, *COMPACTION_NEEDS, *EXTRAS)}
+
+
+class Options(NamedTuple):
+    """What to check, and how to reach the store."""
+
+    security: Security = Security()
+    compact: bool | None = None
+    """Whether to check compaction or to omit it. If the user has said neither, its needs are `unknown`."""
+    only: re.Pattern[str] | None = None
+    """Selects rows by their ids."""
+    timeout_s: float = 12.0
+    race_s: float = 0.0
+    """The time for which each check of a race is repeated, at all members together."""
+    release: Version | None = None
+    """The release of Kubernetes that will use the store. None stands for a current one."""
+    faults: Sequence[Fault] = ()
+
+
+@dataclass(slots=True)
+class Row:
+    """The work on a need."""
+
+    need: Need
+    account: Account = field(default_factory=Account)
+    attempts: int = 0
+
+
+class Campaign:
+    """One test of a store, whose `versions` are those that its members have reported at the start."""
+
+    def __init__(
+        self, versions: dict[Endpoint, str | None], prefix: str, options: Options, limits: Limits, announce: Callable[[str], None]
+    ) -> None:
+        needs = (*NEEDS, *EXTRAS) if options.compact is False else _BY_ID.values()
+        self.rows = {need.id: Row(need) for need in needs if options.only is None or options.only.search(need.id)}
+        self.probes: list[Probe] = []
+        self.faults: list[StoreFault] = []
+        self.gaps: list[Gap] = []
+        """Those of faults. They make the result `unknown`, but no need."""
+        self._needs = [row.need for row in self.rows.values() if options.compact or row.need not in COMPACTION_NEEDS]
+        self._versions = versions
+        self._members = [*versions]
+        """Those that have not stayed down after a fault."""
+        self._prefix = prefix
+        self._options = options
+        self._limits = limits
+        self._announce = announce
+        self._phase = ""
+        self._work = Account()
+        """All that the current fault has shown of the needs."""
+
+    def run(self) -> None:
+        """Run all checks and faults. Raises InvalidInput if the command of a fault fails."""
+        for row in self.rows.values():
+            if row.need in self._needs:
+                self._check_everywhere(row.need, self._options.race_s)
+            else:
+                row.account.gaps.append(Gap(GapKind.UNREAD, HOW_TO_COMPACT, (row.need.id,)))
+        faults = self._options.faults
+        for number, fault in enumerate(faults, 1):
+            if not self._test_fault(fault, number) and faults[number:]:
+                self._doubt(f"these faults were not injected: {join_names(each.name for each in faults[number:])}")
+                return
+
+    def _test_fault(self, fault: Fault, number: int) -> bool:
+        """Inject a fault, and check what it has done. Returns whether another one may follow."""
+        needs = [need for need in self._needs if need not in EXTRAS]
+        self._phase = f"before the fault {fault.name}"
+        self._work = Account()
+        spans = [span for id_ in SPANS if _BY_ID[id_] in needs for span in self._start_span(_BY_ID[id_])]
+        self._phase = f"under the fault {fault.name}"
+        self._announce(self._phase)
+        probe = self._make_probe("fault", self._members)
+        outcomes: list[tuple[Injected, Recovery]] = []
+        self._add_history(_attempt(LINEARIZABLE, probe, lambda: outcomes.append(self._inject(fault, probe, number))))
+        if not outcomes:
+            return False
+        [(injected, recovery)] = outcomes
+        self._phase = f"after the fault {fault.name}"
+        if not injected.effects:
+            self._doubt(injected.describe())
+        if unrecovered := recovery.explain():
+            self._doubt(f"{self._phase}, {unrecovered}")
+        self._members = [member for member in self._members if member not in recovery.down]
+        if self._members:
+            self._check_again([need for need in needs if need in NEEDS])
+            for span in spans:  # The leases have had time to end, and the next compaction would discard the history.
+                self._finish_span(*span)
+            self._check_again([need for need in needs if need in COMPACTION_NEEDS])
+        is_survived = bool(injected.effects) and not (unrecovered or self._work.gaps or decide(self._work).violations)
+        self.faults.append(StoreFault(fault.name, injected.effects, is_survived))
+        return not unrecovered
+
+    def _inject(self, fault: Fault, probe: Probe, number: int) -> tuple[Injected, Recovery]:
+        history = History(probe, number, has_faults=True)
+        options = self._options
+        urls = ",".join(member.url for member in self._members)
+        with connect_all(urls, options.security, CLIENT_TIMEOUT_S) as impatient, history.open_load(impatient) as load:
+            clients = CLIENTS_PER_MEMBER * max(2, len(impatient))
+            [injected], recovery = run_under_faults(load, clients, 0, [fault], RECOVERY_FACTOR * options.timeout_s)
+        findings, doubt, _ = history.check()
+        probe.findings += findings
+        if doubt:
+            self._doubt(f"the history {self._phase} is undecided: {doubt}")
+        patient = dict(zip(impatient, self._members, strict=True))
+        return injected, recovery._replace(down=[patient[member] for member in recovery.down])
+
+    def _add_history(self, account: Account) -> None:
+        """Add what a fault's history has shown. A violation is reported even if `--only` has not selected its need."""
+        for finding in account.findings:
+            self._add(_BY_ID[finding.property], Account(findings=[finding]), "")
+        for gap in account.gaps:
+            self.gaps.append(gap._replace(reason=f"{self._phase}: {gap.reason}", properties=()))
+
+    def _doubt(self, reason: str) -> None:
+        self.gaps.append(Gap(GapKind.FAILED_WORK, shortened(reason), ()))
+        self._work.gaps.append(self.gaps[-1])
+
+    def _start_span(self, need: Need) -> list[tuple[Need, Probe, Verification]]:
+        probe = self._make_probe(need.id, self._members)
+        spans: list[tuple[Need, Probe, Verification]] = []
+        self._add_check(need, probe, _attempt(need.id, probe, lambda: spans.append((need, probe, SPANS[need.id](probe)))))
+        return spans
+
+    def _finish_span(self, need: Need, probe: Probe, verify: Verification) -> None:
+        for members in self._rotate():
+            if self._is_open(need):
+                probe.members = members
+                account = _attempt(need.id, probe, verify)
+                account.findings = [finding._replace(variant=ACROSS_FAULT) for finding in account.findings]
+                self._add_check(need, probe, account)
+
+    def _check_again(self, needs: Iterable[Need]) -> None:
+        for need in needs:
+            if need.id not in NOT_REPEATED:
+                self._check_everywhere(need, 0)
+
+    def _check_everywhere(self, need: Need, race_s: float) -> None:
+        self._announce(f"{need.id} {self._phase}".strip())
+        probes = [self._make_probe(need.id, members, race_s / len(members)) for members in self._rotate()]
+        for group in [probes] if need.id in MOSTLY_WAITING else [[probe] for probe in probes]:
+            if self._is_open(need):
+                checks = [partial(_attempt, need.id, probe, partial(need.check, probe)) for probe in group]
+                accounts = run_together(checks, group) if len(group) > 1 else [checks[0]()]
+                for probe, account in zip(group, accounts, strict=True):
+                    self.rows[need.id].attempts += probe.attempts
+                    self._add_check(need, probe, account)
+
+    def _is_open(self, need: Need) -> bool:
+        """Whether more work could change the result. A violation may take a timeout, and only its key would be news."""
+        return is_accepting() or not decide(self.rows[need.id].account).violations
+
+    def _rotate(self) -> list[list[Endpoint]]:
+        """Return the members in one order for each, which is then the first."""
+        return [self._members[first:] + self._members[:first] for first in range(len(self._members))]
+
+    def _make_probe(self, name: str, members: Sequence[Endpoint], race_s: float = 0) -> Probe:
+        prefix = f"{self._prefix}{len(self.probes)}/{name}/"
+        self.probes.append(Probe(members, prefix, self._options.timeout_s, self._limits, race_s, self._versions[members[0]]))
+        return self.probes[-1]
+
+    def _add_check(self, need: Need, probe: Probe, account: Account) -> None:
+        account.findings = [apply_excuses(finding, EXCUSES, self._options.release, probe) for finding in account.findings]
+        has_reader = len(self._versions) > 1 and need.id != LINEARIZABLE
+        self._add(need, account, f"at {probe.members[0].url}" if has_reader else "")
+
+    def _add(self, need: Need, account: Account, where: str) -> None:
+        if context := ", ".join(filter(None, (self._phase, where))):
+            account.findings = [each._replace(message=shortened(f"{context}: {each.message}")) for each in account.findings]
+            # The reason of a limit of the whole run stays the same for all needs.
+            account.gaps = [gap if gap.limit else gap._replace(reason=f"{context}: {gap.reason}") for gap in account.gaps]
+        if need not in EXTRAS:
+            omit_accepted(account, _identify)
+        self.rows.setdefault(need.id, Row(need)).account.extend(account)
+        self._work.extend(account)
+
+
+def _identify(finding: AnyFinding) -> str | None:
+    """The check of a history stops at an operation that cannot be linearized, so accepting that would hide the rest."""
+    return None if finding.property == LINEARIZABLE and not finding.code else make_key(finding)
+
+
+def _attempt(id_: str, probe: Probe, check: Callable[[], object]) -> Account:
+    """Run a check of a need, and return its account."""
+    account = Account()
+    try:
+        check()
+    except Violated as violation:
+        account.findings.append(Finding(id_, shortened(str(violation)), violation.code, (probe.prefix,)))
+    except Ignored as difference:
+        account.outside[id_] = shortened(str(difference))
+    except Undecided as obstacle:
+        account.gaps.append(Gap(GapKind.FAILED_WORK, shortened(str(obstacle)), (id_,)))
+    except LimitReached as limit:
+        account.gaps.append(limit.make_gap((id_,)))
+    except Failed as failure:
+        message = shortened(f"a request failed: {failure}")
+        if failure.code == DEADLINE_EXCEEDED:
+            account.gaps.append(Gap(GapKind.LIMIT, f"a request got no response within {probe.timeout_s:g} s (--timeout)", (id_,)))
+        elif failure.is_transient or failure.code == PERMISSION_DENIED or str(failure) == COMPACTED:
+            # Another client may compact the store at any time.
+            account.gaps.append(Gap(GapKind.FAILED_WORK, message, (id_,)))
+        else:
+            account.findings.append(Finding(id_, message, objects=(probe.prefix,)))
+    else:
+        account.checked.append(id_)
+    account.findings[:0] = probe.findings
+    return account

@@ -1,0 +1,213 @@
+"""The concurrent clients and watchers of `record etcd` and `conform store`, for an etcd that we start and for a given store.
+
+Each client sends its requests to all members in turn, and avoids those that are down (members.py). Such a member gets only one
+read at a time, which is recorded if it gets a response. So the trace has the very first response after a restart, and a read that
+has waited while the member was paused: the two that are most likely to be stale.
+
+The threads only record. The main thread injects the faults, and gets the signals.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from itertools import count
+from math import inf
+from threading import Event as Flag
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.record.etcd.client import JSON, PERMISSION_DENIED, Failed
+from kubeproof.conformance.record.etcd.endpoint import Endpoint
+from kubeproof.conformance.record.etcd.log import Log
+from kubeproof.conformance.record.etcd.members import Members
+from kubeproof.conformance.record.etcd.watcher import RETRY_S, Watcher
+from kubeproof.conformance.record.etcd.workload import Requests, Workload
+from kubeproof.conformance.record.interruption import defer_signals
+
+CLIENT_TIMEOUT_S = 2.0
+"""How long a client waits for a response."""
+CATCH_UP_S = 10.0
+"""How long a watch may deliver nothing while it is behind. The checker reports one that is 5 s late."""
+PACE_S = 0.03
+"""The pause between two requests of a client that waits for faults, which keeps the trace small."""
+POLL_S = 0.02
+THREADS_MAX = 1000
+
+
+class Recovery(NamedTuple):
+    """The members that have not come back, and those at which a watch has fallen silent."""
+
+    down: Sequence[Endpoint]
+    silent: Sequence[Endpoint]
+
+    def explain(self) -> str:
+        """Return what has not recovered, or "" if all has."""
+        down = [f"{member.url} does not respond" for member in self.down]
+        return "; ".join([*down, *(f"a watch at {member.url} has fallen silent" for member in self.silent)])
+
+
+class Load:
+    """The threads of one recording, which end with the block. `supervise` is called while the main thread waits."""
+
+    def __init__(
+        self, endpoints: Sequence[Endpoint], workload: Workload, log: Log, supervise: Callable[[], object] = lambda: None
+    ) -> None:
+        self.members = Members(endpoints)
+        self.log = log
+        self.awaits_faults = False
+        """While this is true, the clients are slow, and go on beyond their number of requests."""
+        self._workload = workload
+        self._supervise = supervise
+        self._stop = Flag()
+        self._pool = ThreadPoolExecutor(THREADS_MAX)
+        self._threads: list[Future[None]] = []
+        self._clients: list[Future[None]] = []
+        self._watchers: list[Watcher] = []
+        self._actors = map("client-{}".format, count())
+        self._unread: set[Endpoint] = set()
+        """The members at which the main thread awaits a read."""
+        self._changed = 0
+        """The revision of a recent change, which all watchers must reach."""
+
+    def __enter__(self) -> Load:
+        return self
+
+    def __exit__(self, error: object, *_: object) -> None:
+        with defer_signals():  # No write may be in flight when the keys are deleted.
+            self.stop()
+            self._pool.shutdown()
+        if error is None:
+            self._raise_errors()
+
+    def stop(self) -> None:
+        """Tell all threads to send nothing more."""
+        self._stop.set()
+
+    def start_clients(self, clients: int, operations: int) -> None:
+        """Start clients that send so many requests in all."""
+        for number in range(clients):
+            requests = self._workload.make_requests(number)
+            share = len(range(number, operations, clients))
+            self._clients.append(self._start(self._run_client, next(self._actors), requests, share))
+        for member in self.members.all:
+            self._start(self._run_reader, next(self._actors), member)
+
+    def start_watchers(self) -> None:
+        """Start a watcher at each member, and one that moves between them. Each starts with the first change of the recording."""
+        members = self.members.all
+        routes = [(member,) for member in members]
+        for route in [*routes, members] if len(members) > 1 else routes:
+            watcher = Watcher(f"watcher-{len(self._watchers)}", route, self.members, self._workload, self.log)
+            self._watchers.append(watcher)
+            self._start(watcher.run, self._stop)
+
+    def is_done(self) -> bool:
+        """Whether the clients have sent all their requests."""
+        return all(client.done() for client in self._clients)
+
+    def wait(self, is_done: Callable[[], object], seconds: float = inf) -> bool:
+        """Wait for a condition, and return whether it came true. Raises the error of a thread, or of `supervise`."""
+        deadline_s = self.members.waited_s + seconds
+        while True:
+            self._supervise()
+            has_happened = bool(is_done())
+            self._raise_errors()
+            if has_happened or self.members.waited_s >= deadline_s:
+                return has_happened
+            time.sleep(POLL_S)
+            self.members.waited_s += POLL_S
+
+    def sleep(self, seconds: float) -> None:
+        """Let the threads work."""
+        self.wait(lambda: False, seconds)
+
+    def finish(self, limit_s: float) -> Recovery:
+        """Let the clients send their remaining requests, unless all members are down for `limit_s`, and then `recover`."""
+        self.awaits_faults = False
+        while not self.is_done() and self.wait(self.members.list_up, limit_s):
+            self.wait(lambda: self.is_done() or not self.members.list_up())
+        return self.recover(limit_s)
+
+    def recover(self, limit_s: float) -> Recovery:
+        """Read all keys at each member as soon as it responds, and wait until the watchers have all changes up to then."""
+        down = self._read_everywhere(limit_s)
+        silent = self._wait_for_watchers()
+        if silent:  # The time of these reads shows the checker for how long the watch was awaited.
+            self._read_everywhere(CLIENT_TIMEOUT_S)
+        return Recovery(down, silent)
+
+    def _read_everywhere(self, limit_s: float) -> list[Endpoint]:
+        self._unread.update(self.members.all)
+        self.wait(lambda: not self._unread, limit_s)
+        return [member for member in self.members.all if member in self._unread]
+
+    def _wait_for_watchers(self) -> list[Endpoint]:
+        last = max([self._changed, *(watcher.next_revision - 1 for watcher in self._watchers)])
+
+        def list_behind() -> dict[Watcher, int]:
+            awaited = (watcher for watcher in self._watchers if not self.members.down.issuperset(watcher.route))
+            return {watcher: watcher.reached for watcher in awaited if watcher.reached < last}
+
+        def has_advanced() -> bool:
+            return list_behind() != behind
+
+        behind = list_behind()
+        while behind and self.wait(has_advanced, CATCH_UP_S):
+            behind = list_behind()
+        return [member for member in self.members.all if any(watcher.member == member for watcher in behind)]
+
+    def _start(self, work: Callable[..., None], *arguments: Any) -> Future[None]:
+        with defer_signals():  # The pool would not wait for a thread that it was just starting.
+            self._threads.append(self._pool.submit(work, *arguments))
+        return self._threads[-1]
+
+    def _raise_errors(self) -> None:
+        for thread in self._threads:
+            if thread.done():
+                thread.result()
+
+    def _run_client(self, actor: str, requests: Requests, remaining: int) -> None:
+        """Send one request at a time. Raises Failed if the user may not."""
+        while (remaining > 0 or self.awaits_faults) and not self._stop.is_set():
+            member = self.members.choose()
+            if member is None:
+                self._stop.wait(RETRY_S)
+                continue
+            remaining -= 1
+            op, req = requests.generate_request()
+            self.log.write("invoke", actor, member=member.name, op=op, req=req)
+            outcome = self.members.ask(member, op, req)
+            self.log.write("return", actor, **outcome)
+            if "resp" in outcome:
+                requests.learn(outcome["resp"])
+                self._note_changes(outcome["resp"])
+            elif outcome.get("err", {}).get("code") == PERMISSION_DENIED:
+                raise Failed(PERMISSION_DENIED, outcome["err"]["msg"])
+            if self.awaits_faults:
+                self._stop.wait(PACE_S)
+
+    def _run_reader(self, actor: str, member: Endpoint) -> None:
+        """Read from a member while it is down or unread. A read without a response says nothing, and is dropped."""
+        req = self._workload.keys
+        while not self._stop.wait(RETRY_S):
+            if member not in self.members.down and member not in self._unread:
+                continue
+            call = self.log.reserve("invoke", actor, member=member.name, op="Range", req=req)
+            outcome: JSON = {}
+            try:
+                outcome = self.members.ask(member, "Range", req)
+            finally:
+                self.log.settle(call, is_kept="resp" in outcome)
+            if "resp" in outcome:
+                self.log.write("return", actor, **outcome)
+                self._note_changes(outcome["resp"])
+                self.members.down.discard(member)
+                self._unread.discard(member)
+
+    def _note_changes(self, resp: JSON) -> None:
+        """The header of any other response than that of a write may have the revision of a key that nobody watches."""
+        revisions = [kv.get("mod_revision", 0) for kv in resp.get("kvs", ())]
+        if resp.get("succeeded") or resp.get("deleted"):
+            revisions.append(resp.get("header", {}).get("revision", 0))
+        self._changed = max([self._changed, *revisions])

@@ -1,0 +1,89 @@
+"""What the clients of a store know about its members: which are down, which is next, and what has gone wrong at each.
+
+A member is down from a request without a definite outcome until it responds again. Requests to it would all have an unknown
+outcome, which tests nothing and makes a trace hard to check.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Sequence
+from threading import Lock
+from typing import NamedTuple
+
+from kubeproof.conformance.record.etcd.client import JSON, Failed
+from kubeproof.conformance.record.etcd.endpoint import Endpoint
+from kubeproof.conformance.systems.etcd.recording import classify_outcome
+
+STALL_S = 0.75
+"""A response that takes this long is the symptom of a fault."""
+UNANSWERED = "requests failed"
+STALLED = "requests stalled"
+WATCH_BROKEN = "watches broke"
+SYMPTOMS = UNANSWERED, STALLED, WATCH_BROKEN
+
+
+class Symptom(NamedTuple):
+    """A sign of a fault at a member."""
+
+    member: Endpoint
+    kind: str
+
+
+class Members:
+    """The members of a store. Threads may share it."""
+
+    def __init__(self, endpoints: Sequence[Endpoint]) -> None:
+        self.all = tuple(endpoints)
+        self.down: set[Endpoint] = set()
+        self.failures: dict[str, Failed] = {}
+        """The errors of all requests, by their text."""
+        self.waited_s = 0.0
+        """The clock for stalls. It counts only requested sleep, so that a stall of this machine is not blamed on a member."""
+        self._queue = deque(endpoints)
+        self._in_flight: Counter[Endpoint] = Counter()
+        self._symptoms: dict[Symptom, None] = {}
+        self._lock = Lock()
+
+    def list_up(self) -> list[Endpoint]:
+        """Return the members that are not down."""
+        return [member for member in self.all if member not in self.down]
+
+    def choose(self) -> Endpoint | None:
+        """Return the member for a request: all in turn, but the least busy first, so that a paused one blocks few clients."""
+        with self._lock:
+            up = (member for member in self._queue if member not in self.down)
+            chosen = min(up, key=self._in_flight.__getitem__, default=None)
+            if chosen:
+                self._queue.remove(chosen)
+                self._queue.append(chosen)
+            return chosen
+
+    def ask(self, member: Endpoint, op: str, req: JSON) -> JSON:
+        """Send a request, and return its outcome: `resp`, `err` or `unknown`."""
+        with self._lock:
+            self._in_flight[member] += 1
+        sent_s = self.waited_s
+        line = member.client.ask(op, req)
+        outcome = classify_outcome(line)
+        with self._lock:
+            self._in_flight[member] -= 1
+        if error := line.get("err"):
+            self.failures.setdefault(error["msg"], Failed(error["code"], error["msg"]))
+        if "unknown" in outcome:
+            self.down.add(member)
+            self.note(member, UNANSWERED)
+        elif self.waited_s - sent_s >= STALL_S:
+            self.note(member, STALLED)
+        return outcome
+
+    def note(self, member: Endpoint, kind: str) -> None:
+        """Note a symptom."""
+        with self._lock:
+            self._symptoms[Symptom(member, kind)] = None
+
+    def take_symptoms(self) -> list[Symptom]:
+        """Return the symptoms since the last call, in the order of their first occurrence."""
+        with self._lock:
+            symptoms, self._symptoms = self._symptoms, {}
+        return [*symptoms]

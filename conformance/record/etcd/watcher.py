@@ -1,0 +1,89 @@
+"""A watcher of a recording, which resumes after its last event whenever its watch ends, as etcd's client does.
+
+One that has a single member waits for it, and so tests how that member catches up after a fault. One that has several moves on to
+the next, and so tests whether a watch can be resumed elsewhere.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from itertools import cycle
+from threading import Event as Flag
+
+from kubeproof.conformance.record.etcd.client import JSON, Failed, Stream
+from kubeproof.conformance.record.etcd.endpoint import Endpoint
+from kubeproof.conformance.record.etcd.log import Log
+from kubeproof.conformance.record.etcd.members import WATCH_BROKEN, Members
+from kubeproof.conformance.record.etcd.workload import Progress, Workload
+
+IDLE_S = 0.2
+"""The time between two requests for progress."""
+RETRY_S = 0.05
+
+
+class Watcher:
+    """Watches the keys of a workload from their first change on, at the members of its `route` in turn."""
+
+    def __init__(self, actor: str, route: Sequence[Endpoint], members: Members, workload: Workload, log: Log) -> None:
+        self.route = route
+        self.member = route[0]
+        """The member of the latest watch."""
+        self.reached = max(1, workload.revision)  # Revision 1 is the empty store, which has no event to wait for.
+        """The highest revision of an event or of a progress notification."""
+        self.next_revision = workload.revision + 1
+        self._actor = actor
+        self._members = members
+        self._workload = workload
+        self._log = log
+
+    def run(self, stop: Flag) -> None:
+        """Watch until `stop` is set."""
+        for member in cycle(self.route):
+            if member not in self._members.down:
+                self._visit(member, stop)
+            if stop.wait(RETRY_S):
+                return
+
+    def _visit(self, member: Endpoint, stop: Flag) -> None:
+        self.member = member
+        with member.client.watch() as stream:
+            try:
+                self._follow(member, stream, stop)
+            except Failed:
+                self._members.note(member, WATCH_BROKEN)
+            else:
+                if stop.is_set() and member not in self._members.down:
+                    return  # The watch stays open in the trace, so that the checker notices if it has fallen silent.
+        self._log.write("watch_request", self._actor, member=member.name, req={"cancel_request": {}})
+
+    def _follow(self, member: Endpoint, stream: Stream, stop: Flag) -> None:
+        """Receive the responses of one watch, until it is time to leave it. Raises Failed."""
+        workload = self._workload
+        self._send(member, stream, {"create_request": workload.keys | {"start_revision": self.next_revision, "prev_kv": True}})
+        opened = request_due = time.monotonic()
+        while not stop.is_set():
+            resp = stream.receive(IDLE_S)
+            if resp is not None:
+                self._take(resp)
+                if resp.get("canceled"):
+                    return
+            now = time.monotonic()
+            if (workload.progress is Progress.OFTEN and now >= request_due) or (workload.progress and resp is None):
+                self._send(member, stream, {"progress_request": {}})
+                request_due = now + IDLE_S
+            has_stayed = bool(resp and resp.get("events")) and now - opened > workload.stay_s
+            if len(self.route) > 1 and (has_stayed or member in self._members.down):
+                return
+
+    def _take(self, resp: JSON) -> None:
+        self._log.write("watch_response", self._actor, resp=resp)
+        for event in resp.get("events", ()):
+            self.next_revision = event["kv"].get("mod_revision", 0) + 1
+        self.next_revision = max(self.next_revision, resp.get("compact_revision", 0))
+        is_progress = not (resp.get("events") or resp.get("created") or resp.get("canceled"))
+        self.reached = max(self.reached, self.next_revision - 1, resp.get("header", {}).get("revision", 0) if is_progress else 0)
+
+    def _send(self, member: Endpoint, stream: Stream, req: JSON) -> None:
+        self._log.write("watch_request", self._actor, member=member.name, req=req)
+        stream.send(req)

@@ -1,0 +1,46 @@
+"""Runs the shell commands with which users inject their own faults, such as those of `--custom-fault`.
+
+Each command starts a fault and ends it, so it must not be stopped halfway: that would leave a part of the user's system paused or
+dead. What it has started in the background, such as a restarted server, keeps running.
+"""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import tempfile
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+
+from kubeproof.conformance.run.children import start_command
+from kubeproof.conformance.run.verdict import InvalidInput, shortened
+
+OPTION = "--custom-fault"
+RECOVERY_FACTOR = 4
+"""A system gets so many times its `--timeout` to recover from a fault."""
+
+
+def require_valid_commands(commands: Mapping[str, str]) -> None:
+    """Raise InvalidInput unless each fault has a plain name and a command."""
+    for name, command in commands.items():
+        if not re.fullmatch(r"[\w.-]+", name) or not command.strip():
+            raise InvalidInput(OPTION, None, f"expected NAME=COMMAND, got {name!r} and {command!r}")
+
+
+@contextmanager
+def run_fault_command(name: str, command: str, limit_s: float, option: str = OPTION) -> Iterator[subprocess.Popen[bytes]]:
+    """Run a command during a block, and for at most `limit_s` after it. Raises InvalidInput if the command has failed."""
+    words = ["/bin/sh", "-c", f"trap '' INT; {command}"]  # A terminal sends Ctrl-C to the command, too.
+    with (
+        tempfile.TemporaryFile() as log,
+        start_command(words, leaves_children=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log) as shell,
+    ):
+        try:
+            yield shell
+        finally:
+            with suppress(subprocess.TimeoutExpired):
+                shell.wait(limit_s)
+        if shell.returncode:
+            log.seek(0)
+            last = log.read().decode(errors="replace").strip().rpartition("\n")[2] or "it has printed nothing"
+            raise InvalidInput(option, None, f"{name}: expected exit code 0, got {shell.returncode}: {shortened(last)}")

@@ -1,0 +1,510 @@
+"""`conform store` and `record etcd` on two members, which are proxies before one reference store, and under faults.
+
+The command of a fault only creates files. From them the second member learns when to be down, and when to show its planted bug.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from functools import partial
+from types import SimpleNamespace
+
+import pytest
+from click.testing import CliRunner
+
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.cli.record import record_etcd
+from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.conform.store import compaction, concurrency, progress, result
+from kubeproof.conformance.conform.store.needs import SPANS
+from kubeproof.conformance.conform.store.probe import COMPACTED, FUTURE
+from kubeproof.conformance.record.etcd import custom_faults, endpoint, load, members, shared
+from kubeproof.conformance.record.etcd.client import UNAVAILABLE, Client, Failed
+from kubeproof.conformance.record.etcd.custom_faults import Fault
+from kubeproof.conformance.report.together import format_plain_text
+from kubeproof.conformance.run.acceptance import accept_keys
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.etcd.histories import run
+from kubeproof.impl.etcd.requests import StatusRequest
+from kubeproof.impl.store import requests as etcd
+from tests.conformance.conform import store_faults
+from tests.conformance.conform.store_faults import Proxy, is_put, with_put
+from tests.conformance.conform.test_store import EVERYTHING, serving
+from tests.sampling import sample, sample_first
+
+OUT_OF_RANGE = 11
+URLS = "http://first,http://second"
+OUTAGE = "touch down; until [ -e noticed ]; do sleep 0.05; done; sleep 0.3; touch back; rm down noticed"
+UNTIL_SHOWN = f"{OUTAGE}; until [ -e shown ]; do sleep 0.05; done"
+
+
+class Member(Proxy):
+    """Fails while the file `down` exists. All connections to it share `state`."""
+
+    def __init__(self, folder, state, *arguments):
+        super().__init__(*arguments)
+        self.folder = folder
+        self.state = state
+
+    def call(self, request):
+        self.require_up()
+        if found := re.match(rb"/kubeproof/\w+/(\d+)/fault/", getattr(request, "key", b"")):
+            self.state.fault_number = int(found[1])
+        return super().call(request)
+
+    def idle(self, _stream):
+        self.require_up()
+
+    def require_up(self):
+        if (self.folder / "down").exists():
+            (self.folder / "noticed").touch()
+            raise Failed(UNAVAILABLE, "connection refused")
+
+    @property
+    def is_back(self):
+        return (self.folder / "back").exists()
+
+    def show(self, times=1):
+        """Note that the bug has occurred. After some times, the command `UNTIL_SHOWN` ends."""
+        self.state.shown += 1
+        if self.state.shown >= times:
+            (self.folder / "shown").touch()
+
+    def is_old(self, key):
+        """Whether the fault is over, and the key belongs to a check that has started before it."""
+        number = re.match(rb"/kubeproof/\w+/(\d+)/", key)
+        return self.is_back and number and int(number[1]) < self.state.fault_number
+
+    def is_in_history(self, key):
+        return self.is_back and re.search(rb"/(hot|cold)/", key)
+
+
+@pytest.fixture(scope="module")
+def address():
+    with serving() as url:
+        yield url.removeprefix("http://")
+
+
+@pytest.fixture
+def connect(address, tmp_path, monkeypatch):
+    """Makes the second member one of a class."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(custom_faults, "CALM_S", 0.2)
+    monkeypatch.setattr(members, "STALL_S", 1000)
+    monkeypatch.setattr(progress, "WRITES", 5)
+    monkeypatch.setattr(concurrency, "REQUESTS", 30)
+    monkeypatch.setattr(concurrency, "RACES", 3)
+    monkeypatch.setattr(compaction, "RETAINED", 4)
+
+    def connect(second, first=Proxy):
+        state = SimpleNamespace(fault_number=0, first_revision=0, shown=0)
+        classes = {"http://first": first, "http://second": second}
+
+        def make(url, *_):
+            arguments = (tmp_path, state) if issubclass(classes[url], Member) else ()
+            return classes[url](*arguments, address, 30)
+
+        monkeypatch.setattr(endpoint, "connect", make)
+
+    return connect
+
+
+@pytest.fixture
+def check(connect):
+    def check(second, only, command=None, first=Proxy):
+        connect(second, first)
+        faults = [Fault("outage", command)] if command else []
+        options = result.Options(compact=True, only=re.compile(f"^({only})$"), timeout_s=second.timeout_s, faults=faults)
+        return result.check_store(URLS, options, Limits())
+
+    return check
+
+
+@pytest.fixture
+def record(connect, tmp_path):
+    def record(second, *faults):
+        connect(second)
+        words = ["--endpoint", "http://first", "--endpoint", "http://second", "--out", "run.ndjson", "--operations", "40"]
+        words += [word for fault in faults for word in ("--custom-fault", fault)]
+        done = CliRunner().invoke(record_etcd, words, standalone_mode=False, catch_exceptions=False)
+        return done.return_value, done.output, check_file(str(tmp_path / "run.ndjson"), None, Limits())
+
+    return record
+
+
+def show(checked):
+    return " ".join(format_plain_text([present(checked)]).split())
+
+
+# ---- without faults
+
+OF_ONE_MEMBER = [
+    store_faults.CountOfPage,
+    store_faults.UnconditionalDeletion,
+    store_faults.CreationOverwrites,
+    store_faults.PagesAtLatest,
+    store_faults.UpdateAsCreation,
+    store_faults.ProgressAhead,
+    store_faults.CompactedAtLatest,
+    store_faults.FirstLeaseKept,
+    store_faults.StaleReplica,
+]
+
+
+@pytest.mark.parametrize("bug", sample(OF_ONE_MEMBER, OF_ONE_MEMBER[:2]), ids=lambda bug: bug.__name__)
+def test_a_bug_of_the_second_member_alone_is_found(check, bug):
+    checked = check(bug, bug.row)
+    assert (checked.verdict, checked.property) == ("violated", bug.row), checked.message
+
+
+class CachesRevision(Proxy):
+    """Right when it is alone, as kine: a read without a result has the last revision that this server has seen."""
+
+    seen = 0
+
+    def call(self, request):
+        response = super().call(request)
+        if isinstance(request, etcd.RangeRequest) and not response.kvs and self.seen:
+            return response._replace(header=etcd.ResponseHeader(self.seen))
+        if isinstance(request, etcd.RangeRequest | etcd.TxnRequest):
+            self.seen = max(self.seen, response.header.revision)
+        return response
+
+
+def test_a_member_that_is_right_alone_is_behind_another_one(check):
+    with accept_keys(["revisions"]) as found:
+        checked = check(CachesRevision, "revisions")
+    assert "at http://second: read of pods/absent: expected at least revision" in checked.message
+    assert [*found] == ["revisions: behind_another_member"]
+    options = result.Options(only=re.compile("^revisions$"))
+    assert result.check_store("http://second", options, Limits()).verdict == "holds"
+
+
+def test_members_that_share_no_data_are_violated_and_both_cleaned(address):
+    with serving() as other:
+        checked = result.check_store(f"{address},{other}", result.Options(only=re.compile("^(create|list)$")), Limits())
+        assert checked.details["properties"] == {"create": "violated", "list": "violated"}
+        for each in (address, other.removeprefix("http://")):
+            with Client(each) as client:
+                assert not [pair for pair in client.call(EVERYTHING).kvs if pair.key.startswith(checked.details.prefix.encode())]
+
+
+# ---- the effect of a fault
+
+
+@pytest.mark.parametrize("only", sample_first(["revisions|pages|watch_resumed|compacted_reads", "|".join(SPANS)]))
+def test_a_correct_store_survives(check, only):
+    checked = check(Member, only, OUTAGE)
+    assert checked.verdict == "holds", checked.message
+    assert checked.as_json()["faults"] == [{"name": "outage", "effects": ["requests failed at http://second"], "survived": True}]
+    assert "it has survived these faults: outage" in show(checked)
+    assert "2 endpoints were tested" in show(checked)
+
+
+def test_a_fault_that_changes_nothing_is_not_survived(check):
+    checked = check(Member, "create", "true")
+    assert (checked.verdict, checked.details["properties"]) == ("unknown", {"create": "holds"})
+    assert "the fault outage changed nothing" in show(checked)
+    assert "survived these" not in show(checked)
+
+
+class Electing(Member):
+    def require_up(self):
+        (self.folder / "noticed").touch()
+
+    def other(self, request):
+        response = self.forward(request)
+        return response._replace(raft_term=1 + self.is_back) if isinstance(request, StatusRequest) else response
+
+
+def test_an_election_is_an_effect(check):
+    assert check(Electing, "create", OUTAGE, Electing).details.faults[0].effects == ["the members held an election"]
+
+
+def test_a_stall_is_a_symptom_only_by_the_time_that_the_main_thread_has_waited():
+    def ask(seconds, *_):
+        known.waited_s += seconds
+        return {"resp": {}}
+
+    slow, fast = (endpoint.Endpoint("", "", SimpleClient(partial(ask, seconds))) for seconds in (1, 0.1))
+    known = members.Members([slow, fast])
+    for member in known.all:
+        known.ask(member, "Range", {})
+    assert known.take_symptoms() == [(slow, members.STALLED)]
+
+
+class SimpleClient:
+    def __init__(self, ask):
+        self.ask = ask
+
+
+def test_a_member_that_stays_down_is_unknown_and_no_fault_follows(connect, tmp_path, monkeypatch):
+    monkeypatch.setattr("kubeproof.conformance.conform.store.campaign.RECOVERY_FACTOR", 0.05)
+    connect(Member)
+    faults = [Fault("kill", "touch down"), Fault("next", "touch ran")]
+    checked = result.check_store(URLS, result.Options(only=re.compile("^list$"), timeout_s=30, faults=faults), Limits())
+    assert (checked.verdict, checked.details.faults[0].survived) == ("unknown", False)
+    assert "after the fault kill, http://second does not respond; these faults were not injected: next" in checked.message
+    assert "keys may be left" not in checked.message
+    assert not (tmp_path / "ran").exists()
+
+
+def test_a_command_that_fails_is_bad_input(check):
+    with pytest.raises(InvalidInput, match="outage: expected exit code 0, got 3: no such member"):
+        check(Member, "create", "echo no such member; exit 3")
+
+
+# ---- bugs that only a fault shows
+
+
+class ColdKeyLost(Member):
+    row = "list"
+
+    def range(self, request):
+        response = self.forward(request)
+        return response._replace(kvs=response.kvs[1:]) if self.is_old(request.key) else response
+
+
+class RevisionOfOldKeys(Member):
+    row = "revisions"
+
+    def range(self, request):
+        response = self.forward(request)
+        return response._replace(header=etcd.ResponseHeader(1)) if self.is_old(request.key) else response
+
+
+class HistoryLost(Member):
+    row = "past_reads"
+
+    def range(self, request):
+        return self.forward(request._replace(revision=0) if self.is_old(request.key) else request)
+
+
+class PagesLost(HistoryLost):
+    row = "pages"
+
+
+class OldEventLost(Member):
+    row = "watch_resumed"
+
+    def event(self, event):
+        return None if self.is_old(event.kv.key) and event.kv.key.endswith(b"a-1") else event
+
+
+class PreviousValuesLost(Member):
+    row = "watch_previous_values"
+
+    def event(self, event):
+        return event._replace(prev_kv=None) if self.is_old(event.kv.key) else event
+
+
+class LeasesRevoked(Member):
+    row = "lease_expiry"
+
+    def range(self, request):
+        if self.is_old(request.key):
+            for pair in self.forward(request).kvs:
+                self.forward(etcd.LeaseRevokeRequest(pair.lease))
+        return self.forward(request)
+
+
+class ExpiryUnnoticed(Member):
+    row, timeout_s = "lease_expiry", 3
+
+    def event(self, event):
+        return None if self.is_old(event.kv.key) and not event.kv.value else event
+
+
+class FormerLeaseAttached(Member):
+    row = "lease_replaced"
+
+    def range(self, request):
+        response = self.forward(request)
+        return response._replace(kvs=()) if self.is_old(request.key) and request.key.endswith(b"renewed") else response
+
+
+class CompactionForgotten(Member):
+    row = "compacted_reads"
+
+    def range(self, request):
+        try:
+            return self.forward(request)
+        except Failed as failure:
+            if str(failure) != COMPACTED or not self.is_old(request.key):
+                raise
+            return self.forward(request._replace(revision=0))
+
+
+class WatchForgetsCompaction(Member):
+    row, timeout_s = "compacted_watch", 2
+
+    def watch_request(self, request):
+        if self.is_old(getattr(request, "key", b"")):
+            return [request._replace(start_revision=self.forward(EVERYTHING._replace(limit=1)).header.revision)]
+        return [request]
+
+
+ACROSS = [
+    ColdKeyLost,
+    CompactionForgotten,
+    RevisionOfOldKeys,
+    HistoryLost,
+    PagesLost,
+    OldEventLost,
+    PreviousValuesLost,
+    LeasesRevoked,
+    ExpiryUnnoticed,
+    FormerLeaseAttached,
+    WatchForgetsCompaction,
+]
+
+
+def test_each_check_that_spans_a_fault_has_a_planted_bug():
+    assert {bug.row for bug in ACROSS} == SPANS.keys()
+
+
+@pytest.mark.parametrize("bug", sample(ACROSS, ACROSS[:2]), ids=lambda bug: bug.__name__)
+def test_damage_to_what_was_written_before_a_fault_is_found(check, bug):
+    with accept_keys([bug.row]) as found:
+        checked = check(bug, bug.row, OUTAGE)
+    [key] = found
+    assert re.fullmatch(f"{bug.row}: .*across a fault", key)
+    assert checked.message.startswith("after the fault outage, at http://second: ")
+    assert not checked.details.faults[0].survived
+
+
+class CountsAfterRestart(Member):
+    def range(self, request):
+        response = self.forward(request)
+        return response._replace(count=0) if self.is_back and b"/counts/" in request.key else response
+
+
+def test_needs_are_checked_again_after_a_fault(check):
+    assert check(CountsAfterRestart, "counts", OUTAGE).message.startswith("after the fault outage, at http://second: count")
+
+
+class WrongHeaders(Member):
+    """A known difference, beside which the other bugs must be found."""
+
+    def range(self, request):
+        response = self.read(request)
+        is_get = re.search(rb"/(hot|cold)/.", request.key)
+        return response._replace(header=etcd.ResponseHeader(1)) if is_get and not response.kvs else response
+
+    def read(self, request):
+        return self.forward(request)
+
+
+class FirstReadIsStale(WrongHeaders):
+    """Responds once from before the outage, which only the very first request after it can see."""
+
+    row = "linearizable"
+
+    def read(self, request):
+        if self.is_back and request.range_end and not self.state.shown:
+            self.show()
+            old = self.state.first_revision
+            return self.forward(request._replace(revision=old))._replace(header=etcd.ResponseHeader(old))
+        return self.forward(request)
+
+    def txn(self, request):
+        response = self.forward(request)
+        self.state.first_revision = self.state.first_revision or response.header.revision
+        return response
+
+
+class WriteLost(WrongHeaders):
+    row = "linearizable"
+
+    def txn(self, request):
+        if self.is_in_history(request.compare[0].key) and is_put(request):
+            response = self.forward(with_put(request, value=b"older"))
+            if response.succeeded:
+                self.show(times=15)  # The next write may cover it before a client has read it.
+            return response
+        return self.forward(request)
+
+
+class EventLost(WrongHeaders):
+    row = "watch_events"
+
+    def event(self, event):
+        if self.is_in_history(event.kv.key) and event.kv.mod_revision % 3 == 0:
+            return self.show(times=5)
+        return event
+
+
+class BehindItsOwnResponses(WrongHeaders):
+    row = "past_reads"
+
+    def read(self, request):
+        if request.revision and self.is_in_history(request.key):
+            self.show()
+            raise Failed(OUT_OF_RANGE, FUTURE)
+        return self.forward(request)
+
+
+KNOWN = [f"linearizable: header_revision {kind} get of an absent key" for kind in ("behind", "behind_another_member")]
+UNDER = [FirstReadIsStale, EventLost, WriteLost, BehindItsOwnResponses]
+
+
+@pytest.mark.parametrize("bug", sample(UNDER, UNDER[:2]), ids=lambda bug: bug.__name__)
+def test_an_accepted_difference_hides_no_bug_under_a_fault(check, monkeypatch, bug):
+    monkeypatch.setattr(load, "PACE_S", 0.005)
+    with accept_keys([*KNOWN, "linearizable"]):
+        checked = check(bug, "create", UNTIL_SHOWN)
+    assert checked.details["properties"][bug.row] == "violated", checked.message
+    assert checked.message.startswith("under the fault outage: ")
+
+
+def test_a_known_difference_alone_can_be_accepted(check):
+    with accept_keys(()) as found:
+        assert check(WrongHeaders, "linearizable").verdict == "violated"
+    assert found.keys() <= {*KNOWN}
+    with accept_keys(KNOWN):
+        assert check(WrongHeaders, "linearizable", OUTAGE).verdict == "holds"
+
+
+# ---- recordings
+
+
+def test_a_recording_uses_all_members_and_avoids_one_that_is_down(record, tmp_path):
+    code, output, checked = record(Member, f"outage={OUTAGE}")
+    assert (code, checked.verdict) == (0, "holds"), checked.message
+    assert "the fault outage took effect: requests failed at http://second\n" in output
+    events = [json.loads(line) for line in (tmp_path / "run.ndjson").read_text().splitlines()[1:]]
+    users = {(event["actor"], event["args"]["member"]) for event in events if "member" in event.get("args", ())}
+    assert users >= {("client-0", "m1"), ("client-0", "m2"), ("watcher-0", "m1"), ("watcher-1", "m2"), ("watcher-2", "m1")}
+    assert sum("unknown" in event.get("args", ()) for event in events) <= 1
+
+
+def test_a_recording_says_that_a_fault_has_changed_nothing(record):
+    code, output, checked = record(Member, "typo=true")
+    assert (code, checked.verdict) == (2, "holds")
+    assert "the fault typo changed nothing" in output
+
+
+class Silent(Member):
+    def watch_response(self, response):
+        if self.is_back and response.events:
+            self.show()
+        return None if self.is_back and not response.created else response
+
+
+def test_a_watch_that_falls_silent_is_recorded_as_such(record, monkeypatch, tmp_path):
+    monkeypatch.setattr(load, "CATCH_UP_S", 2)
+    monkeypatch.setattr(run, "DELIVERY_DEADLINE_MS", 1000)
+    code, output, checked = record(Silent, f"outage={UNTIL_SHOWN}", "next=touch ran")
+    assert (code, checked.property) == (2, "watch_alive")
+    assert "a watch at http://second has fallen silent" in output
+    assert not (tmp_path / "ran").exists()
+
+
+def test_the_watch_of_a_member_that_stays_down_is_not_blamed(record, monkeypatch):
+    monkeypatch.setattr(shared, "RECOVERY_S", 2)
+    monkeypatch.setattr(run, "DELIVERY_DEADLINE_MS", 1000)
+    code, output, checked = record(Member, "kill=touch down")
+    assert (code, checked.verdict) == (2, "holds"), checked.message
+    assert "at the end, http://second does not respond" in output

@@ -1,0 +1,43 @@
+"""The manual's recipe for three members of a store, on a real etcd: a part of it in CI, and all of it ten times each night."""
+
+import re
+import socket
+from contextlib import ExitStack, suppress
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from kubeproof.conformance.record.etcd.server import read_etcd_version
+from tests.blocks import read_block
+from tests.conformance.record.etcd import BINARY, needs_etcd
+from tests.guides.terminal import fill_in, needs
+from tests.sampling import sample
+
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes"), needs_etcd, needs("etcdctl")]
+
+
+def find_port_prefixes():
+    """Return the first digits of three free ports for clients, and of three for peers."""
+    for prefix in Random().sample(range(2000, 3200), 100):
+        with suppress(OSError), ExitStack() as stack:
+            for port in (10 * each + member for each in (prefix, prefix + 1) for member in (1, 2, 3)):
+                stack.enter_context(socket.create_server(("127.0.0.1", port)))
+            return prefix, prefix + 1
+    pytest.fail("no ports are free")
+
+
+@pytest.mark.parametrize("run", sample(["part", *range(1, 11)], ["part"]))
+def test_a_real_etcd_survives_kills_and_pauses(terminal, run):
+    client, peer = find_port_prefixes()
+    recipe = read_block("docs/conform.md", "cat > member")
+    recipe = re.sub(":238([12])", lambda found: f":{client if found[1] == '1' else peer}", recipe)
+    changes = {"\netcd ": f"\n{Path(BINARY)} "}
+    if run == "part":
+        changes |= {"--duration 3s": "--duration 0s --only '^(revisions|pages|watch_resumed|compacted_reads)$'"}
+        changes |= {"    for n in 1 2 3; do": "    for n in 1; do"}
+    elif read_etcd_version(BINARY) == "3.4.23":  # The manual names what it lacks.
+        changes |= {"--duration 3s": "--duration 3s --only '^(?!progress_requested|compacted_deletion)'"}
+    output = " ".join(terminal.run(fill_in(recipe, changes)).split())
+    assert "it has survived these faults: kill, pause" in output
+    assert "3 endpoints were tested" in output
