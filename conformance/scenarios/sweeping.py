@@ -134,6 +134,7 @@ def _summarize(plan: Plan, tally: Tally) -> SweepSummary:
         nodes=plan.nodes,
         topology=plan.topology,
         seed=plan.seed,
+        apply_ms=plan.apply_ms,
         selection=plan.moments,
         moments=len({fault.moment for fault in faults}),
         branches=len(faults),

@@ -323,6 +323,8 @@ class SweepSummary(Struct):
     """Whether etcd is `stacked` on the control plane or `external`."""
     seed: int
     """The seed of the schedule."""
+    apply_ms: int
+    """How long a member of etcd takes to apply an entry, in milliseconds."""
     selection: str
     """The setting `moments`, which says at which moments faults are tried."""
     moments: int

@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.sweep.faults import LASTS_MS, Faul
 from kubeproof.conformance.systems.kubernetes.sweep.moments import Survey
 from kubeproof.conformance.systems.kubernetes.sweep.plan import Plan
 from kubeproof.impl.cloud import USER_AGENT as CLOUD_MANAGER
-from kubeproof.impl.control_plane.cluster import LONG, Flags, Options
+from kubeproof.impl.control_plane.cluster import Flags, Options
 from kubeproof.impl.control_plane.machine import Process
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from kubeproof.impl.raft.errors import RaftPanic
@@ -31,8 +31,7 @@ from kubeproof.impl.sim.world import World
 
 ELECTED = (CONTROLLER_MANAGER, SCHEDULER)
 ETCD = "etcd"
-LEASE_S = 5
-FLAGS = Flags(elections=dict.fromkeys(ELECTED, (LEASE_S, 3, 2)), heartbeat_ms=400, election_timeout_ms=1600)
+FLAGS = Flags(elections=dict.fromkeys(ELECTED, (5, 3, 2)), heartbeat_ms=400, election_timeout_ms=1600)
 SYNC_MS = 1
 """A sync takes time, so that there is a moment between a write to the disk and its sync."""
 REST_MS = 200
@@ -71,9 +70,14 @@ class Branch:
         self.world = World(plan.seed)
         # The mix fences its leaders, which is right only with its own timers.
         flags = Flags() if plan.release.has(Behaviour.LEADERS_FENCED) else FLAGS
-        is_external = plan.topology == "external"
         options = Options(
-            plan.masters, plan.nodes, is_external, without=(CLOUD_MANAGER,), times=LONG, flags=flags, release=plan.release
+            plan.masters,
+            plan.nodes,
+            has_external_etcd=plan.topology == "external",
+            without=(CLOUD_MANAGER,),
+            flags=flags,
+            applies_apart=plan.apply_ms > 0,
+            release=plan.release,
         )
         self.checked = CheckedCluster(self.world, options, {})
         self.cluster = self.checked.cluster
@@ -82,6 +86,7 @@ class Branch:
         self.after_healing: Callable[[], object] = lambda: None
         for member in self.cluster.etcd:
             member.sync_ms = SYNC_MS
+            member.apply_ms = plan.apply_ms
         self._is_ready = self._run_until(self._is_up)
         self._work = WORKLOADS[plan.workload](self.cluster)
         self._is_ready = self._is_ready and self._run_until(self._is_quiet)

@@ -2,19 +2,22 @@
 
 Others notice a process only by its messages. So a fault of a process at a later moment is the same as at an earlier one, unless
 it has sent something in between, and it is tried only at the first moment and after each such event. Likewise a machine fails
-only after a message has left it or its member of etcd, which has the only disk. The heartbeats of an idle Raft repeat without
-changing anything, and make no moment. A smaller sweep ignores further messages.
+only after a message has left it or its member of etcd, which has the only disk, and all machines after etcd's leader has sent one.
+A partition lets messages in flight arrive, so it is also tried after each message to its victim.
+
+The heartbeats of an idle Raft repeat without changing anything, and make no moment. A smaller sweep ignores further messages.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.systems.kubernetes.sweep.faults import (
     COLD_START,
     OF_MACHINES,
     OF_MESSAGES,
     OF_PROCESSES,
+    PARTITION,
     Fault,
     find_process,
     list_machines,
@@ -46,13 +49,13 @@ class Survey:
     def __init__(self, cluster: Cluster, moments: str) -> None:
         self._cluster = cluster
         self._moments = moments
-        self._processes = list_processes(cluster)
-        self._machines = list_machines(cluster)
-        self._changed: dict[Process | Machine, None] = {}
-        """Those that may have made a difference since the last moment."""
+        self._victims: list[Process | Machine] = [*list_processes(cluster), *list_machines(cluster)]
+        self._due: dict[tuple[str, str], None] = {}
+        """The kinds and the targets of the faults that may differ from those at the last moment."""
         if moments != BINDING:
-            self._changed = dict.fromkeys([*self._processes, *self._machines])
-        self._has_leader_sent = moments != BINDING
+            for victim in self._victims:
+                self._add(victim, OF_MACHINES if isinstance(victim, Machine) else OF_PROCESSES)
+            self._due[COLD_START, ""] = None
         self._selected: dict[int, object] = {}
         """The messages that make a moment, by their identities. They are kept, so that no other message gets the same one."""
         self._awaited: set[tuple[type, object, int]] = set()
@@ -61,13 +64,8 @@ class Survey:
 
     def list_faults(self, moment: int) -> Iterator[Fault]:
         """Yield the faults of the present moment. It must be called before each event."""
-        for changed in self._changed:
-            for kind in OF_MACHINES if isinstance(changed, Machine) else OF_PROCESSES:
-                yield Fault(moment, kind, changed.name)
-        if self._has_leader_sent:
-            yield Fault(moment, COLD_START)
-        self._changed = {}
-        self._has_leader_sent = False
+        yield from (Fault(moment, kind, target) for kind, target in self._due)
+        self._due = {}
         arrival = self._cluster.network.find_arrival()
         if arrival and id(arrival.message) in self._selected:
             yield from (Fault(moment, kind) for kind in OF_MESSAGES)
@@ -76,15 +74,21 @@ class Survey:
         if not self._select(receiver, message):
             return
         self._selected[id(message)] = message
-        process = find_process(self._cluster, sender)
-        if process not in self._processes:
-            return
-        self._changed[process] = None
-        member = next((member for member in self._cluster.etcd if member is process), None)
-        leaves_machine = find_process(self._cluster, receiver).machine is not process.machine
-        if process.machine in self._machines and (member or leaves_machine):
-            self._changed[process.machine] = None
-        self._has_leader_sent |= member is not None and member.is_leader
+        source = find_process(self._cluster, sender)
+        target = find_process(self._cluster, receiver)
+        member = next((member for member in self._cluster.etcd if member is source), None)
+        self._add(source, OF_PROCESSES)
+        self._add(target, (PARTITION,))
+        if member or source.machine is not target.machine:
+            self._add(source.machine, OF_MACHINES)
+        if source.machine is not target.machine:
+            self._add(target.machine, (PARTITION,))
+        if member and member.is_leader:
+            self._due[COLD_START, ""] = None
+
+    def _add(self, victim: Process | Machine, kinds: Iterable[str]) -> None:
+        if victim in self._victims:
+            self._due |= dict.fromkeys((kind, victim.name) for kind in kinds)
 
     def _select(self, receiver: object, message: object) -> bool:
         if isinstance(message, Message):

@@ -20,6 +20,8 @@ class Plan:
     nodes: int
     seed: int
     """It chooses the schedule: the latency of each message, and who wins the elections."""
+    apply_ms: int
+    """How long a member of etcd takes to apply a committed entry. With 0, it does so in the step that commits it."""
     workload: str
     faults: tuple[str, ...]
     topology: str
@@ -31,6 +33,7 @@ def make_plan(
     masters: int = 3,
     nodes: int = 2,
     seed: int = 1,
+    apply_ms: int = 0,
     workload: str = "creation",
     fault: str = ALL_FAULTS,
     topology: str = "stacked",
@@ -40,7 +43,7 @@ def make_plan(
     """Return the plan for the validated sizes and options of a scenario."""
     named = fault.split(",")
     faults = tuple(kind for kind in KINDS if kind in named or ALL_FAULTS in named)
-    return Plan(masters, nodes, seed, workload, faults, topology, moments, release)
+    return Plan(masters, nodes, seed, apply_ms, workload, faults, topology, moments, release)
 
 
 vars(make_plan).update(
