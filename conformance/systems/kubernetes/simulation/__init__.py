@@ -1,8 +1,9 @@
 """`kubeproof simulate cluster`: deterministic simulation testing of a whole reference cluster, from one seed.
 
 Simulated users change workloads while faults are injected, and safety is checked on every write. Then the faults end, and the
-cluster must converge. simulate.py is the entry point, plan.py has its parameters, safety.py and convergence.py have the checks,
-and recording.py writes the trace. live.py opens the same cluster to real clients, for `kubeproof serve --masters`.
+cluster must converge. simulate.py is the entry point, plan.py has its parameters, checks.py lists the checks, and recording.py
+writes the trace. rivals.py has the small workloads of the sweep. live.py opens the same cluster to real clients, for
+`kubeproof serve --masters`.
 
 Within 180 seconds after the last fault, the rules about converged clusters must hold, and all nodes and pods must be ready,
 unless their machine has failed permanently. Each component must have one leader, all members of etcd the same content, and API

@@ -43,6 +43,7 @@ from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.cloud import USER_AGENT as CLOUD_MANAGER
 from kubeproof.impl.control_plane.bugs import NO_BUGS
 from kubeproof.impl.control_plane.cluster import Cluster, Options
+from kubeproof.impl.control_plane.connection import Shown
 from kubeproof.impl.control_plane.messages import Call, Events, StoreAnswer, StoreCall
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 from kubeproof.impl.release import Behaviour
@@ -88,6 +89,8 @@ class CheckedCluster:
             component.released = partial(self._run_check, self._renewals.take_release, component.name)
             if component.lease == CONTROLLER_MANAGER:  # It watches all objects.
                 self.recording.watch(component)
+        for client in (*self.cluster.components, *self.cluster.kubelets):
+            client.shown = partial(self._take_delivery, client.shown)
         self.recording.proposed = self.safety.take_proposal
         self.recording.judge_answer = self._take_response
         self.safety.applied = self._store_history.take_commit
@@ -162,12 +165,19 @@ class CheckedCluster:
         if isinstance(message, Events):
             self._watches.take(receiver, message)
         elif isinstance(message, Call):
-            self._responses.take_call(message, self.safety.revision)
+            exchange = self._responses.take_call(message, self.safety.revision)
+            if message.request.is_set("watch"):
+                self._watches.take_call(exchange)
             self._leaders.take_call(message)
         elif isinstance(message, StoreCall):
             self._store_history.take_call(message)
         elif isinstance(message, StoreAnswer):
             self._store_history.take_answer(receiver, message)
+
+    def _take_delivery(self, then: Shown, request: Request, message: Events) -> None:
+        if exchange := self._responses.get_exchange(request):
+            self._watches.take_delivery(exchange, message)
+        then(request, message)
 
     def _take_write(self, write: Write, requests: Sequence[Request]) -> None:
         exchange = self._responses.get_exchange(write.request)

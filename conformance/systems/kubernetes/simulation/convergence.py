@@ -1,6 +1,6 @@
 """The liveness check of a cluster simulation: whether the cluster has converged after the faults have ended.
 
-simulate.py polls `find_convergence_problems` until it yields nothing, or until the time is up, which violates the property
+A simulation polls `find_convergence_problems` until it yields nothing, or until the time is up, which violates the property
 `convergence`. In a converged cluster each component has one leader, nodes and pods are ready, workloads match their specs,
 and the etcd members and the API servers' watch caches agree.
 """

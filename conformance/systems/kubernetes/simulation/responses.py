@@ -58,6 +58,11 @@ class Exchange:
     code: int = 0
     """The status code of its latest response."""
 
+    def find_expected_version(self) -> int:
+        """Return the resourceVersion of the object that a PUT means to replace, or 0."""
+        request = self.call.request
+        return get_version(json.decode(request.body)) if request.method == "PUT" else 0
+
     def describe(self) -> str:
         """Return who has requested what."""
         return f"{self.call.sender}'s {self.call.request.method} of {self.scope.describe()}"
@@ -91,6 +96,9 @@ class Responses:
         first = makers[0]
         if first.code in REJECTED:
             self._check_no_effect(first)
+        if write.old and write.new and len(makers) == 1 and (sent := first.find_expected_version()):
+            stale = f"{first.describe()} with resourceVersion {sent} has replaced {get_version(write.old)}"
+            self._report(CONDITIONAL, "" if sent == get_version(write.old) else stale)
         if first.call.request.method == "DELETE" and not first.scope.name:
             return
         # A deletion may first mark the object, and then remove it (rest.BeforeDelete).
@@ -130,12 +138,12 @@ class Responses:
         if not about or at(status, "details", "kind") != exchange.scope.kind:
             return
         versions = self._list_versions(exchange, about)
-        request = exchange.call.request
-        if status["reason"] == "NotFound":
+        reason = status.get("reason")
+        if reason == "NotFound":
             self._report(KEPT, f"{told}, although {about} has existed since before the request" if all(versions) else "")
-        elif status["reason"] == "AlreadyExists":
+        elif reason == "AlreadyExists":
             self._report(JUSTIFIED, "" if any(versions) else f"{told}, although {about} did not exist during the request")
-        elif status["reason"] == "Conflict" and request.method == "PUT" and (sent := get_version(json.decode(request.body))):
+        elif reason == "Conflict" and (sent := exchange.find_expected_version()):
             is_latest = all(get_version(version) == sent for version in versions)
             self._report(JUSTIFIED, f"{told}, although its resourceVersion {sent} is the latest" if is_latest else "")
 
@@ -159,7 +167,7 @@ class Responses:
             self._report(KEPT, "" if is_done else f"{told}, but has not deleted it")
         elif is_object:
             self._check_object(told, exchange, body)
-            if request.method == "PUT" and not exchange.changes and (sent := get_version(json.decode(request.body))):
+            if not exchange.changes and (sent := exchange.find_expected_version()):
                 ignored = f"{told} at resourceVersion {get_version(body)}, although it has stored nothing, and was sent {sent}"
                 self._report(CONDITIONAL, "" if sent == get_version(body) else ignored)
 

@@ -1,8 +1,8 @@
 """Checks the events that simulated API servers send on each watch against what etcd has committed (commits.py).
 
 A streaming list must start with all objects of one state, which is recent unless the client accepts any. From then on, or from
-the resourceVersion at which a watch resumes, its events are exactly the committed changes in its scope, in their order. A client
-must not resume beyond a change that it was never sent.
+the resourceVersion at which a watch resumes, its events are exactly the committed changes in its scope, in their order. A
+component must resume where its last watch has ended, so that its cache neither skips a change nor goes back.
 """
 
 from __future__ import annotations
@@ -45,8 +45,27 @@ class Watches:
         self._commits = commits
         self._report = report
         self._open: dict[tuple[str, str, int], _Watch] = {}
-        self._reached: dict[tuple[str, Scope], int] = {}
-        """The highest position that each client was sent in a scope, on any watch."""
+        self._received: dict[tuple[str, Scope], int] = {}
+        """The resourceVersion of the last event that each component has received in a scope. It has one informer for each."""
+
+    def take_delivery(self, exchange: Exchange, message: Events) -> None:
+        """Note the events that a component receives."""
+        if message.events and message.events[-1].type != "ERROR":
+            self._received[exchange.call.sender, exchange.scope] = get_version(message.events[-1].object)
+
+    def take_call(self, exchange: Exchange) -> None:
+        """Check the resourceVersion at which a component resumes a watch."""
+        request = exchange.call.request
+        received = self._received.get((exchange.call.sender, exchange.scope))
+        if received is None or request.is_set("sendInitialEvents"):
+            return
+        version = int(request.query.get("resourceVersion") or received)
+        watch = _Watch(exchange.scope, f"{exchange.call.sender}'s watch of {exchange.scope.describe()}", version)
+        self._check_nothing_between(watch, received, version, f"resumes at resourceVersion {version}")
+        repeats = any(
+            _find_event_type(write, watch.scope) for write in self._commits.list_writes(watch.scope.kind, version, received)
+        )
+        self._report(ORDERED, f"{watch.subject} goes back from resourceVersion {received} to {version}" if repeats else "")
 
     def open(self, server: str, exchange: Exchange) -> None:
         """Follow a watch that a server has accepted."""
@@ -60,8 +79,6 @@ class Watches:
             watch.initial = []
         elif version in (None, "", "0"):
             del self._open[key]  # Nothing tells at which revision it starts. No simulated client opens such a watch.
-        elif reached := self._reached.get((call.sender, scope)):
-            self._check_nothing_between(watch, reached, watch.position, f"resumes at resourceVersion {watch.position}")
 
     def take(self, client: str, message: Events) -> None:
         """Check the next events of a watch."""
@@ -77,9 +94,6 @@ class Watches:
                 self._check_initial_state(watch, watch.initial, get_version(event.object))
             else:
                 watch.initial.append(event.object)
-        if message.events and watch.initial is None:
-            key = client, watch.scope
-            self._reached[key] = max(self._reached.get(key, 0), watch.position)
 
     def _check_initial_state(self, watch: _Watch, objects: list[Object], version: int) -> None:
         starts = f"{watch.subject} starts at resourceVersion {version}"

@@ -123,9 +123,17 @@ def test_a_watch_delivers_exactly_the_committed_changes(query, since, events, vi
     assert monitors.violated == {violated} - {None}
 
 
-@pytest.mark.parametrize(("version", "violated"), [(2, set()), (3, set()), (4, {"watch_reliable"})])
-def test_a_client_resumes_beyond_no_change_that_it_was_not_sent(version, violated):
+@pytest.mark.parametrize(("version", "violated"), [(2, {"watch_ordered"}), (3, set()), (4, {"watch_reliable"})])
+def test_a_component_resumes_where_its_watch_has_ended(version, violated):
     monitors = Monitors()
-    monitors.watch("resourceVersion=2", 6, [("ADDED", B3)])
-    monitors.watch(f"resourceVersion={version}", 6, [])
+    monitors.watches.take_delivery(monitors.send("GET", "?watch=1", 6), Events("server", 0, (Event("ADDED", B3),), False))
+    monitors.watches.take_call(monitors.send("GET", f"?watch=1&resourceVersion={version}", 6))
+    assert monitors.violated == violated
+
+
+@pytest.mark.parametrize(("sent", "violated"), [(A4, set()), (A2, {"cas_no_lost_update"})])
+def test_an_update_replaces_only_the_version_that_it_names(sent, violated):
+    monitors = Monitors()
+    request = monitors.send("PUT", "/a", 6, sent).call.request
+    monitors.responses.take_write(Write("", "pods", A4, pod("a", 7), revision=7), [request])
     assert monitors.violated == violated

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from hashlib import sha256
+from pathlib import Path
+
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
@@ -12,6 +15,7 @@ from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_int
 from kubeproof.impl.cloud.calls import CreateRoute
 from kubeproof.impl.control_plane.faults import FAULTS, LEFT_OUT
 from kubeproof.impl.control_plane.workloads import WORKLOADS
+from tests.sampling import sample
 
 OWN_FAULTS = "late_events", "late_server", "quick_restart", "crash", "restart", "partition", "pause", "outage"
 """Those that matter most to workloads."""
@@ -98,3 +102,21 @@ def test_a_paused_leader_of_a_real_release_writes_without_its_lease() -> None:
     assert result.verdict is Verdict.HOLDS
     assert result.details["not_judged"]["one_active_leader"].startswith("not kept")
     assert result.details["hazard"] == "former_leader_writes"
+
+
+def test_a_stale_release_is_a_hazard_and_the_checks_change_no_run(tmp_path: Path) -> None:
+    """Users pin seeds. The digest is that of the events which this seed had before responses were checked."""
+    out = tmp_path / "run.ndjson"
+    result = simulate("cluster", nodes=2, seed=20, faults=["pause"], out=str(out))
+    assert result.verdict is Verdict.HOLDS
+    assert "has released the Lease of its successor, a known bug of client-go: line 530: kube-scheduler-2" in result.message
+    assert result.details["not_judged"]["release_only_own"].startswith("not kept")
+    assert {"end_to_end", "linearizable", "watch_reliable", "write_applied_once"} <= result.details["properties"].keys()
+    assert sha256(out.read_bytes().partition(b"\n")[2]).hexdigest()[:16] == "7d801a1a681cf061"
+
+
+@pytest.mark.parametrize("fault", sample(["crash", "pause", "partition", "machine_crash"], quick=["crash"]))
+def test_rivals_race_without_a_violation(fault: str) -> None:
+    outcome = run_into(make_cluster_plan(nodes=2, faults=[fault], workload=["rivals"]), Limits(), None, faults_s=20)
+    assert outcome.verdict is Verdict.HOLDS, outcome
+    assert {"bind_once", "rejected_write_has_no_effect", "rejection_is_justified"} <= outcome.details["properties"].keys()
