@@ -8,6 +8,7 @@ response, which may or may not have taken effect. `kubeproof check` enters at ju
 - linearizable.py finds a legal order (order.py) on a sequential model (store.py), or proves that there is none (possible.py,
   explain.py).
 - positions.py finds where operations belong whose headers have the wrong revision, and headers.py reports these.
+  tombstones.py does both for one wrong kind of result.
 - timeline.py derives the state at every revision from that order.
 - promises.py, watches.py, causality.py and expiry.py check the other guarantees against the timeline.
 - subjects.py finds the guarantees that the history has not exercised, which are not reported to hold.

@@ -5,8 +5,8 @@ the keys show (positions.py), and the wrong headers become violations of their o
 the store at every revision (timeline.py), and checks the other guarantees against that (promises.py), even if one is already
 violated. A guarantee that nothing in the history could have violated is reported as not checked (subjects.py).
 
-Each violation has a kind and the sort of its operation, by which a user can accept it. One of linearizability has none, since
-that check ends at it. `kubeproof check`, `conform store` and the simulation of etcd call this.
+Each violation has a kind and the sort of its operation, by which a user can accept it. A conflict has none, since the
+search for an order ends at it. `kubeproof check`, `conform store` and the simulation of etcd call this.
 """
 
 from __future__ import annotations
@@ -45,6 +45,7 @@ from kubeproof.conformance.systems.etcd.histories.subjects import (
     measure_coverage,
 )
 from kubeproof.conformance.systems.etcd.histories.timeline import build_timeline, collect_watch_evidence
+from kubeproof.conformance.systems.etcd.histories.tombstones import find_tombstones
 from kubeproof.conformance.systems.etcd.histories.watches import Broken, Known
 
 MOST_VIOLATIONS = 1_000
@@ -57,6 +58,9 @@ def judge(recording: Recording, limits: Limits) -> CheckedTrace:
     """Check a history. Raises InvalidInput if it does not cover the store from its start."""
     require_new_store(recording)
     evidence = collect_watch_evidence(recording.watches)
+    if tombstones := [*find_tombstones(recording.operations, evidence)]:
+        compared = {**recording.compared, LINEARIZABLE: [broken for broken, _, _ in tombstones]}
+        recording = _correct(recording, [(operation, copy) for _, operation, copy in tombstones])._replace(compared=compared)
     linearizability = linearizable.check_linearizability(recording.operations, evidence, recording.begin, limits)
     if not linearizability.is_ordered and (moves := _find_wrong_headers(recording, evidence, limits)):
         recording, linearizability = _check_with_moves(recording, moves, evidence, limits)
@@ -90,22 +94,24 @@ def _check_with_moves(
     recording: Recording, moves: Sequence[Move], evidence: order.Evidence, limits: Limits
 ) -> tuple[Recording, linearizable.Linearizability]:
     """Return the history with corrected headers, which keeps the violations of the recorded ones, and its linearizability."""
-    corrected = {id(move.operation): apply_move(move) for move in moves}
-    places = {id(corrected[id(move.operation)]): recording.place(move.operation) for move in moves}
-    operations = [corrected.get(id(operation), operation) for operation in recording.operations]
-    linearizability = linearizable.check_linearizability(operations, evidence, recording.begin, limits)
+    corrected = _correct(recording, [(move.operation, apply_move(move)) for move in moves])
+    linearizability = linearizable.check_linearizability(corrected.operations, evidence, recording.begin, limits)
     compared = dict(recording.compared)
     if falls := [*compare_with_earlier(recording)]:
         compared[MONOTONE] = falls
     if linearizability.conflict is None:  # Otherwise it is only a guess which headers are wrong.
         compared[HEADER_REVISION] = [*describe_moves(recording, moves), *compared.get(HEADER_REVISION, ())]
-    changed = recording._replace(
-        operations=operations,
+    return corrected._replace(compared=compared, confirmed=(*recording.confirmed, MONOTONE)), linearizability
+
+
+def _correct(recording: Recording, corrections: Sequence[tuple[Operation, Operation]]) -> Recording:
+    """Return the history in which some operations are replaced by copies, which have the same places."""
+    copies = {id(operation): copy for operation, copy in corrections}
+    places = {id(copy): recording.place(operation) for operation, copy in corrections}
+    return recording._replace(
+        operations=[copies.get(id(operation), operation) for operation in recording.operations],
         place=lambda item: places.get(id(item)) or recording.place(item),
-        compared=compared,
-        confirmed=(*recording.confirmed, MONOTONE),
     )
-    return changed, linearizability
 
 
 def check_guarantees(
@@ -130,6 +136,7 @@ def check_guarantees(
         account.findings.append(_report_conflict(recording, linearizability.conflict, explanation.core))
         details.core = [_report_operation(recording, operation) for operation in explanation.core]
         details.legal_prefix = [describe_operation(operation) for operation in explanation.prefix[-MOST_OF_PREFIX:]]
+    account.findings += [_report_violation(recording, LINEARIZABLE, each) for each in recording.compared.get(LINEARIZABLE, ())]
     if linearizability.limit:
         account.gaps.append(Gap(GapKind.LIMIT, linearizability.limit, (LINEARIZABLE,)))
     else:

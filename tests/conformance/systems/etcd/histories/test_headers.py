@@ -192,6 +192,25 @@ def test_a_stale_read_is_blamed_for_its_keys_and_cannot_be_accepted(tmp_path: Pa
     assert "put b = 'b'" in stale.stdout
 
 
+def test_a_deletion_that_is_returned_as_a_key_can_be_accepted(tmp_path: Path) -> None:
+    def lose_race(returned: dict[str, Any]) -> Events:
+        request = {
+            "compare": [{"target": "MOD", "key": "a", "mod_revision": 2}],
+            "success": [{"request_delete_range": {"key": "a"}}],
+            "failure": [{"request_range": {"key": "a"}}],
+        }
+        response = resp(4, responses=[{"response_range": {"kvs": [returned], "count": 1}}])
+        winner = call(1, "DeleteRange", {"key": "a"}, resp=resp(4, deleted=1))
+        return [*TWO_KEYS, *winner, DELETION, *call(1, "Txn", request, resp=response)]
+
+    events = lose_race({"key": "a", "mod_revision": 4})
+    assert judged(tmp_path / "run", events).verdict is Verdict.VIOLATED
+    with accept_keys(["linearizable: deleted_key failed deletion"]):
+        assert judged(tmp_path / "run", events).verdict is Verdict.HOLDS
+        assert judged(tmp_path / "run", [*events, *read("b", 4)]).verdict is Verdict.VIOLATED
+        assert judged(tmp_path / "run", lose_race(pair("a", 4))).verdict is Verdict.VIOLATED
+
+
 def test_a_deletion_of_a_range_without_a_response_explains_an_absent_key(tmp_path: Path) -> None:
     deletion = call(1, "DeleteRange", {"key": "_", "range_end": "c"}, unknown="timeout")
     verdicts = judged(tmp_path / "run", [*TWO_KEYS, *deletion, *deliver("c", 4), *read("b", 4)]).details["properties"]
