@@ -10,6 +10,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
+FOLLOWS = "follows_specification"
+"""The property that some run of the specification explains the trace."""
+
 Named = Mapping[str, Any]
 """Values by the name of a symbol, a parameter or a sort. Numbers are int or Fraction."""
 

@@ -12,7 +12,7 @@ from typing import Any, NoReturn
 
 from kubeproof.conformance.refinement.judge import NotAllowed
 from kubeproof.conformance.validation.evaluation.compiler import Compiler
-from kubeproof.conformance.validation.evaluation.tables import MapTable, SetTable, State
+from kubeproof.conformance.validation.evaluation.tables import MapTable, Place, SetTable, State
 from kubeproof.conformance.validation.evaluation.transitions import Transition
 from kubeproof.models.logic.formulas import Function, Sort, Symbol
 from kubeproof.models.logic.rewriting import symbols_of
@@ -32,6 +32,16 @@ class _Unlisted(Sequence[Any]):
         raise AssertionError("an action ranges over a sort whose elements are not listed")
 
 
+class _Computed(MapTable):
+    """The table of a rigid symbol, which stores only a constant."""
+
+    def __init__(self, symbol: Symbol, compute: Callable[..., Any]) -> None:
+        super().__init__(symbol, {} if symbol.sorts else {(): compute()}, compute)
+
+    def __missing__(self, place: Place) -> Any:
+        return self._default(*place)
+
+
 class Follower:
     """One state of a specification. At first each relation is empty, and each function is 0.
 
@@ -49,7 +59,7 @@ class Follower:
         state = State({sort: universes.get(sort, _Unlisted()) for sort in spec.sorts})
         for symbol in spec.symbols:
             if symbol in rigid:
-                state.tables[symbol] = MapTable(symbol, {}, _spread(rigid[symbol]))
+                state.tables[symbol] = _Computed(symbol, rigid[symbol])
             elif not symbol.rigid:
                 state.tables[symbol] = MapTable(symbol, {}, lambda _: 0) if isinstance(symbol, Function) else SetTable(symbol, ())
         self._tables = state.tables
@@ -65,7 +75,7 @@ class Follower:
         """Return the present value of a function, or the truth of a relation."""
         return self._tables[symbol][arguments]
 
-    def put(self, symbol: Symbol, arguments: tuple[Any, ...], value: Any) -> None:
+    def put(self, symbol: Symbol, arguments: Place, value: Any) -> None:
         """Set a value without a step, such as an initial one for a new element."""
         table = self._tables[symbol]
         if table[arguments] != value:
@@ -85,15 +95,11 @@ class Follower:
             if table[place] != value:
                 table.put(place, value)
 
-    def _list_false_guards(self, transition: Transition, arguments: tuple[Any, ...]) -> Iterator[str]:
+    def _list_false_guards(self, transition: Transition, arguments: Place) -> Iterator[str]:
         action = transition.action
         for label, guard in action.guards.items():
             if not self._compiler.compile_value(guard, action.parameters)(*arguments):
                 yield label
-
-
-def _spread(function: Callable[..., Any]) -> Callable[[tuple[Any, ...]], Any]:
-    return lambda arguments: function(*arguments)
 
 
 def _find_relevant_symbols(spec: Specification) -> set[Symbol]:

@@ -181,6 +181,7 @@ class Connection:
             return
         request, watch = self._watches[message.number]
         self._shown(request, message)
+        self._process.connections.steps.client_sees(self._process.name, request, message)
         watch.pending += message.events
         watch.is_over = message.has_ended
         if message.has_ended:

@@ -75,6 +75,7 @@ class Work:
         is_due = self._period_s is not None and now >= self._period_ends
         if self._running.update(now) or is_due:
             self._period_ends = now + (self._period_s or 0)
+            self._process.connections.steps.client_starts_work(self._process.name)
             self._requests = self._running.work(now)
             self._go_on(None)
         else:
@@ -252,6 +253,7 @@ class Elected(Component):
         for number, request in calls:
             send(named(request, f"{self.lease}/leader-election"), partial(self._received, number))
         if self.candidate.has_ended:
+            self.connections.steps.elector_has_acted(self.name)
             self.crash()
             self.exited()
             return

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.control_plane.messages import Call, StoreAnswer, StoreCall, StoreEvents
+from kubeproof.impl.control_plane.messages import Call, Events, StoreAnswer, StoreCall, StoreEvents
 from kubeproof.impl.etcd.requests import Response as StoreResponse
 from kubeproof.impl.raft.types import Entry
 
@@ -17,8 +17,14 @@ class Steps:
     def client_gets(self, client: str, request: Request, response: Response) -> None:
         """A client is about to handle a response, or the lack of one."""
 
+    def client_sees(self, client: str, request: Request, events: Events) -> None:
+        """A client gets events of a watch."""
+
+    def client_starts_work(self, client: str) -> None:
+        """A component has updated its caches with all events so far, and starts to work."""
+
     def elector_has_acted(self, component: str) -> None:
-        """An elector has handled a response, a timer or a signal, and has started or stopped the work accordingly."""
+        """An elector has handled a response, a timer or a signal. It has started or stopped the work, or is about to exit."""
 
     def server_asks(self, server: str, call: Call | None, message: StoreCall) -> None:
         """An API server sends a request to etcd, for a client or for itself."""

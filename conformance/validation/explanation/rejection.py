@@ -19,6 +19,7 @@ from kubeproof.conformance.validation.evaluation.initial import Start, list_star
 from kubeproof.conformance.validation.evaluation.matching import Matcher, Move, Run
 from kubeproof.conformance.validation.evaluation.tables import Cell, Place, Undecided
 from kubeproof.conformance.validation.evaluation.trace import Trace
+from kubeproof.conformance.validation.events import FOLLOWS as FOLLOWS
 from kubeproof.conformance.validation.events import Event, Header, Wording
 from kubeproof.conformance.validation.explanation.obstacles import (
     Obstacle,
@@ -34,8 +35,6 @@ from kubeproof.conformance.validation.search.depth_first import Outcome
 from kubeproof.models.logic.formulas import Symbol
 from kubeproof.models.logic.specification import Property
 
-FOLLOWS = "follows_specification"
-"""The property that some run of the specification explains the trace."""
 STEPS_REPLAYED_MAX = 100_000
 """Further runs are not examined after so many steps."""
 STARTS_MAX = 100

@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citatio
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
-from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
+from kubeproof.conformance.validation.events import FOLLOWS
 from kubeproof.models.logic.specification import Specification
 
 ADVICE = "next: check the logs without --spec to see which guarantee breaks; if the writer is Kubernetes' own, report these lines"

@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.simulation.following.writers impor
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.candidate import NAMESPACE
 from kubeproof.impl.control_plane.cluster import Cluster
-from kubeproof.impl.control_plane.messages import Call, StoreAnswer, StoreCall, StoreEvents
+from kubeproof.impl.control_plane.messages import Call, Events, StoreAnswer, StoreCall, StoreEvents
 from kubeproof.impl.control_plane.steps import Steps
 from kubeproof.impl.etcd.encoding import decode_request
 from kubeproof.impl.etcd.requests import Response as StoreResponse
@@ -67,13 +67,29 @@ class Following(Steps):
         if component:
             self._elections[component.lease].send(component, request)
         if request.method != "GET":
-            self._writers.send(client, component.candidate.identity if component and component.candidate else "", request)
+            self._writers.send(client, self._identify(client), request)
 
     def client_gets(self, client: str, request: Request, response: Response) -> None:
         if component := self._components.get(client):
             self._elections[component.lease].receive(component, request, response)
-        if request.method != "GET" and response.code < 300:
+        if response.code >= 300:
+            return
+        if request.method != "GET":
             self._writers.succeed(request)
+        elif component and "items" in response.body:
+            self._writers.list_again(self._identify(client), request.path.rpartition("/")[2], response.body)
+
+    def client_sees(self, client: str, request: Request, events: Events) -> None:
+        if events.events:
+            self._writers.see(self._identify(client), request.path.rpartition("/")[2], events.events[-1].object)
+
+    def client_starts_work(self, client: str) -> None:
+        self._writers.start_work(self._identify(client))
+
+    def _identify(self, client: str) -> str:
+        """Return the identity of an elected process, which is new with each start, or "" for another client."""
+        component = self._components.get(client)
+        return component.candidate.identity if component and component.candidate else ""
 
     def elector_has_acted(self, component: str) -> None:
         elected = self._components[component]

@@ -125,7 +125,8 @@ class ElectionMapping:
             else:
                 self._state.take("work_write", elector)
         except NotAllowed as error:
-            self._reject(f"{component.name} sends {request.method} {request.path}", error)
+            target = f"Lease {self._lease}" if is_electors else request.path
+            self._reject(f"{component.name} sends a {request.method} of {target}", error)
 
     def _send(self, elector: _Elector, request: Request) -> None:
         state = self._state

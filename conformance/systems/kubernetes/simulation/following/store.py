@@ -235,7 +235,7 @@ class StoreMapping:
         elif response.code >= 300:
             return
         elif unsettled := serving.unsettled:
-            what = f"{server} tells {call.sender} that {unsettled.describe()} has succeeded, although etcd has not said so"
+            what = f"{server} tells {call.sender} that {unsettled.describe()} has succeeded, without an acknowledgement by etcd"
             self._reject(what, NotAllowed("acknowledge", "was_applied", None, ""), unsettled.key)
         elif (last := serving.acknowledged) and last.deletes and last.finalizes and finalizers(response.body):
             # Only the response shows whether a patch has left a finalizer.
@@ -262,7 +262,7 @@ class StoreMapping:
         if serving.read is None or got != [pair.mod_revision for pair in serving.read.result or ()]:
             what = f"{server} responds with {news} to a GET of {request.path} by {serving.call.sender}"
             error = NotAllowed("serve_read", "confirmed", None, "")
-            self.tally.reject(f"{what}, although no linearizable read of etcd has returned that", error, name)
+            self.tally.reject(f"{what}, without a linearizable read that has this result", error, name)
 
     def crash(self, server: str) -> None:
         """Map the crash of a server."""

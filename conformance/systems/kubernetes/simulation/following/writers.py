@@ -3,10 +3,13 @@
 These are the oracles of `kubeproof check --spec` (logs/specifications/), on a history that lacks nothing: it has each write in
 etcd's order, with the process that has sent it. As in logs, a cache may have any earlier version of an object, but its owner must
 account for its own writes. Here these are exactly the writes of which the process knew the success when it sent the next one.
+Where the release does not wait for its own writes, that explains a write only if the watch had not delivered them.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_right
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache
 from math import inf
@@ -16,11 +19,12 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading, RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
 from kubeproof.conformance.systems.kubernetes.logs.specifications.registry import OF_VERSIONS, OF_WRITES
-from kubeproof.conformance.systems.kubernetes.objects.fields import name
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, name
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.sentences import compose_sentence, describe_object_change
 from kubeproof.conformance.systems.kubernetes.objects.states import Version
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.oracles import deciding
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision, make_step_checker
 from kubeproof.conformance.systems.kubernetes.simulation.following.tally import Tally
 from kubeproof.impl.apiserver.messages import Request
@@ -31,6 +35,8 @@ OF_API_SERVERS = ("api", "admission", "conditional_binding", "coordinated_electi
 """The specifications that are about no scheduler or controller."""
 ORACLES = [oracle for oracle in OF_WRITES if oracle.name not in OF_API_SERVERS]
 NOT_FOLLOWED = {oracle.name for oracle in OF_VERSIONS} - {oracle.name for oracle in ORACLES} - {*OF_API_SERVERS}
+UNOBSERVED = {oracle.name: oracle.unobserved for oracle in deciding.ORACLES}
+"""By specification, the kinds of which the release may miss its own writes, each with the hypothesis that excludes that."""
 
 
 class _CompleteStore(RecordedStore):
@@ -46,6 +52,8 @@ class _Sent:
     client: str
     process: str
     sent_at: int
+    cached: Mapping[str, int]
+    """By kind, the last revision that its sender's watch had delivered when the work started."""
     succeeded_at: float = inf
     versions: list[Version] = field(default_factory=list)
 
@@ -63,11 +71,30 @@ class Writers:
         self._requests: dict[int, _Sent] = {}
         """By the id of the request."""
         self._successes: list[_Sent] = []
+        self._versions: list[Version] = []
+        self._seen: dict[str, dict[str, int]] = {}
+        self._cached: dict[str, Mapping[str, int]] = {}
+
+    def see(self, process: str, kind: str, value: Object) -> None:
+        """Note the last of some events that a watch has delivered."""
+        if process and (version := at(value, "metadata", "resourceVersion")):
+            self._seen.setdefault(process, {})[kind] = int(version)
+
+    def list_again(self, process: str, kind: str, listed: Object) -> None:
+        """Note a list. If an informer has got it from a server that lags, its cache goes back."""
+        seen = self._seen.get(process, {})
+        if kind in seen:
+            seen[kind] = min(seen[kind], int(at(listed, "metadata", "resourceVersion") or 0))
+
+    def start_work(self, process: str) -> None:
+        """Note that a process starts to work with the events so far."""
+        if process in self._seen:
+            self._cached[process] = dict(self._seen[process])
 
     def send(self, client: str, process: str, request: Request) -> None:
         """Note a write request. `process` is the identity of its sender, if that is elected."""
         self._position += 1
-        self._requests[id(request)] = _Sent(request, client, process, self._position)
+        self._requests[id(request)] = _Sent(request, client, process, self._position, self._cached.get(process, {}))
 
     def succeed(self, request: Request) -> None:
         """Note that the sender of a write request learns of its success."""
@@ -75,33 +102,52 @@ class Writers:
             self._position += 1
             sent.succeeded_at = self._position
             self._successes.append(sent)
-            _mark([sent], is_acknowledged=True)
+            _mark(sent.versions, is_acknowledged=True)
 
     def apply(self, write: Write) -> None:
         """Check the next write."""
-        sent = self._requests.get(id(write.request)) or _Sent(write.request, "", "", self._position)
+        sent = self._requests.get(id(write.request)) or _Sent(write.request, "", "", self._position, {})
         write = write._replace(process=sent.process)
         self._history.now = write.time
         version = self._history.add(write)
+        self._versions.append(version)
         if write.creates:
             self._store.note_creation(write)
         if oracles := self._select_oracles(write.kind, write.actor, write.change):
             later = self._list_successes_after(sent.sent_at)  # A request may be applied long after its sender has given up.
             _mark(later, is_acknowledged=False)
             for oracle in oracles:
-                self._store.reading = Reading(0, oracle.monotone)
-                if decision := oracle.decide(self._get_checker(oracle.name), write, self._history):
+                if decision := self._decide(oracle, write, sent):
                     self._count(oracle, decision, write, sent.client)
             _mark(later, is_acknowledged=True)
         sent.versions.append(version)
-        _mark([sent], is_acknowledged=sent.succeeded_at < inf)
+        _mark([version], is_acknowledged=sent.succeeded_at < inf)
 
-    def _list_successes_after(self, position: int) -> list[_Sent]:
+    def _decide(self, oracle: WriteOracle, write: Write, sent: _Sent) -> Decision | None:
+        def decide() -> Decision | None:
+            self._store.reading = Reading(0, oracle.monotone)
+            return oracle.decide(self._get_checker(oracle.name), write, self._history)
+
+        unobserved = UNOBSERVED.get(oracle.name, {})
+        # With a later `read`, the oracle assumes of no own write that the cache lacks it.
+        self._history.read = self._history.count if unobserved else 0
+        decision = decide()
+        for kind, hypothesis in unobserved.items():
+            if decision and decision.rejection:
+                first = bisect_right(self._versions, sent.cached.get(kind, 0), key=lambda version: version.write.revision)
+                missed = [each for each in self._versions[first:-1] if each.write.kind == kind and each.write.is_acknowledged]
+                _mark(missed, is_acknowledged=False)
+                if not (decide() or Decision()).rejection:
+                    decision = decision._replace(hypothesis=hypothesis)
+                _mark(missed, is_acknowledged=True)
+        return decision
+
+    def _list_successes_after(self, position: int) -> list[Version]:
         found = []
         for sent in reversed(self._successes):
             if sent.succeeded_at < position:
                 break
-            found.append(sent)
+            found += sent.versions
         return found
 
     def _count(self, oracle: WriteOracle, decision: Decision, write: Write, client: str) -> None:
@@ -141,7 +187,6 @@ def _select_oracles(kind: str, actor: str, change: str) -> list[WriteOracle]:
     ]
 
 
-def _mark(requests: list[_Sent], *, is_acknowledged: bool) -> None:
-    for sent in requests:
-        for version in sent.versions:
-            version.write = version.write._replace(is_acknowledged=is_acknowledged)
+def _mark(versions: list[Version], *, is_acknowledged: bool) -> None:
+    for version in versions:
+        version.write = version.write._replace(is_acknowledged=is_acknowledged)
