@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from benchmarks.etcd_report import MISTAKES, write_report
+from benchmarks.etcd_report import write_report
 from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.compiling import Compiler
 from kubeproof.conformance.run.decision import decide
@@ -79,8 +79,10 @@ def test_ordinary_reports_are_confirmed(tmp_path: Path) -> None:
 
 
 def test_an_excerpt_does_not_decide_what_is_accepted(tmp_path: Path) -> None:
-    write_report(tmp_path, 100, mistake=MISTAKES[0], at=50)
-    assert check_long_report(tmp_path, Limits(), 0) is not None
+    write_report(tmp_path, 3_000, mistake="wrong revision", at=1_000)
+    excerpt = check_long_report(tmp_path, Limits(), 0)
+    assert excerpt is not None
+    assert excerpt.violations
     with accept_keys(()):
         assert check_long_report(tmp_path, Limits(), 0) is None
 

@@ -35,6 +35,12 @@ STEP = 10
 TIMES = "Call", "Return", "Time"
 
 
+@pytest.fixture(autouse=True)
+def _trust_headers(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The compiled code does so. That changes which property a wrong header violates, but no verdict."""
+    monkeypatch.setattr(f"{judge.__module__}.find_moves", lambda *_: [])
+
+
 def report_of(seed: int, length: int) -> Lines:
     """Operations one after the other, some without an answer, then stale reads, and last a watch of all keys."""
     random, etcd = Random(seed), Etcd()
