@@ -24,7 +24,16 @@ from kubeproof.conformance.conform.store.needs import (
     SPANS,
     Need,
 )
-from kubeproof.conformance.conform.store.probe import COMPACTED, Ignored, Probe, Undecided, Verification, Violated, run_together
+from kubeproof.conformance.conform.store.probe import (
+    COMPACTED,
+    Ignored,
+    Probe,
+    Stopped,
+    Undecided,
+    Verification,
+    Violated,
+    run_together,
+)
 from kubeproof.conformance.conform.store.progress import EXCUSES
 from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSION_DENIED, Failed
 from kubeproof.conformance.record.etcd.custom_faults import Fault, Injected, run_under_faults
@@ -99,7 +108,7 @@ class Campaign:
 
     def run(self) -> None:
         """Run all checks and faults. Raises InvalidInput if the command of a fault fails."""
-        for row in self.rows.values():
+        for row in [*self.rows.values()]:
             if row.need in self._needs:
                 self._check_everywhere(row.need, self._options.race_s)
             else:
@@ -120,7 +129,9 @@ class Campaign:
         self._announce(self._phase)
         probe = self._make_probe("fault", self._members)
         outcomes: list[tuple[Injected, Recovery]] = []
-        self._add_history(_attempt(LINEARIZABLE, probe, lambda: outcomes.append(self._inject(fault, probe, number))))
+        account = _attempt(LINEARIZABLE, probe, lambda: outcomes.append(self._inject(fault, probe, number)))
+        self._add_findings([*probe.findings, *account.findings])
+        self.gaps += [gap._replace(reason=f"{self._phase}: {gap.reason}", properties=()) for gap in account.gaps]
         if not outcomes:
             return False
         [(injected, recovery)] = outcomes
@@ -153,12 +164,10 @@ class Campaign:
         patient = dict(zip(impatient, self._members, strict=True))
         return injected, recovery._replace(down=[patient[member] for member in recovery.down])
 
-    def _add_history(self, account: Account) -> None:
-        """Add what a fault's history has shown. A violation is reported even if `--only` has not selected its need."""
-        for finding in account.findings:
+    def _add_findings(self, findings: Iterable[AnyFinding]) -> None:
+        """Add the violations in a history, each to its need, even if `--only` has not selected that."""
+        for finding in findings:
             self._add(_BY_ID[finding.property], Account(findings=[finding]), "")
-        for gap in account.gaps:
-            self.gaps.append(gap._replace(reason=f"{self._phase}: {gap.reason}", properties=()))
 
     def _doubt(self, reason: str) -> None:
         self.gaps.append(Gap(GapKind.FAILED_WORK, shortened(reason), ()))
@@ -209,6 +218,7 @@ class Campaign:
 
     def _add_check(self, need: Need, probe: Probe, account: Account) -> None:
         account.findings = [apply_excuses(finding, EXCUSES, self._options.release, probe) for finding in account.findings]
+        self._add_findings(probe.findings)
         has_reader = len(self._versions) > 1 and need.id != LINEARIZABLE
         self._add(need, account, f"at {probe.members[0].url}" if has_reader else "")
 
@@ -235,6 +245,9 @@ def _attempt(id_: str, probe: Probe, check: Callable[[], object]) -> Account:
         check()
     except Violated as violation:
         account.findings.append(Finding(id_, shortened(str(violation)), violation.code, (probe.prefix,)))
+    except Stopped:
+        if all(finding.property != id_ for finding in probe.findings):
+            account.gaps.append(Gap(GapKind.FAILED_WORK, "its check has stopped at the violation of another need", (id_,)))
     except Ignored as difference:
         account.outside[id_] = shortened(str(difference))
     except Undecided as obstacle:
@@ -252,5 +265,4 @@ def _attempt(id_: str, probe: Probe, check: Callable[[], object]) -> Account:
             account.findings.append(Finding(id_, message, objects=(probe.prefix,)))
     else:
         account.checked.append(id_)
-    account.findings[:0] = probe.findings
     return account

@@ -15,6 +15,7 @@ from kubeproof.conformance.conform.store.probe import (
     CLIENTS,
     Entry,
     Probe,
+    Stopped,
     Undecided,
     expect,
     expect_same,
@@ -22,7 +23,6 @@ from kubeproof.conformance.conform.store.probe import (
 )
 from kubeproof.conformance.conform.store.writes import decode_conflict
 from kubeproof.conformance.run.acceptance import is_accepting
-from kubeproof.conformance.systems.etcd.histories.subjects import LINEARIZABLE
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.impl.store.requests import TxnResponse
 
@@ -66,36 +66,33 @@ def check_linearizable(probe: Probe) -> None:
     """The reads and writes of concurrent clients have one order, which agrees with their revisions and with real time."""
     succeeded: set[str] = set()
     for round_ in probe.repeat_race(CLIENTS * REQUESTS):
-        if not _check_history(probe, round_, succeeded):
-            return
+        _check_history(probe, round_, succeeded)
     for further in range(1, FURTHER_ROUNDS + 1):
         if succeeded < SORTS:
             probe.attempts += CLIENTS * REQUESTS
-            if not _check_history(probe, round_ + further, succeeded):
-                return
+            _check_history(probe, round_ + further, succeeded)
     if missing := SORTS - succeeded:
         raise Undecided(f"no concurrent {' or '.join(sorted(missing))} has succeeded")
 
 
-def _check_history(probe: Probe, round_: int, succeeded: set[str]) -> bool:
-    """Record and check a history, and add the sorts of request that have `succeeded`. Returns whether to go on."""
+def _check_history(probe: Probe, round_: int, succeeded: set[str]) -> None:
+    """Record and check a history, and add the sorts of request that have `succeeded`."""
     history = History(probe, round_, has_faults=False)
     with history.open_load(probe.members) as load:
+        load.start_watchers()
         load.start_clients(CLIENTS, CLIENTS * REQUESTS)
         load.wait(lambda: load.is_done() or history.list_errors())
-        if not history.list_errors():
-            load.finish(probe.timeout_s)
+        unrecovered = "" if history.list_errors() else load.finish(probe.timeout_s).explain()
     findings, doubt, exchanges = history.check()
-    probe.findings += [finding._replace(property=LINEARIZABLE) for finding in findings]
-    # A difference that the user may accept must not hide one that is rarer.
+    probe.findings += findings
+    # A difference that the user may accept must not end the race, since it would hide a rarer one.
     if any(not (finding.code and is_accepting()) for finding in findings):
-        return False
+        raise Stopped
     for error in history.list_errors():
         raise error
-    if doubt:
-        raise Undecided(doubt)
+    if doubt or unrecovered:
+        raise Undecided(doubt or unrecovered)
     succeeded.update(filter(None, map(_classify_success, exchanges)))
-    return True
 
 
 def _classify_success(exchange: recorded.Exchange) -> str | None:

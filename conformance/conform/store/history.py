@@ -2,8 +2,8 @@
 
 `conform store` does so for the need `linearizable`, and during each fault. The checker knows more guarantees of etcd than
 Kubernetes needs, so this module drops some findings, and names the need for each of the others. A finding keeps its kind and its
-operation in its key, so that accepting one known difference hides no other. One of `linearizable` itself has no code and cannot
-be accepted, since the checker stops there.
+operation in its key, so that accepting one known difference hides no other. An operation that cannot be linearized has no
+code and cannot be accepted, since the checker stops there.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.record.etcd.endpoint import Endpoint
 from kubeproof.conformance.record.etcd.load import Load
 from kubeproof.conformance.record.etcd.log import Log
-from kubeproof.conformance.record.etcd.workload import make_kubernetes_workload
+from kubeproof.conformance.record.etcd.workload import Progress, make_kubernetes_workload
 from kubeproof.conformance.run.acceptance import make_key
 from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.findings import AnyFinding, Finding
@@ -61,6 +61,8 @@ class History:
         self._workload = make_kubernetes_workload(
             self._prefix, lambda name: probe.names.add(f"{number}/{name}"), revision, probe.members, number, has_faults=has_faults
         )
+        if not has_faults:  # Progress has races of its own.
+            self._workload = self._workload._replace(progress=Progress.NEVER)
         self._header = Header(system="etcd", source="kubeproof conform store", options={"revision": revision})
 
     def open_load(self, members: Sequence[Endpoint]) -> Load:
@@ -92,7 +94,7 @@ class History:
         return Checked(findings, doubt, [timed.exchange for timed in recording.exchanges])
 
     def _convert(self, finding: AnyFinding) -> AnyFinding:
-        code = "" if finding.property == LINEARIZABLE else f"{finding.property} {finding.code}".strip()
+        code = finding.code if finding.property == LINEARIZABLE else f"{finding.property} {finding.code}".strip()
         message = finding.message.replace(self._prefix, "")
         return Finding(NEED_OF.get(finding.property, "watch_events"), message, code, variant=finding.variant)
 

@@ -54,6 +54,10 @@ class Undecided(Exception):
     """The check has not reached the situation that it is about."""
 
 
+class Stopped(Exception):
+    """The check has ended at a violation that is among the findings of its probe."""
+
+
 class Ignored(Exception):
     """The store lacks a feature, and every release of Kubernetes works without it, or never uses it on this store."""
 
@@ -113,7 +117,7 @@ class Probe:
         self.attempts = 0
         """How often the check has tried to provoke a race."""
         self.findings: list[AnyFinding] = []
-        """The violations after which the check has gone on."""
+        """The violations in its histories, which may be those of other needs."""
         self._race_s = race_s
         self.names: set[str] = set()
         """All names that may exist, also by a write that was not acknowledged."""
