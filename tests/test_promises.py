@@ -7,6 +7,7 @@ import pytest
 from msgspec import structs
 
 from kubeproof.conformance.cli.promises import FILE, read_promises
+from kubeproof.conformance.run import kept
 from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Releases
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.schema import type_of
@@ -126,8 +127,11 @@ def test_the_api_has_the_field(field):
 
 @pytest.mark.long
 @pytest.mark.parametrize("promise", [each for each in read_promises() if each.ids], ids=lambda each: each.ids[0])
-def test_the_command_shows_the_answer(promise):
+def test_the_command_shows_the_answer(promise, tmp_path_factory, monkeypatch):
     _, verb, *words = shlex.split(promise.command)
+    if verb == "prove":  # These proofs rest on the same lower layers, which the first of them proves for all.
+        monkeypatch.delenv(kept.SWITCH)
+        monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.getbasetemp() / "proofs-of-promises"))
     done = run([verb, *words, *(() if verb == "help" else ("--jobs", "1"))])
     text = " ".join(done.stdout.split())
     if promise.answer in (PROVEN, CHECKED_IN_RUNS):
