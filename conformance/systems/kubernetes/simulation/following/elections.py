@@ -10,9 +10,11 @@ electors have the options that provide them.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from math import floor
 from operator import attrgetter
+from typing import Any
 
 import msgspec
 
@@ -27,6 +29,7 @@ from kubeproof.impl.control_plane.connection import TIMEOUT_S
 from kubeproof.impl.control_plane.program import Elected
 from kubeproof.impl.election import Options
 from kubeproof.models import election as spec
+from kubeproof.models.logic.formulas import Symbol
 
 ROUNDING_S = 1e-6
 """Clocks are floating-point numbers."""
@@ -95,7 +98,7 @@ class ElectionMapping:
         options = components[0].options
         # The reading of a clock can advance by one tick more than the time that passes.
         response_delay = 1 + max(each.options.request_timeout or TIMEOUT_S * TICKS for each in components)
-        rigid = {
+        rigid: dict[Symbol, Callable[..., Any]] = {
             spec.lease_duration: lambda elector: elector.component.options.lease_duration,
             spec.renew_deadline: lambda elector: elector.component.options.renew_deadline,
             spec.retry_period: lambda elector: elector.component.options.retry_period,
