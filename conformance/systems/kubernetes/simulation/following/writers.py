@@ -12,8 +12,10 @@ from bisect import bisect_right
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache
+from itertools import count
 from math import inf
 
+from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading, RecordedStore
@@ -37,6 +39,8 @@ ORACLES = [oracle for oracle in OF_WRITES if oracle.name not in OF_API_SERVERS]
 NOT_FOLLOWED = {oracle.name for oracle in OF_VERSIONS} - {oracle.name for oracle in ORACLES} - {*OF_API_SERVERS}
 UNOBSERVED = {oracle.name: oracle.unobserved for oracle in deciding.ORACLES}
 """By specification, the kinds of which the release may miss its own writes, each with the hypothesis that excludes that."""
+CACHED_DECISIONS = 5000
+_DECISIONS = count(1)
 
 
 class _CompleteStore(RecordedStore):
@@ -65,8 +69,6 @@ class Writers:
         self._store = _CompleteStore(Audited())
         self._history = History(flags=flags, store=self._store)
         self._tallies = {oracle.name: Tally(oracle.name, oracle.needs, world) for oracle in ORACLES}
-        self._get_checker = cache(lambda name: make_step_checker(catalogue.load(name)))
-        self._select_oracles = cache(_select_oracles)
         self._position = 0
         self._requests: dict[int, _Sent] = {}
         """By the id of the request."""
@@ -113,7 +115,7 @@ class Writers:
         self._versions.append(version)
         if write.creates:
             self._store.note_creation(write)
-        if oracles := self._select_oracles(write.kind, write.actor, write.change):
+        if oracles := _select_oracles(write.kind, write.actor, write.change):
             later = self._list_successes_after(sent.sent_at)  # A request may be applied long after its sender has given up.
             _mark(later, is_acknowledged=False)
             for oracle in oracles:
@@ -126,7 +128,7 @@ class Writers:
     def _decide(self, oracle: WriteOracle, write: Write, sent: _Sent) -> Decision | None:
         def decide() -> Decision | None:
             self._store.reading = Reading(0, oracle.monotone)
-            return oracle.decide(self._get_checker(oracle.name), write, self._history)
+            return oracle.decide(_get_checker(oracle.name), write, self._history)
 
         unobserved = UNOBSERVED.get(oracle.name, {})
         # With a later `read`, the oracle assumes of no own write that the cache lacks it.
@@ -178,6 +180,19 @@ class Writers:
         return account
 
 
+def _get_checker(specification: str) -> StepChecker:
+    """Return a checker that the runs of a process share, as most steps recur. It keeps all states, so it is replaced at times."""
+    if next(_DECISIONS) % CACHED_DECISIONS == 0:
+        _make_checker.cache_clear()
+    return _make_checker(specification)
+
+
+@cache
+def _make_checker(specification: str) -> StepChecker:
+    return make_step_checker(catalogue.load(specification))
+
+
+@cache
 def _select_oracles(kind: str, actor: str, change: str) -> list[WriteOracle]:
     """Return the oracles that decide about such a write. One that names no kinds, actors or changes takes all."""
     return [
