@@ -48,7 +48,7 @@ def adopt_wording(recorded: Event, made: Event) -> Event:
         args = args | {"sends": sends}
     if args is not None and made.args and SENTENCE in made.args:
         # A narration, in words or as data, is no part of the structure, and earlier releases have none.
-        args = made.args | {"sends": args.get("sends")}
+        args = made.args | {"sends": args.get("sends")} if "sends" in args | made.args else made.args
     return msgspec.structs.replace(recorded, state=state, message=message, args=args)
 
 

@@ -15,7 +15,6 @@ import msgspec
 from msgspec import UNSET
 
 from kubeproof.conformance.catalogue import SWEEP
-from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import (
@@ -73,6 +72,8 @@ def sweep_scenario(name: str, scenario: Scenario, limits: Limits, executor: Exec
     if tally.violation and not is_complete:
         reason = f"the sweep has stopped at its first violation, after {tally.tried:,} of {len(tally.faults or ()):,} branches"
         account.gaps.append(Gap(GapKind.STOPPED, reason))
+    elif tally.faults == []:
+        account.gaps.append(Gap(GapKind.UNCHECKED, "the selected moments of this schedule have no fault of these kinds"))
     elif is_complete:
         for spec in scenario.refines:
             if spec not in (*account.checked, *(finding.property for finding in account.findings)):
@@ -198,7 +199,10 @@ def _list_sentences(events: Sequence[Event]) -> list[str]:
 
 def restore_branch(header: Header, limits: Limits) -> tuple[Callable[[LineSink], AnyFinding], list[str]]:
     """Run a saved branch. Return a function that writes its Run and returns its finding, and its steps. Raises InvalidInput."""
-    saved = convert(header.options, SavedBranch)
+    try:
+        saved = msgspec.convert(header.options, SavedBranch)
+    except msgspec.ValidationError as error:
+        raise InvalidInput("options", None, str(error)) from None
     scenario = validate_scenario("options", Scenario(SWEEP, size=saved.size, options=saved.options, release=saved.release))
     plan = _make_plan(scenario)
     if saved.fault and saved.fault not in Branch(plan).survey(limits)[1]:

@@ -79,6 +79,11 @@ class Connection:
         self.last_write: str | None = None
         """The process ends when it has changed an object of this collection."""
 
+    @property
+    def is_backing_off(self) -> bool:
+        """Whether a watch has broken, and its informer still waits before it opens the next one."""
+        return bool(self._ending)
+
     def send(self, request: Request, then: Callable[[Response], object], timeout_s: float = TIMEOUT_S) -> None:
         """Send a request. `then` is called with the response, or with NO_ANSWER."""
         number = next(self._numbers)

@@ -1,4 +1,4 @@
-# A whole control plane rolls out a Deployment, with one crash or lost message at each request and response of a write.
+# A whole control plane rolls out a Deployment, with one crash at each request and response of a write.
 system: sweep
-options: {workload: rollout, moments: writes, fault: "crash,lost_message"}
+options: {workload: rollout, moments: writes, fault: crash}
 refines: [end_to_end]

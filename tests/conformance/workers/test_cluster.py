@@ -87,6 +87,7 @@ def test_an_address_without_a_cluster(address: str) -> None:
         ("explore", "register", "register-two-servers"),
         ("explore", "election-fencing", "--set", "writes=2"),  # shared by all workers
         ("explore", "register-two-servers"),
+        ("explore", "sweep", "--workload", "binding", "--faults", "cold_start", "--set", "moments=binding"),
     ],
 )
 def test_results_are_those_of_local_work(ray: Ray, arguments: tuple[object, ...]) -> None:

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.objects.fields import at, name
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, has, name
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.simulation.checks import MEMBERS_RUN, CheckedCluster
 from kubeproof.conformance.systems.kubernetes.simulation.convergence import CONVERGENCE
@@ -82,6 +82,7 @@ class Branch:
         self.checked = CheckedCluster(self.world, options, {})
         self.cluster = self.checked.cluster
         self.moment = 0
+        self._backed_off_ms = 0
         self.before_event: Callable[[], object] | None = None
         self.after_healing: Callable[[], object] = lambda: None
         for member in self.cluster.etcd:
@@ -89,7 +90,7 @@ class Branch:
             member.apply_ms = plan.apply_ms
         self._is_ready = self._run_until(self._is_up)
         self._work = WORKLOADS[plan.workload](self.cluster)
-        self._is_ready = self._is_ready and self._run_until(self._is_quiet)
+        self._is_ready = self._is_ready and self._run_until(lambda: self._work.is_done and self._is_up())
         self.checked.mark()
         self.moment = 0
         self._start_ms = self.world.now_ms
@@ -153,14 +154,9 @@ class Branch:
             heal()
 
     def _come_to_rest(self) -> Iterator[AnyFinding]:
-        if self._is_ready and self._run_until(lambda: self._is_quiet() and not self.checked.find_problem(is_final=True)):
-            return
-        problem = self.checked.find_problem(is_final=True)
-        if problem:
-            reason = problem.message
-        else:
-            reason = "its components keep writing" if self._work.is_done else "a user still has no response"
-        yield Finding(CONVERGENCE, f"the cluster does not come to rest: {reason}")
+        if not (self._is_ready and self._run_until(lambda: not self._explain_activity())):
+            reason = self._explain_activity() or "it was late even before the workload"
+            yield Finding(CONVERGENCE, f"the cluster does not come to rest: {reason}")
 
     def _run_until(self, condition: Callable[[], bool], within_ms: int = QUIET_WITHIN_MS) -> bool:
         end_ms = self.world.now_ms + within_ms
@@ -185,8 +181,24 @@ class Branch:
     def _is_up(self) -> bool:
         return self._is_at_rest() and not self.checked.find_problem()
 
-    def _is_quiet(self) -> bool:
-        return self._work.is_done and self._is_up()
+    def _explain_activity(self) -> str:
+        """Return why the cluster is not quiet, or nothing if it is. The cheap reasons come first."""
+        for client in (*self.cluster.components, *self.cluster.kubelets):
+            if client.connection and client.connection.is_backing_off:
+                self._backed_off_ms = self.world.now_ms
+        # A component may act on what its new watch shows, so it gets the time for that.
+        if self.world.now_ms - self._backed_off_ms <= REST_MS:
+            return "a component keeps reopening a watch"
+        if not self._work.is_done:
+            return "a user still has no response"
+        if not self._is_at_rest():
+            return "its components keep writing"
+        # The rules accept that condition in place of pods, but this cluster rejects no pod for good.
+        for replica_set in self.checked.safety.history.objects.all("replicasets"):
+            if has(replica_set, "ReplicaFailure"):
+                return f"the ReplicaSet {name(replica_set)} still reports a failure"
+        problem = self.checked.find_problem(is_final=True)
+        return problem.message if problem else ""
 
     def _is_at_rest(self) -> bool:
         return self.world.now_ms - self._find_last_change_ms() >= REST_MS

@@ -2,8 +2,8 @@
 
 Others notice a process only by its messages. So a fault of a process at a later moment is the same as at an earlier one, unless
 it has sent something in between, and it is tried only at the first moment and after each such event. Likewise a machine fails
-only after a message has left it or its member of etcd, which has the only disk, and all machines after etcd's leader has sent one.
-A partition lets messages in flight arrive, so it is also tried after each message to its victim.
+only after a message has left it or its member of etcd, which has the only disk. All fail together after each message of etcd's
+leader. A partition lets messages in flight arrive, so it is also tried after each message to its victim.
 
 The heartbeats of an idle Raft repeat without changing anything, and make no moment. A smaller sweep ignores further messages.
 """

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from kubeproof.conformance.run.simulation import ALL_FAULTS
+from kubeproof.conformance.run.simulation import ALL_FAULTS, require_between
 from kubeproof.conformance.systems.kubernetes.simulation.plan import MASTERS_MAX, TOPOLOGIES
 from kubeproof.conformance.systems.kubernetes.simulation.rivals import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.sweep.faults import KINDS
 from kubeproof.conformance.systems.kubernetes.sweep.moments import ALL, MOMENTS
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
+
+NODES_MIN = 2
+"""Rival schedulers need a choice, and a rollout needs room for its new pod."""
+NODES_MAX = 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +44,8 @@ def make_plan(
     moments: str = ALL,
     release: Release = DEFAULT_RELEASE,
 ) -> Plan:
-    """Return the plan for the validated sizes and options of a scenario."""
+    """Return the plan for the validated sizes and options of a scenario. Raises InvalidInput."""
+    require_between("nodes", nodes, NODES_MIN, NODES_MAX)
     named = fault.split(",")
     faults = tuple(kind for kind in KINDS if kind in named or ALL_FAULTS in named)
     return Plan(masters, nodes, seed, apply_ms, workload, faults, topology, moments, release)
@@ -49,5 +54,5 @@ def make_plan(
 vars(make_plan).update(
     choices={"workload": (*WORKLOADS,), "fault": (*KINDS, ALL_FAULTS), "topology": TOPOLOGIES, "moments": (*MOMENTS,)},
     may_be_mixed=("fault",),
-    sizes_max={"masters": MASTERS_MAX, "seed": 999_999_999},
+    sizes_max={"masters": MASTERS_MAX, "nodes": NODES_MAX, "seed": 999_999_999},
 )

@@ -1,0 +1,248 @@
+"""A sweep finds planted mistakes, passes the unchanged reference, and tells stories that can be replayed and drawn."""
+
+import json
+import re
+from collections import Counter
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from benchmarks.mutants.mutations import Mutation, apply
+from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.together import format_plain_text
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.scenarios.explore import How, explore
+from kubeproof.conformance.scenarios.replay import replay
+from kubeproof.conformance.systems.kubernetes.sweep import faults, search
+from kubeproof.conformance.systems.kubernetes.sweep.branch import Branch
+from kubeproof.conformance.systems.kubernetes.sweep.plan import make_plan
+from kubeproof.conformance.systems.kubernetes.sweep.story import tell_branch
+from kubeproof.conformance.workers.executor import InProcess, WorkerLost
+from kubeproof.conformance.workers.processes import Processes
+from kubeproof.impl.control_plane.messages import Call
+from tests import commands
+from tests.sampling import sample_first
+
+HAZARD = "former_leader_writes"
+BINDING = ["workload=binding", "moments=binding"]
+
+
+@pytest.fixture(autouse=True)
+def _keep_runs_apart(tmp_path, monkeypatch):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+
+
+@contextmanager
+def plant(path, old, new):
+    replaced = apply(Mutation.of(f"impl/{path}", old, new))
+    try:
+        yield
+    finally:
+        for function, code in replaced:
+            function.__code__ = code
+
+
+@pytest.fixture
+def keep_faults(monkeypatch):
+    """Return a function that lets a sweep try only the faults that a function chooses of the settled cluster and all faults."""
+    survey = Branch.survey
+
+    def keep(choose):
+        def survey_some(branch, limits):
+            ending, found = survey(branch, limits)
+            return ending, choose(branch.cluster, found)
+
+        monkeypatch.setattr(Branch, "survey", survey_some)
+
+    return keep
+
+
+def select_etcd_leader(cluster, found):
+    [leader] = [member for member in cluster.etcd if member.is_leader]
+    return [fault for fault in found if fault.target == leader.machine.name]
+
+
+def select_followers(cluster, found):
+    return [fault for fault in found if fault.target in [member.name for member in cluster.etcd if not member.is_leader]]
+
+
+def select_server_of_scheduler(cluster, found):
+    [leader] = [each for each in cluster.components if each.leads and each.lease == "kube-scheduler"]
+    return [fault for fault in found if fault.target == leader.connection.server][:2]
+
+
+MISTAKES = {
+    "a binding is checked only once": (
+        "apiserver/actions/binding.py",
+        "storage.replace(target.key, _bound(pod, binding, context), pod)",
+        "storage.update(target.key, lambda latest: _bound(latest, binding, context))",
+        BINDING,
+        None,
+        {"bind_once"},
+    ),
+    "a member sends before it syncs": (
+        "etcd/member.py",
+        "else _IN_ORDER",
+        "else (Phase.WRITE, Phase.SEND, Phase.SYNC, Phase.APPLY)",
+        ["fault=crash"],
+        select_followers,
+        {"members_run"},
+    ),
+    "a read joins a round that has begun": (
+        "etcd/reads.py",
+        "self._next.append(request)",
+        "self._next.append(request) if self._round is None "
+        "else setattr(self, '_round', self._round._replace(requests=(*self._round.requests, request)))",
+        ["fault=late_message"],
+        None,
+        {"linearizable", "end_to_end"},
+    ),
+    "a read waits only for the applied index": (
+        "raft/reads.py",
+        "add_request(raft.log.committed",
+        "add_request(raft.log.applied",
+        ["fault=partition", "apply_ms=20"],
+        select_etcd_leader,
+        {"linearizable", "end_to_end"},
+    ),
+}
+
+
+@pytest.mark.parametrize("name", MISTAKES)
+def test_a_planted_mistake_is_a_violation_and_its_branch_holds_without_it(name, keep_faults):
+    path, old, new, settings, choose, properties = MISTAKES[name]
+    if choose:
+        keep_faults(choose)
+    with plant(path, old, new):
+        result = explore("sweep", settings, Limits())
+        assert (result.verdict, result.details.complete) == (Verdict.VIOLATED, False)
+        assert result.property in properties
+        assert replay(result.details.counterexample, Limits()).details.reproduced.property == result.property
+    assert "the sweep has stopped at its first violation" in format_plain_text([present(result)])
+    saved = json.loads(Path(result.details.counterexample).read_text().splitlines()[0])["options"]
+    fault = saved["fault"] and faults.Fault(*saved["fault"])
+    story = tell_branch(Branch(make_plan(**saved["size"], **saved["options"])), fault, Limits())
+    assert [finding for finding in story.findings if not finding.excuse] == []
+
+
+def test_a_cluster_that_never_reaches_its_goal_is_a_violation(monkeypatch):
+    monkeypatch.setattr(Branch._run_until, "__defaults__", (10_000,))
+    with plant("control_plane/operations.py", "machine.is_up = not machine.is_lost", "pass"):
+        result = explore("sweep", ["fault=machine_loss"], Limits())
+    assert (result.property, result.details.sweep.tried) == ("convergence", 1)
+
+
+def test_a_branch_goes_on_until_a_failed_creation_is_retried():
+    branch = Branch(make_plan())
+    branch.start()
+    while True:
+        arrival = branch.cluster.network.find_arrival()
+        request = arrival.message.request if arrival and isinstance(arrival.message, Call) else None
+        if request and request.method == "POST" and request.path.endswith("/pods"):
+            break
+        branch.advance(branch.moment + 1)
+    ending = branch.finish(faults.Fault(branch.moment, "lost_message"), Limits())
+    assert (ending.account.findings, ending.outcome.created_pods) == ([], 1)
+
+
+def test_a_hazard_has_a_story_that_is_replayed_and_drawn(keep_faults):
+    keep_faults(select_server_of_scheduler)
+    result = explore("sweep", [*BINDING, "fault=pause"], Limits())
+    presenter = present(result)
+    assert (result.verdict, presenter.heading) == (Verdict.HOLDS, Heading.HAZARD)
+    assert "every single fault at every moment of one schedule, and not every interleaving" in format_plain_text([presenter])
+    [(hazard, picture, _)] = presenter.draw_hazards()
+    story = "\n".join(hazard.sentences)
+    assert re.search(r"(api-\d) is paused\n.*acquires the Lease kube-scheduler\n.*\1 resumes\n", story, re.DOTALL)
+    assert picture.space_time["actors"][:3] == ["cp-1", "cp-2", "cp-3"]
+    replayed = replay(hazard.run, Limits())
+    assert (replayed.details.reproduced.property, replayed.details.sentences) == (HAZARD, hazard.sentences)
+    assert "its hazard occurs again" in format_plain_text([present(replayed)])
+
+    text = Path(hazard.run).read_text()
+    Path(hazard.run).write_text(text.replace('"actor":"cp-1"', '"actor":"cp-9"', 1))
+    assert replay(hazard.run, Limits()).details.field == "actor"
+    Path(hazard.run).write_text(re.sub(r'"fault":\[\d+', '"fault":[99999', text))
+    assert "fault: expected one that this schedule has" in replay(hazard.run, Limits()).message
+
+
+def test_a_forbidden_hazard_fails(keep_faults):
+    keep_faults(select_server_of_scheduler)
+    result = explore("sweep", [*BINDING, "fault=pause"], Limits(), How(forbids=(HAZARD,)))
+    assert (result.verdict, result.property, present(result).heading) == (Verdict.VIOLATED, HAZARD, Heading.FAILING_HAZARD)
+
+
+def test_each_victim_and_each_message_has_its_faults():
+    """The oracle is the number of messages that the network has delivered."""
+    branch = Branch(make_plan(workload="binding", topology="external"))
+    _, found = branch.survey(Limits())
+    processes = [f"{name}-{number}" for name in ("etcd", "api", "kube-scheduler", "kube-controller-manager") for number in "123"]
+    processes += ["kubelet-node-1", "kubelet-node-2"]
+    machines = [f"{name}-{number}" for name in ("cp", "etcd-host") for number in "123"]
+    targets = {kind: {fault.target for fault in found if fault.kind == kind} for kind in faults.KINDS}
+    assert targets["crash"] == {*processes}
+    assert targets["machine_loss"] == {*machines}
+    assert targets["pause"] == targets["partition"] == {*processes, *machines}
+    assert len({*found}) == len(found)
+
+    again = Branch(branch.plan)
+    again.start()
+    arrivals = []
+    while again.moment <= found[-1].moment:
+        arrival = again.cluster.network.find_arrival()
+        delivered = again.cluster.network.delivered
+        again.advance(again.moment + 1)
+        if again.cluster.network.delivered > delivered and "Heartbeat" not in repr(getattr(arrival.message, "type", "")):
+            arrivals.append(again.moment - 1)
+    assert len(arrivals) > 100
+    assert {*arrivals} <= {fault.moment for fault in found if fault.kind == "lost_message"}
+
+
+@pytest.mark.parametrize(
+    "settings",
+    sample_first([{}, {"topology": "external"}, {"masters": 1}, {"masters": 5, "seed": 2}, {"workload": "rollout"}]),
+    ids=str,
+)
+def test_forks_in_two_workers_agree_with_branches_that_run_alone(settings, keep_faults):
+    """It tries one fault of each kind on the unchanged reference."""
+    keep_faults(lambda _, found: sorted({fault.kind: fault for fault in found[: len(found) // 2]}.values()))
+    plan = make_plan(**{"workload": "binding"} | settings)
+    tally = search.run_sweep(plan, Limits(), Processes(2))
+    assert (tally.violation, tally.gaps) == (None, {})
+    assert sum(tally.outcomes.values(), Counter()) == Counter(faults.KINDS)
+    alone = search.Tally(())
+    for fault in tally.faults:
+        branch = Branch(plan)
+        branch.start()
+        branch.advance(fault.moment)
+        alone.add(fault, branch.finish(fault, Limits()))
+    assert alone.outcomes == tally.outcomes
+
+
+def test_a_lost_branch_is_no_pass(monkeypatch):
+    def lose(_work, _check):
+        raise WorkerLost("it was killed")
+
+    monkeypatch.setattr(search, "call_in_fork", lose)
+    tally = search.run_sweep(make_plan(workload="binding"), Limits(), InProcess())
+    assert [gap.reason for gap in tally.make_account().gaps] == ["it was killed after 0 branches"]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "problem"),
+    [
+        ("--faults clock_step", "fault: expected one of crash, pause"),
+        ("--workload agents", "workload: expected one of binding, creation, rollout"),
+        ("--set nodes=1", "nodes: expected 2 to 10, got 1"),
+        ("--forbid more_pods", f"forbid: expected one of {HAZARD}"),
+        ("--exact", "expected no --exact or --checkpoint for a sweep"),
+        ("--walks 3", "got sweep, which runs as a whole"),
+    ],
+)
+def test_a_wrong_option_is_rejected(arguments, problem):
+    done = commands.run(["explore", "sweep", *arguments.split()])
+    assert done.returncode == 3
+    assert problem in " ".join((done.stdout + done.stderr).split())
