@@ -14,9 +14,9 @@ from typing import NamedTuple
 import msgspec
 import pytest
 
-from kubeproof.conformance.conform.store import result as store
 from kubeproof.conformance.nodes import etcd_raft_go
 from kubeproof.conformance.operators import campaign
+from kubeproof.conformance.record.etcd import endpoint
 from kubeproof.conformance.scenarios import track_record
 from kubeproof.conformance.scenarios.scenario import Bug, Scenario
 from tests.commands import run
@@ -278,7 +278,7 @@ def make_conform_elector(*_):
 def plant_wrong_count(url):
     from tests.conformance.conform.store_faults import CountOfPage
 
-    store.connect = lambda *_: CountOfPage(url.removeprefix("http://"), 30)
+    endpoint.connect = lambda *_: CountOfPage(url.removeprefix("http://"), 30)
 
 
 @declare

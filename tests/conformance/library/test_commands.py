@@ -15,8 +15,8 @@ from kubeproof.conformance.commands.configuration import read_table
 from kubeproof.conformance.commands.conform.component import job as components
 from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.conform.components import COMPONENTS
-from kubeproof.conformance.conform.store import result as store
 from kubeproof.conformance.nodes import etcd_raft_go
+from kubeproof.conformance.record.etcd import endpoint
 from kubeproof.conformance.run.decision import Account, decide
 from tests.attacks.inputs import make_conform_apiserver
 from tests.conformance.cli.test_shared_options import COMMANDS, list_flags
@@ -139,7 +139,7 @@ def test_conform_store(monkeypatch):
     with serving() as url:
         configure(f'conform.store = {{endpoint = "{url}", only = "counts"}}')
         assert kubeproof.verify()
-        monkeypatch.setattr(store, "connect", lambda *_: CountOfPage(url.removeprefix("http://"), 30))
+        monkeypatch.setattr(endpoint, "connect", lambda *_: CountOfPage(url.removeprefix("http://"), 30))
         assert kubeproof.conform_store(url, only="counts").verdict == "violated"
 
 
