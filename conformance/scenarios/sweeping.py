@@ -70,8 +70,7 @@ def sweep_scenario(name: str, scenario: Scenario, limits: Limits, executor: Exec
     account = tally.make_account()
     is_complete = tally.faults is not None and tally.tried == len(tally.faults)
     if tally.violation and not is_complete:
-        reason = f"the sweep has stopped at its first violation, after {tally.tried:,} of {len(tally.faults or ()):,} branches"
-        account.gaps.append(Gap(GapKind.STOPPED, reason))
+        account.gaps.append(Gap(GapKind.STOPPED, "the sweep has stopped at its first violation"))
     elif tally.faults == []:
         account.gaps.append(Gap(GapKind.UNCHECKED, "the selected moments of this schedule have no fault of these kinds"))
     elif is_complete:

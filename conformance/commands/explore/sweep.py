@@ -116,15 +116,17 @@ class SweepPresenter(Presenter[ExplorationDetails]):
     def list_scope(self) -> Iterator[str]:
         sweep = self.sweep
         yield from super().list_scope()
+        if self.details.violation and not self.details.complete:
+            yield f"the sweep has stopped at its first violation, after {sweep.tried:,} of {_count_branches(sweep.branches)}"
         yield "a sweep tries every single fault at every moment of one schedule, and not every interleaving"
         yield (
             f"this is the schedule of seed {sweep.seed} for the workload {sweep.workload}, with "
             f"{format_count(sweep.masters, 'master')}, {sweep.topology} etcd and {format_count(sweep.nodes, 'node')}"
         )
         if untried := [kind for kind in KINDS if kind not in sweep.faults]:
-            yield f"it has tried {join_with_and(sweep.faults)}, but not {join_with_and(untried)}; `--set fault=all` adds these"
+            yield f"its faults are {join_with_and(sweep.faults)}, but not {join_with_and(untried)}; `--set fault=all` adds these"
         if sweep.selection != ALL:
-            yield f"it has tried faults only at {MOMENTS[sweep.selection]}; `--set moments={ALL}` adds the other moments"
+            yield f"they happen only at {MOMENTS[sweep.selection]}; `--set moments={ALL}` adds the other moments"
 
     def list_notes(self) -> Iterator[Note]:
         rows = [(f"{_count(each):,}", _describe_outcome(each), _format_faults(each.faults)) for each in self.sweep.outcomes]
