@@ -220,7 +220,8 @@ class _TestMonitor(InvariantMonitor):
         is_joined = any(fault.step < step < fault.step + fault.span for fault in task.test.faults)
         previous = self._judged[step - 1][1] if step - 1 in self._judged and not is_joined else None
         last = max((earlier for earlier in self._judged if earlier < step), default=None)
-        oracles, seen = (self.oracles, {}) if last is None else (self._oracles_after[last], self._judged[last][1])
+        oracles = self.oracles if last is None else self._oracles_after[last]
+        seen = {} if last is None else self._judged[last][1]
         oracles = self._oracles_after[step] = oracles.follow_allocations(step, normalised, seen, self._writes)
         wrong, _ = oracles.check_state(task.test.faults, step, normalised, previous, self._observer.authored)
         if wrong:

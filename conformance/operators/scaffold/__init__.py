@@ -79,8 +79,8 @@ def generate_first_plan(folder: Path) -> FirstPlan | None:
     if not repository.may_have_operator():
         return None
     unused: dict[Path, str] = {}
-    fallback = None
-    failure = None
+    fallback: FirstPlan | None = None
+    failure: NoPlan | None = None
     for installation in repository.list_installations(unused):
         path = installation.paths[0]
         notes = _describe_unused(unused, path)
