@@ -1,19 +1,34 @@
-"""Programs that show a finding without kubeproof do what their pages say."""
+"""The programs that show bugs of jgroups-raft and kine without kubeproof do what their pages say."""
 
 from __future__ import annotations
 
 import os
 import re
 import shutil
+import socket
 import subprocess
+import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tests.sampling import sample_first
 from tests.timing import TIMEOUT_S
+
+pytestmark = pytest.mark.xdist_group("processes")
 
 FINDINGS = Path(__file__).parent.parent / "findings"
 JARS = os.environ.get("JGROUPS_RAFT_JARS")
+POSTGRES = max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
+
+
+def run(*command: str | Path, folder: str | Path, user: str | None = None, **variables: str) -> str:
+    done = subprocess.run(
+        command, cwd=folder, user=user, env=os.environ | variables, capture_output=True, text=True, timeout=TIMEOUT_S, check=False
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
 
 
 @pytest.mark.long
@@ -22,6 +37,51 @@ def test_jgroups_raft_prints_what_its_page_shows(tmp_path: Path) -> None:
     page = (FINDINGS / "jgroups-raft.md").read_text()
     outputs = dict(re.findall(r"^```text (\S+)\n(.*?)^```$", page, re.MULTILINE | re.DOTALL))
     assert f"jgroups-raft.java {' '.join(outputs)}\n" in page
-    command = ["java", "-cp", f"{JARS}/*", str(FINDINGS / "jgroups-raft.java"), *outputs]
-    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
-    assert (done.returncode, done.stdout) == (0, "".join(outputs.values())), done.stderr
+    assert run("java", "-cp", f"{JARS}/*", FINDINGS / "jgroups-raft.java", *outputs, folder=tmp_path) == "".join(outputs.values())
+
+
+@pytest.fixture
+def database() -> Iterator[str]:
+    """Start a PostgreSQL that listens only on a socket in its own folder, and return its URL."""
+    assert POSTGRES
+    user = "postgres" if os.geteuid() == 0 else None  # It refuses to run as root.
+    with tempfile.TemporaryDirectory() as folder:  # That user cannot reach tmp_path.
+        if user:
+            shutil.chown(folder, user)
+        control = (POSTGRES.with_name("pg_ctl"), "--pgdata=data", "--log=log")
+        run(POSTGRES, "--pgdata=data", "--username=postgres", "--no-sync", folder=folder, user=user)
+        run(*control, f"--options=-h '' -k {folder}", "start", folder=folder, user=user)
+        try:
+            yield f"postgres://postgres@/kine?host={folder}"
+        finally:
+            run(*control, "--mode=immediate", "stop", folder=folder, user=user)
+
+
+def find_free_block(size: int) -> int:
+    """Return the first of some consecutive free ports, below those that the system hands out."""
+
+    def is_free(port: int) -> bool:
+        with socket.socket() as probe:
+            try:
+                probe.bind(("127.0.0.1", port))
+            except OSError:
+                return False
+        return True
+
+    return next(first for first in range(16443, 32000, size) if all(map(is_free, range(first, first + size))))
+
+
+@pytest.mark.long
+@pytest.mark.skipif(
+    not (POSTGRES and shutil.which("kine") and shutil.which("etcdctl")), reason="needs kine, etcdctl and PostgreSQL"
+)
+@pytest.mark.parametrize(
+    ("arguments", "is_stale"), sample_first([("revision", True), ("list", True), ("list --watch-cache=false", False)])
+)
+def test_only_the_other_kine_is_stale(arguments: str, is_stale: bool, database: str, tmp_path: Path) -> None:
+    if arguments != "revision" and not shutil.which("kube-apiserver"):
+        pytest.skip("no kube-apiserver is installed")
+    port = str(find_free_block(4))
+    output = run("bash", FINDINGS / "kine-two-servers.sh", database, *arguments.split(), folder=tmp_path, PORT=port)
+    _, at_writer, at_other = map(int, re.findall(r"\d+", output))
+    assert (at_writer, at_other > 0) == (0, is_stale)
