@@ -53,4 +53,4 @@ def test_a_recording_of_kine(address: str, tmp_path: Path) -> None:
     result = check_file(path, None, Limits())
     assert "the store has no versions of keys" in result.message
     violated = {name for name, verdict in dict(result.details["properties"]).items() if verdict != "holds"}  # type: ignore[call-overload]
-    assert violated <= {"header_revision", "revision_monotone", "revision_causal", "linearizable"}
+    assert violated <= {"header_revision", "revision_monotone", "watch_bookmarkable", "linearizable"}
