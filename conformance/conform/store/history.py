@@ -39,6 +39,8 @@ NEED_OF = {
     "watch_resumable": "watch_resumed",
 }
 """The need for each property of a history. All others are about the events of watches."""
+SAME_AS_NEED = LINEARIZABLE, "watch_bookmarkable"
+"""The properties that say all that their needs say, and so have the same keys."""
 
 
 class Checked(NamedTuple):
@@ -94,7 +96,7 @@ class History:
         return Checked(findings, doubt, [timed.exchange for timed in recording.exchanges])
 
     def _convert(self, finding: AnyFinding) -> AnyFinding:
-        code = finding.code if finding.property == LINEARIZABLE else f"{finding.property} {finding.code}".strip()
+        code = finding.code if finding.property in SAME_AS_NEED else f"{finding.property} {finding.code}".strip()
         message = finding.message.replace(self._prefix, "")
         return Finding(NEED_OF.get(finding.property, "watch_events"), message, code, variant=finding.variant)
 
