@@ -22,6 +22,7 @@ from kubeproof.impl.etcd.encoding import decode_request
 from kubeproof.impl.etcd.requests import Response as StoreResponse
 from kubeproof.impl.node.machine import POD_ADDRESSES
 from kubeproof.impl.raft.types import Entry, EntryType
+from kubeproof.impl.store.mvcc import Store
 from kubeproof.impl.store.records import Event, EventType, KeyValue, is_tombstone
 
 
@@ -133,7 +134,7 @@ class Following(Steps):
         if entry is None:
             if self._member_ids != (ids := [each.id for each in self._cluster.etcd]):
                 self._member_ids = ids
-                self._store.restore(server.applied_index, store)
+                self._restore(server.applied_index, store)
             if not self._store.has_stopped:
                 self._store.load(member, server.applied_index, store)
             return
@@ -146,6 +147,15 @@ class Following(Steps):
             self._latest_revision = store.revision
             _, call = self._clients.get(id(cause), (None, None))
             self._take_changes(changes, call.request if call else NO_REQUEST)
+
+    def _restore(self, index: int, store: Store) -> None:
+        pairs, *_ = store.range(b"\0", b"")  # The empty key has the record that raises the revision.
+        if {pair.key: pair for pair in pairs} == self._stored:
+            self._store.restore(index)
+            return
+        for tally in (self._store.tally, self._election, *self._writers.tallies.values()):
+            tally.omit("etcd is restored from a backup that lacks applied writes", "no specification has such a step")
+        self._cluster.connections.steps = Steps()
 
     def _find_cause(self, entry: Entry) -> StoreCall | None:
         if entry.type is not EntryType.EntryNormal or not entry.data:

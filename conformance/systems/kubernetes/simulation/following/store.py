@@ -319,12 +319,9 @@ class StoreMapping:
         except NotAllowed as error:
             self._reject(f"{member} loads a store with the entries up to {index - self._offset}", error, b"")
 
-    def restore(self, index: int, store: Store) -> None:
-        """Continue with a new log, which starts at an index with the store of a backup."""
+    def restore(self, index: int) -> None:
+        """Continue with a new log, whose store at an index is a backup with all writes."""
         self._offset = len(self._entries) - 1 - index
-        latest = {pair.key: pair for pair in self._writes}
-        if self._list_objects(store) != {key: pair for key, pair in latest.items() if not is_tombstone(pair)}:
-            self.tally.omit("etcd is restored from a backup that lacks applied writes", "the theorem has no such step")
 
     def _compare_store(self, member: str, index: int, store: Store) -> None:
         """Raise NotAllowed if a member that has replayed its log has other objects than in the specification."""

@@ -68,7 +68,7 @@ class Writers:
     def __init__(self, world: World, flags: Flags) -> None:
         self._store = _CompleteStore(Audited())
         self._history = History(flags=flags, store=self._store)
-        self._tallies = {oracle.name: Tally(oracle.name, oracle.needs, world) for oracle in ORACLES}
+        self.tallies = {oracle.name: Tally(oracle.name, oracle.needs, world) for oracle in ORACLES}
         self._position = 0
         self._requests: dict[int, _Sent] = {}
         """By the id of the request."""
@@ -153,7 +153,7 @@ class Writers:
         return found
 
     def _count(self, oracle: WriteOracle, decision: Decision, write: Write, client: str) -> None:
-        tally = self._tallies[oracle.name]
+        tally = self.tallies[oracle.name]
         error = decision.rejection
         if error is None and not decision.caveat:
             tally.accepted += decision.could_fail
@@ -175,7 +175,7 @@ class Writers:
     def build_account(self) -> Account:
         """Return the result so far."""
         account = Account(outside=dict.fromkeys(sorted(NOT_FOLLOWED), "only `kubeproof check --spec` follows it, in the trace"))
-        for tally in self._tallies.values():
+        for tally in self.tallies.values():
             account.extend(tally.build_account())
         return account
 

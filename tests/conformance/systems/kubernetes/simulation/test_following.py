@@ -282,6 +282,7 @@ def restore_old_store(cluster):
         (hide_own_replica_set, "surge", "(own_sizes_observed)"),
         (delete_in_etcd, "end_to_end", "changes nodes/node-2 without a compare-and-swap of an API server"),
         (restore_old_store, "end_to_end", "etcd is restored from a backup that lacks applied writes"),
+        pytest.param(restore_old_store, "election", "etcd is restored from a backup", marks=pytest.mark.slow),
     ],
 )
 def test_what_a_mapping_cannot_follow_is_named_and_does_not_hold(fault, specification, reason):
