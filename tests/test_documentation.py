@@ -28,7 +28,6 @@ from typing import NamedTuple
 import pytest
 
 from kubeproof.conformance.nodes.catalogue import explain_not_installed
-from kubeproof.conformance.run.cache import locate_cache_folder
 from tests import commands
 from tests.blocks import read_block
 from tests.timing import TIMEOUT_S
@@ -136,8 +135,7 @@ def test_session(page: Path, number: int, tmp_path: Path) -> None:
     for program in ("kubectl", "etcdctl", "helm"):
         if any(example.command.startswith(f"{program} ") for example in session) and shutil.which(program) is None:
             pytest.skip(f"no {program} is installed")
-    # With an empty cache, each session would compile the search again.
-    variables = environment(tmp_path) | {"HOME": str(tmp_path), "XDG_CACHE_HOME": str(locate_cache_folder().parent)}
+    variables = environment(tmp_path) | {"HOME": str(tmp_path)}
     if "a copy of `docs/examples`" in page.read_text():
         shutil.copytree(ROOT / "docs" / "examples", tmp_path, dirs_exist_ok=True)
     if session[0].page == "docs/failover.md":
