@@ -181,13 +181,13 @@ def _get_strategy(deployment: Object) -> str:
 # ---- StatefulSets
 
 
-def _select_stateful_pod(objects: Objects, write: Write) -> Excerpt | None:
+def _select_stateful_pod(objects: Objects, write: Write, *, is_alone: bool = False) -> Excerpt | None:
     """Select a StatefulSet and the created or deleted pod, with the pod for which a creation had to wait."""
     stateful_set = _find_workload(objects, "statefulsets", write.value)
     if write.kind != "pods" or stateful_set is None or not (write.creates or write.deletes):
         return None
     revision = objects.get("controllerrevisions", labels(write.value).get(REVISION_LABEL, ""), namespace(write.value))
-    short = _keep_ordinals(stateful_set, write)
+    short = _keep_ordinals(stateful_set, write, is_alone=is_alone)
     predecessor = _find_predecessor(objects, short, write.value) if get_spec_replicas(short) > 1 else None
     past = [
         *create_all("statefulsets", [short]),
@@ -205,8 +205,8 @@ def _find_predecessor(objects: Objects, short: Object, pod: Object) -> Object | 
     return found | {"metadata": found["metadata"] | {"ownerReferences": owners(pod)}, "spec": {}}
 
 
-def _keep_ordinals(stateful_set: Object, write: Write) -> Object:
-    """Return a StatefulSet with only the written ordinal, and the one for which a creation waits.
+def _keep_ordinals(stateful_set: Object, write: Write, *, is_alone: bool) -> Object:
+    """Return a StatefulSet with only the written ordinal and, unless that `is_alone`, the one for which a creation waits.
 
     So the work does not grow with its replicas.
     """
@@ -216,7 +216,7 @@ def _keep_ordinals(stateful_set: Object, write: Write) -> Object:
     is_wanted = 0 <= position < get_spec_replicas(stateful_set)
     strategy = stateful_set["spec"].get("updateStrategy") or {}
     is_held_back = position < (at(strategy, "rollingUpdate", "partition") or 0)
-    awaited = int(write.creates and is_wanted and position > 0 and is_ordered(stateful_set))
+    awaited = int(not is_alone and write.creates and is_wanted and position > 0 and is_ordered(stateful_set))
     strategy = strategy | {"rollingUpdate": {"partition": awaited + is_held_back}}
     return set_spec(stateful_set, replicas=awaited + is_wanted, ordinals={"start": ordinal - awaited}, updateStrategy=strategy)
 
@@ -365,6 +365,7 @@ WORKLOADS = (
         kinds=["pods"],
         changes=(CREATES, DELETES),
         needs="a StatefulSet whose controller creates or deletes pods",
+        select_alone=partial(_select_stateful_pod, is_alone=True),
         deletes_by_name=True,
     ),
     Oracle(

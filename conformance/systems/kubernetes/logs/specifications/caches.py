@@ -17,7 +17,13 @@ from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import 
 from kubeproof.conformance.systems.kubernetes.objects.caches import Cached, Caches, StaleState, iter_versions_since
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, owners, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Version, iter_version_chain, make_object_key
+from kubeproof.conformance.systems.kubernetes.objects.states import (
+    Objects,
+    Unrecorded,
+    Version,
+    iter_version_chain,
+    make_object_key,
+)
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decider, Decision, is_accounted_for, relabel
 from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Oracle
@@ -39,11 +45,26 @@ def describe_lacking_version(read: Iterable[Cached]) -> str:
 
 def adapt_oracle(oracle: Oracle) -> WriteOracle:
     """Return the oracle for logs that accepts a write if any state of the caches justifies it."""
-    decide = partial(_decide, oracle)
+    decide = partial(_decide_alone_first if oracle.select_alone else _decide, oracle)
     choices = ANY_LAG if oracle.cached else ""
     return WriteOracle(
         oracle.name, decide, oracle.needs, oracle.kinds, oracle.controllers, oracle.changes, oracle.monotone, choices
     )
+
+
+def _decide_alone_first(oracle: Oracle, checker: StepChecker, write: Write, history: History) -> Decision | None:
+    """Raises Unrecorded if only other objects of its kind speak against a write, and the logs lack versions of them.
+
+    Common audit policies omit the bodies of the statuses of pods, so that none is ever seen to be ready.
+    """
+    assert oracle.select_alone
+    alone = _decide(oracle._replace(select=oracle.select_alone), checker, write, history)
+    if alone is None or alone.rejection:
+        return alone
+    decision = _decide(oracle, checker, write, history)
+    if decision and decision.rejection and _Sender(write, history, [write.kind]).may_have_unrecorded_version():
+        raise Unrecorded(write.kind)
+    return decision
 
 
 def _decide(oracle: Oracle, checker: StepChecker, write: Write, history: History) -> Decision | None:
@@ -115,6 +136,10 @@ class _Sender:
                 lag_s = write.time - min(each.time or write.time for each in lacking)
                 return decision._replace(lag_s=lag_s, is_unfenced=any(each.is_of_other_leader(write) for each in lacking))
         return decision._replace(doubt=describe_lacking_version(self._list_read(is_observed)))
+
+    def may_have_unrecorded_version(self) -> bool:
+        """Whether its caches may have had a version that the logs lack, of an object that was read."""
+        return not all(cached.is_complete for cached in self._list_read(self.accounts_for))
 
     def _iter_caches(self, is_observed: Callable[[Version], bool]) -> Iterator[Caches]:
         """Yield the caches of the objects that were read, and again whenever a stale state has led to further objects."""

@@ -297,11 +297,30 @@ def test_the_first_ordinal_waits_for_none(check):
     assert check("stateful_set", "ordinals", started_later, renamed).verdict is Verdict.HOLDS
 
 
+POD_STATUSES = {"where": {"objectRef.resource": "pods", "objectRef.subresource": "status"}}
+WITHOUT_RESPONSES = POD_STATUSES | {"set": {"level": "Request", "responseObject": None}}
+
+
 @pytest.mark.parametrize(
-    "lacking", [{"lines": [1, 10]}, {"where": {"objectRef.resource": "pods", "objectRef.subresource": "status"}}]
+    ("after", "lacking"), [(13, WITHOUT_RESPONSES), (20, WITHOUT_RESPONSES), (20, POD_STATUSES | {"drop": True})]
 )
-def test_a_log_that_lacks_the_readiness_of_a_predecessor_proves_nothing(check, lacking):
-    assert check("stateful_set", "ordinals", *create_second_ordinal(20), lacking | {"drop": True}).verdict is not Verdict.VIOLATED
+def test_a_creation_is_not_checked_if_the_log_lacks_the_readiness_of_its_predecessor(check, after, lacking):
+    result = check("stateful_set", "ordinals", *create_second_ordinal(after), lacking)
+    assert result.verdict is Verdict.HOLDS
+    assert "1 write follows the specification stateful_set; 1 write could not be checked: the logs lack pods" in result.message
+
+
+def test_a_log_that_starts_after_the_readiness_of_a_predecessor_proves_nothing(check):
+    result = check("stateful_set", "ordinals", *create_second_ordinal(20), {"lines": [1, 10], "drop": True})
+    assert (result.verdict, "no property was checked" in result.message) == (Verdict.UNKNOWN, True)
+
+
+def test_an_unrecorded_predecessor_hides_no_wrong_name(check):
+    scaled, creation = create_second_ordinal(20)
+    misnamed = creation | {"set": {"objectRef.name": "db-7", "responseObject.metadata.name": "db-7"}}
+    result = check("stateful_set", "ordinals", scaled, misnamed, WITHOUT_RESPONSES)
+    assert result.verdict is not Verdict.HOLDS
+    assert "the guard create.named_after_ordinal does not hold" in result.message
 
 
 @pytest.mark.parametrize(("method", "symbol"), [("compute_rigid", "precedes"), ("compute_state", "wanted")])
