@@ -44,6 +44,11 @@ def list_links(spec: Specification) -> list[Link]:
     return links
 
 
+def list_own_links(spec: Specification) -> list[Link]:
+    """Return the links that the results of a specification need, and of which it is a side."""
+    return [link for link in list_links(spec) if spec is link.upper or spec is link.lower]
+
+
 def _add_lower_links(links: list[Link]) -> list[Link]:
     found = [below for link in links for below in (*_add_lower_links(_list_first_proofs(link.lower)), link)]
     return list(dict.fromkeys(found))

@@ -26,6 +26,7 @@ from kubeproof.conformance.proofs.chain import (
     list_links,
     list_omissions,
     list_open_guards,
+    list_own_links,
     list_unmet,
     name_hypothesis,
 )
@@ -84,7 +85,9 @@ def _load_and_prove(
         except InvalidInput as error:
             yield error.make_result(name, "proof", make_proof_details(name, 0, 0))
     if wanted is None:
-        specs |= {link.name: link.product for spec in specs.values() for link in list_links(spec)}
+        # The links of lower layers have not changed with these specifications, so they keep their hints.
+        list_reported = list_own_links if how.update_hints else list_links
+        specs |= {link.name: link.product for spec in specs.values() for link in list_reported(spec)}
     known = {name for spec in specs.values() for name in (*spec.properties, *spec.theorems)}
     yield from prove_loaded(specs, next((name for name in (wanted, *aliases) if name in known), wanted), how, limits)
 

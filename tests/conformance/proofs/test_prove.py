@@ -204,6 +204,13 @@ def test_hints_are_updated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
     assert all(each.verdict is Verdict.HOLDS for each in prove(["lock"], None, ProofOptions(hints={"lock": known}), Limits()))
 
 
+def test_the_hints_of_lower_links_are_not_updated(monkeypatch: pytest.MonkeyPatch) -> None:
+    saved: list[str] = []
+    monkeypatch.setattr(hints, "save", lambda name, _: saved.append(name))
+    list(prove(["stateful_set"], None, ProofOptions(update_hints=True), Limits(time_limit_s=0)))
+    assert saved == ["stateful_set", "stateful_set_on_api"]
+
+
 # ---- a second opinion
 
 
