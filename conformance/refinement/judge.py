@@ -144,6 +144,12 @@ class Abstract:
         return self.before, self.given, self.calls, self.after, self.claims, self.messages
 
     @property
+    def mapped(self) -> set[Symbol]:
+        """Return the symbols of which some value is known before the step."""
+        tables = self.values, self.before.true, self.before.closed, self.before.values
+        return {*chain(*tables), *(relation for relation, _ in self.given)}
+
+    @property
     def messages(self) -> tuple[Any, ...]:
         """Return the messages received and sent, and their contents."""
         if not self.elements:
@@ -179,8 +185,15 @@ class Undetermined(NotAllowed):
 
     def __init__(self, call: Call, guard: str, unmapped: Sequence[Symbol]) -> None:
         why = f"{call.action} is not possible: its guard {guard} is not known to hold"
+        if unmapped:
+            why += f", since the mapping gives this step no value of {', '.join(symbol.name for symbol in unmapped)}"
         super().__init__(call.action, guard, None, why, call)
         self.unmapped = unmapped
+
+    def blame_mapping(self, specification: str, lacking: Iterable[Symbol]) -> RuntimeError:
+        """Return the internal error for symbols that the mapping should have given. The checked system is not to blame."""
+        names = ", ".join(symbol.name for symbol in lacking)
+        return RuntimeError(f"the mapping to {specification} gives no value to {names}, which the guard {self.reason} reads")
 
 
 class StepChecker:
@@ -349,8 +362,7 @@ class StepChecker:
         earlier = [self._actions[each.action].updates for each in step.calls[: step.calls.index(call)]]
         for updates in reversed(earlier):
             read |= {source for symbol in read & updates.keys() for source in symbols_of(updates[symbol].body)}
-        tables = self._world.rigid, self._world.values, step.values, step.before.true, step.before.closed, step.before.values
-        mapped = {*chain(*tables, *earlier), *(relation for relation, _ in step.given)}
+        mapped = {*chain(self._world.rigid, self._world.values, *earlier), *step.mapped}
         return sorted(read - mapped, key=lambda symbol: symbol.name)
 
     def _require_known(self, step: Abstract, state: Structure, done: Sequence[str]) -> None:

@@ -16,7 +16,7 @@ from msgspec import UNSET
 from kubeproof.conformance.catalogue import MAPS, load_mappings
 from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.refinement.guards import find_reached_guards
-from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
+from kubeproof.conformance.refinement.judge import Abstract, NotAllowed, StepChecker, Undetermined
 from kubeproof.conformance.refinement.maps import OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.refinement.once import IdentityCache
 from kubeproof.conformance.run.collector import pause_collector
@@ -125,6 +125,20 @@ def refine(
     return result
 
 
+def _require_rigid_symbols(specification: str, refused: Iterable[Refused], steps: Iterable[Abstract]) -> None:
+    """Raise an internal error if a step was refused for a rigid symbol that the mapping gives to no step.
+
+    Another symbol may be unknown through the fault of the component, which has acted without the message that tells it.
+    """
+    undetermined = [each.why for each in refused if isinstance(each.why, Undetermined)]
+    lacking = {symbol for why in undetermined for symbol in why.unmapped if symbol.rigid}
+    for step in steps if lacking else ():
+        lacking -= step.mapped
+    for why in undetermined:
+        if symbols := [symbol for symbol in why.unmapped if symbol in lacking]:
+            raise why.blame_mapping(specification, symbols)
+
+
 def _check_steps(
     mapping: RefinementMap, reading: Reading, limits: Limits, ignoring: Set[Symbol], guards: Collection[str]
 ) -> Refinement:
@@ -147,6 +161,7 @@ def _check_steps(
             sequences[check(reading.abstract(step))] += 1
         except NotAllowed as why:
             result.refused.append(Refused(step, why.with_traceback(None)))
+    _require_rigid_symbols(name, result.refused, map(reading.abstract, steps))
     for actions, times in sequences.items():
         result.actions.update(dict.fromkeys(actions, times))
     if guards and not result.refused:

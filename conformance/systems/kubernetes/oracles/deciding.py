@@ -58,10 +58,7 @@ class _RealStepChecker(StepChecker):
         except Undetermined as error:
             if not error.unmapped:
                 raise
-            names = ", ".join(symbol.name for symbol in error.unmapped)
-            raise RuntimeError(
-                f"the mapping to {self._name} gives no value to {names}, which the guard {error.reason} reads"
-            ) from None
+            raise error.blame_mapping(self._name, error.unmapped) from None
 
 
 def make_step_checker(specification: Specification) -> StepChecker:

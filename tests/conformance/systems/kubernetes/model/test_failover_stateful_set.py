@@ -9,6 +9,7 @@ from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.refine import find_refinement_map
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, model
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import StatefulSet, select_collection
+from kubeproof.conformance.systems.kubernetes.refinement import stateful_set
 from kubeproof.impl.release import Release
 from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
 from tests.sampling import sample, sample_first
@@ -71,6 +72,17 @@ def test_a_leader_that_does_not_await_the_predecessor_is_rejected(monkeypatch):
     assert not find_rejections("stateful_set", search(**settings))
     monkeypatch.setattr(CONTROLLER.Situation, "is_ordered", False)
     assert find_rejections("stateful_set", search(**settings)) == {"request_pod.has_ready_predecessor"}
+
+
+def test_a_rigid_symbol_that_the_mapping_lacks_is_an_internal_error(monkeypatch):
+    compute = stateful_set.StatefulSet.compute_rigid
+    monkeypatch.setattr(
+        stateful_set.StatefulSet,
+        "compute_rigid",
+        lambda *all_: {key: rows for key, rows in compute(*all_).items() if key.name != "precedes"},
+    )
+    with pytest.raises(RuntimeError, match="the mapping to stateful_set gives no value to precedes"):
+        find_rejections("stateful_set", search(fault="none", deletions=1))
 
 
 def test_a_leader_that_keeps_an_outdated_pod_does_not_recover(monkeypatch):
