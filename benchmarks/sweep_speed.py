@@ -30,7 +30,7 @@ def measure(settings: Sequence[str]) -> tuple[int, Usage]:
         if usage.code:
             raise SystemExit(f"`kubeproof {' '.join(arguments)}` has exited with code {usage.code}")
         output.seek(0)
-        branches: int = json.loads(output.readline())["details"]["sweep"]["tried"]
+        branches: int = json.loads(output.readline())["sweep"]["tried"]
     cost = f"{usage.seconds:.1f} s, {usage.seconds / branches:.3f} s for each, {usage.megabytes:.0f} MB"
     print(f"{' '.join(settings) or 'all faults'}: {branches:,} branches, {cost}", flush=True)
     return branches, usage
