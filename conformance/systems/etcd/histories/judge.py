@@ -62,8 +62,10 @@ def judge(recording: Recording, limits: Limits) -> CheckedTrace:
         compared = {**recording.compared, LINEARIZABLE: [broken for broken, _, _ in tombstones]}
         recording = _correct(recording, [(operation, copy) for _, operation, copy in tombstones])._replace(compared=compared)
     linearizability = linearizable.check_linearizability(recording.operations, evidence, recording.begin, limits)
-    if not linearizability.is_ordered and (moves := _find_wrong_headers(recording, evidence, limits)):
-        recording, linearizability = _check_with_moves(recording, moves, evidence, limits)
+    # A search that has merely ended early is no reason to doubt a header.
+    is_refuted = linearizability.conflict or (linearizability.limit and any(compare_with_earlier(recording)))
+    if is_refuted and (moves := _find_wrong_headers(recording, evidence, limits)):
+        recording, linearizability = _check_with_moves(recording, moves, evidence, limits) or (recording, linearizability)
     explanation = None
     if linearizability.conflict is not None:
         explanation = explain(linearizability.conflict, recording.operations, limits, can_expire=bool(recording.begin.expiring))
@@ -92,14 +94,22 @@ def _find_wrong_headers(recording: Recording, evidence: order.Evidence, limits: 
 
 def _check_with_moves(
     recording: Recording, moves: Sequence[Move], evidence: order.Evidence, limits: Limits
-) -> tuple[Recording, linearizable.Linearizability]:
-    """Return the history with corrected headers, which keeps the violations of the recorded ones, and its linearizability."""
-    corrected = _correct(recording, [(move.operation, apply_move(move)) for move in moves])
+) -> tuple[Recording, linearizable.Linearizability] | None:
+    """Return the history with corrected headers, which keeps the violations of the recorded ones, and its linearizability.
+
+    Return None if it has a conflict about a corrected revision, which the user would not find in the recording.
+    """
+    copies = [(move.operation, apply_move(move)) for move in moves]
+    corrected = _correct(recording, copies)
     linearizability = linearizable.check_linearizability(corrected.operations, evidence, recording.begin, limits)
+    if conflict := linearizability.conflict:
+        blamed = (copy for _, copy in copies if copy is conflict.operation or copy is conflict.other)
+        if any(conflict.other or rank(copy) == WRITES for copy in blamed):
+            return None
     compared = dict(recording.compared)
     if falls := [*compare_with_earlier(recording)]:
         compared[MONOTONE] = falls
-    if linearizability.conflict is None:  # Otherwise it is only a guess which headers are wrong.
+    if conflict is None:  # Otherwise it is only a guess which headers are wrong.
         compared[HEADER_REVISION] = [*describe_moves(recording, moves), *compared.get(HEADER_REVISION, ())]
     return corrected._replace(compared=compared, confirmed=(*recording.confirmed, MONOTONE)), linearizability
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import chain
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -14,6 +15,7 @@ from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.systems.etcd.histories import order
 from kubeproof.conformance.systems.etcd.histories.describe import classify_operation
 from kubeproof.conformance.systems.etcd.histories.judge import MOST_VIOLATIONS, judge
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
@@ -98,6 +100,12 @@ def test_wrong_headers_hide_no_other_mistake(seeds: range) -> None:
             continue
         found += 1
     assert found > len(seeds) / 20
+
+
+def test_a_search_that_ends_early_blames_no_header(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(order, "MOST_BACKTRACKS", 0)
+    verdicts = [{*decide_properties(watched_history(Random(seed), 30, 3, 0.3)[0], []).values()} for seed in range(200)]
+    assert {*chain(*verdicts)} == {Verdict.HOLDS, Verdict.UNKNOWN}
 
 
 # ---- Runs, and their accepted differences
@@ -190,6 +198,23 @@ def test_a_stale_read_is_blamed_for_its_keys_and_cannot_be_accepted(tmp_path: Pa
     assert stale.returncode == 1
     assert "b is not returned, but it exists" in stale.stdout
     assert "put b = 'b'" in stale.stdout
+
+
+def test_the_main_violation_names_the_wrong_header_and_not_a_later_one(tmp_path: Path) -> None:
+    result = judged(tmp_path / "run", [*TWO_KEYS, *create("c", 5), *read("c", 4, pair("c", 4))])
+    assert result.details["properties"]["revision_monotone"] == "violated"  # type: ignore[index]
+    assert result.property == "header_revision"
+    assert "its keys show that it has made revision 4" in result.message
+
+
+def test_a_conflict_has_the_recorded_revisions_if_a_correction_causes_it(tmp_path: Path) -> None:
+    """The store returns to revision 5 and loses d. The last deletion is not the one at revision 4, which has no response."""
+    first = call(1, "DeleteRange", {"key": "a"}, unknown="timeout")
+    lost = [*create("a", 5), *create("d", 6), *deliver("a", 5), *deliver("d", 6), *create("e", 7)]
+    last = call(1, "DeleteRange", {"key": "a"}, resp=resp(6, deleted=1))
+    result = judged(tmp_path / "run", [*TWO_KEYS, *first, DELETION, *lost, *last])
+    assert result.property == "linearizable"
+    assert "it returns revision 6, although an earlier operation had returned 7" in result.message
 
 
 def test_a_deletion_that_is_returned_as_a_key_can_be_accepted(tmp_path: Path) -> None:
