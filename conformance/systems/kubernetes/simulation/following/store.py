@@ -285,8 +285,7 @@ class StoreMapping:
             elif not changes:
                 self._advance(member, index, transaction, 0)
             elif transaction is NO_OP and index == len(self._entries):
-                what = f"{member} changes {name_key(changes[0].key)} without a compare-and-swap of an API server"
-                self.tally.omit(what, f"the theorem assumes that {spec.ONLY_API_SERVERS.sentence.partition(';')[0]}")
+                self._take_other_write(member, cause, changes[0].key)
             else:
                 self._advance(member, index, transaction, self._add_write(changes[0]))
                 value = b"" if transaction.deletes else transaction.content
@@ -296,6 +295,15 @@ class StoreMapping:
             what = "which writes no object" if transaction is NO_OP else transaction.describe()
             effect = f"makes resourceVersion {changes[0].mod_revision}" if changes else "changes nothing"
             self._reject(f"{member} applies entry {index - self._offset}, {what}, and {effect}", error, transaction.key)
+
+    def _take_other_write(self, member: str, cause: StoreCall | None, key: bytes) -> None:
+        """Stop at a write that is no compare-and-swap of an API server. The hypothesis excuses only other senders."""
+        if cause and cause.sender in self._servers:
+            what = f"{member} changes {name_key(key)} for {cause.sender}, without comparing its resourceVersion"
+            self._reject(what, NotAllowed("send_update", "compares_what_was_read", None, ""), key)
+        else:
+            what = f"{member} changes {name_key(key)} without a compare-and-swap of an API server"
+            self.tally.omit(what, f"the theorem assumes that {spec.ONLY_API_SERVERS.sentence.partition(';')[0]}")
 
     def _advance(self, member: str, index: int, transaction: Transaction, number: int) -> None:
         if number:

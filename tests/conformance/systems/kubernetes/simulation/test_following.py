@@ -11,14 +11,14 @@ from benchmarks.mutants.mutations import Mutation, apply
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.simulation.checks import CheckedCluster
 from kubeproof.conformance.systems.kubernetes.simulation.rivals import WORKLOADS
-from kubeproof.impl.client.requests import DEPLOYMENTS, LEASES, create, delete_all, patch_by_name
+from kubeproof.impl.client.requests import DEPLOYMENTS, LEASES, PODS, REPLICA_SETS, create, delete_all, patch_by_name
 from kubeproof.impl.cloud import USER_AGENT as CLOUD_MANAGER
 from kubeproof.impl.control_plane.cluster import SHORT, Flags, Options
 from kubeproof.impl.control_plane.manifests import pod_spec, replicated
 from kubeproof.impl.control_plane.messages import Call, StoreAnswer, StoreCall
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from kubeproof.impl.control_plane.operations import restore_etcd, turn_off, turn_on
-from kubeproof.impl.control_plane.workloads.rivals import send
+from kubeproof.impl.control_plane.workloads.rivals import Clients, send
 from kubeproof.impl.sim.world import World
 from kubeproof.impl.store.requests import DeleteRangeRequest, TxnRequest
 from tests.sampling import sample
@@ -57,14 +57,14 @@ def do_nothing(_cluster):
     return 0
 
 
-def find_manager(cluster):
-    return next(each for each in cluster.components if each.lease == CONTROLLER_MANAGER and each.leads)
+def find_leader(cluster, lease=CONTROLLER_MANAGER):
+    return next(each for each in cluster.components if each.lease == lease and each.leads)
 
 
 def lose_leaders(cluster):
     """The machine of etcd's leader fails, and comes back so late that it needs a snapshot. The controller manager crashes."""
     machine = next(member for member in cluster.etcd if member.is_leader).machine
-    find_manager(cluster).crash()
+    find_leader(cluster).crash()
     turn_off(cluster, machine)
     cluster.world.after(FAILOVER_MS, turn_on, cluster, machine)
     return FAILOVER_MS + 1000
@@ -92,7 +92,7 @@ def lose_outcome(cluster, *, creates):
 
 def delay_creation(cluster):
     """Pause the controller manager's API server just before the creation of a pod arrives, until another is leader."""
-    manager = find_manager(cluster)
+    manager = find_leader(cluster)
     server = cluster.connections.processes[manager.connection.server]
 
     def take(sender, _receiver, message):
@@ -106,14 +106,14 @@ def delay_creation(cluster):
 
 
 def pause_manager(cluster):
-    manager = find_manager(cluster)
+    manager = find_leader(cluster)
     manager.pause()
     cluster.world.after(FAILOVER_MS, manager.resume)
     return FAILOVER_MS
 
 
 def lose_renewals(cluster):
-    manager = find_manager(cluster)
+    manager = find_leader(cluster)
     cluster.network.swallow = lambda sent: (
         isinstance(sent, Call) and sent.sender == manager.name and "/leases/" in sent.request.path
     )
@@ -124,6 +124,16 @@ def delay_applying(cluster):
     for member in cluster.etcd[1:]:
         member.apply_ms = 30
     return 1000
+
+
+def lose_scheduler(cluster):
+    """The scheduler takes over half of each node and crashes. Its successor gets a pod that fits on neither."""
+    user = Clients(cluster)
+    user.run("user", 0, send(create(REPLICA_SETS.path("default"), replicated("large", 2, pod_spec("2100m")))))
+    cluster.world.after(1000, find_leader(cluster, SCHEDULER).crash)
+    last = create(PODS.path("default"), {"metadata": {"name": "last"}, "spec": pod_spec("2100m")})
+    cluster.world.after(FAILOVER_MS, user.run, "user", 0, send(last))
+    return FAILOVER_MS
 
 
 def restore(cluster):
@@ -140,16 +150,21 @@ FAULTS = {
     "a leader is paused": pause_manager,
     "renewals are lost": lose_renewals,
     "members apply late": delay_applying,
+    "the scheduler is lost": lose_scheduler,
     "etcd is restored": restore,
 }
 
 
-@pytest.mark.parametrize("fault", sample(FAULTS, ["leaders are lost", "a former leader creates a pod", "a leader is paused"]))
+@pytest.mark.parametrize(
+    "fault", sample(FAULTS, ["leaders are lost", "a former leader creates a pod", "a leader is paused", "the scheduler is lost"])
+)
 def test_the_reference_follows_the_specifications(fault):
     account = run(FAULTS[fault])
     assert [finding for finding in account.findings if not finding.excuse] == account.gaps == []
     assert {"end_to_end", "election", "replica_set", "kubelets"} <= {*account.checked}
     assert account.outside["job"] == "this run lacks a Job with `completions`"
+    if fault == "the scheduler is lost":  # Otherwise the rival may bind the only pod.
+        assert {"scheduling", "filters"} <= {*account.checked}
 
 
 # ---- mistakes
@@ -204,6 +219,18 @@ MISTAKES = ONLY_FOUND_HERE | {
             "self.applied_index = Server.start(self.options.store, Backend(limit, decode(content))).consistent_index",
         ),
     ),
+    "a binding compares no resourceVersion": (
+        ("none", "end_to_end", "send_update.compares_what_was_read"),
+        (
+            WRITES,
+            "TxnRequest((unchanged,), (write,)",
+            'TxnRequest(() if revision and b"/pods/" in name else (unchanged,), (write,)',
+        ),
+    ),
+    "a new scheduler counts no pod of its predecessor": (
+        ("the scheduler is lost", "scheduling", "assume.fits"),
+        ("scheduler/scheduler.py", "self._cache.put_pod(pod)", "old and self._cache.put_pod(pod)"),
+    ),
     "a new leader creates a pod too many": (
         ("leaders are lost", "replica_set", "create.too_few_pods"),
         (
@@ -216,7 +243,17 @@ MISTAKES = ONLY_FOUND_HERE | {
 
 
 @pytest.mark.parametrize(
-    "mistake", sample(MISTAKES, [*ONLY_FOUND_HERE, "a snapshot is not installed", "a new leader creates a pod too many"])
+    "mistake",
+    sample(
+        MISTAKES,
+        [
+            *ONLY_FOUND_HERE,
+            "a snapshot is not installed",
+            "a binding compares no resourceVersion",
+            "a new scheduler counts no pod of its predecessor",
+            "a new leader creates a pod too many",
+        ],
+    ),
 )
 def test_a_planted_mistake_breaks_a_guard(mistake, plant):
     (fault, specification, code), mutation = MISTAKES[mistake]
@@ -235,15 +272,15 @@ def test_a_planted_mistake_breaks_a_guard(mistake, plant):
 
 
 def delete_leases(cluster):
-    WORKLOADS["binding"](cluster).run("user", 0, send(delete_all(LEASES.path("kube-system"))))
+    Clients(cluster).run("user", 0, send(delete_all(LEASES.path("kube-system"))))
     return 0
 
 
 def hide_own_replica_set(cluster):
     """The Deployment controller gets a second template before its watch has the ReplicaSet that it has created for the first."""
-    manager = find_manager(cluster)
+    manager = find_leader(cluster)
     manager.connection.late_until["replicasets"] = manager.machine.now + 1
-    user = WORKLOADS["binding"](cluster)
+    user = Clients(cluster)
     user.run("user", 0, send(create(DEPLOYMENTS.path("default"), replicated("shop", 4, pod_spec()))))
     change = patch_by_name(
         DEPLOYMENTS.path("default", "shop"), {"spec": {"template": {"metadata": {"labels": {"edition": "2"}}}}}
