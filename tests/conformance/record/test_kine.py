@@ -14,6 +14,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.record.etcd.command import record_running
 from kubeproof.conformance.record.etcd.record import Plan
 from kubeproof.conformance.record.etcd.server import find_free_ports
+from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.limits import Limits
 from tests.timing import wait_until
 
@@ -54,3 +55,7 @@ def test_a_recording_of_kine(address: str, tmp_path: Path) -> None:
     assert "the store has no versions of keys" in result.message
     violated = {name for name, verdict in dict(result.details["properties"]).items() if verdict != "holds"}  # type: ignore[call-overload]
     assert violated <= {"header_revision", "revision_monotone", "watch_bookmarkable", "linearizable"}
+    with accept_keys(()) as differences:
+        check_file(path, None, Limits())
+    with accept_keys(differences):  # A conflict, such as a lost write, has no key.
+        assert check_file(path, None, Limits()).verdict == "holds"
