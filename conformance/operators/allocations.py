@@ -4,10 +4,14 @@ An allocator of ports, addresses or VLANs serves objects in the order in which i
 order. `permute` then exchanges these values in the expected states, from that step on. The oracles compare as usual, so a
 duplicate, a lost value, a copy that disagrees, and a later change of an assignment are all still differences.
 
-Objects have not merely been served in another order if:
+An operator that mixes up two objects also exchanges their values, and these may be computed from a size or a name in any way.
+So the first test with an exchange fails, and a control run takes the plan without one of the objects. A field counts as
+allocated only if another object then gets a value that it does not get otherwise. No such run can tell the children of one
+object apart, so an exchange among these remains a difference.
 
-- one of them has had another of these values, which a user may have read;
-- the plan gives each its value, as a name or a size: the operator has mixed them up;
+Nor have objects merely been served in another order if:
+
+- one of them has had another such value, which a user may have read;
 - the values are constants such as `Ready` and `True`, or are not distinct.
 """
 
@@ -19,11 +23,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.operators.harness.record import RecordedWrite
+from kubeproof.conformance.operators.harness.record import Record, RecordedWrite
 from kubeproof.conformance.operators.masks import Difference, Expected, Place, get_value
-from kubeproof.conformance.operators.observation import Observer
+from kubeproof.conformance.operators.observation import Observation, Observer
 from kubeproof.conformance.operators.reference import Column, Reference
-from kubeproof.conformance.operators.states import OF_SETUP, ORDER, ROLLOUT, Fields, Path, State, Value, walk_leaves
+from kubeproof.conformance.operators.states import OF_SETUP, ORDER, ROLLOUT, Fields, Path, State, Value
 
 CONSTANT = re.compile(r"[A-Z][A-Za-z]+|true|false|")
 NAME = ("metadata", "name")
@@ -44,14 +48,12 @@ def permute(
 
     `seen` is the last converged state before that one.
     """
+    if not reference.allocated:
+        return reference
     differences = reference.expected[step].find_differences(state)
     table = _Table(steps)
-    candidates: dict[Column, list[Difference]] = {}
-    # A text that contains an allocated value is longer than that, and follows it.
-    for difference in sorted(filter(_may_be_allocated, differences), key=lambda difference: len(str(difference.got))):
-        candidates.setdefault(table.name_column(*difference[:2]), []).append(difference)
-    for column, moved in candidates.items():
-        exchange = table.find_exchange(reference, step, column, moved)
+    for column, moved in table.group(differences).items():
+        exchange = table.find_exchange(reference, step, column, moved) if column in reference.allocated else {}
         if exchange and not _was_reassigned(reference, step, moved, exchange, seen, writes):
             columns = reference.permuted.get(column) or frozenset(table.find_copies(reference, step, exchange, differences))
             permuted = _Exchange(exchange, columns | {column}, table).apply(reference, step)
@@ -59,6 +61,32 @@ def permute(
             if len(permuted.expected[step].find_differences(state)) < len(differences):
                 return permute(permuted, steps, step, state, seen, writes)
     return reference
+
+
+def list_omissions(reference: Reference, steps: Sequence[Step], step: int, differences: Sequence[Difference]) -> list[str]:
+    """Return the names of the plan's objects without which a control run may show that exchanged values are allocated."""
+    table = _Table(steps)
+    sources: set[str] = set()
+    for column, moved in table.group(differences).items():
+        if column not in reference.allocated and table.find_exchange(reference, step, column, moved):
+            sources.update(*(table.find_sources(reference.expected[step], *difference[:2]) for difference in moved))
+    # Nothing comes after the last one, to take its value.
+    return [*dict.fromkeys(earlier.target[2] for earlier in steps[:step] if earlier.target[2] in sources)][:-1]
+
+
+def find_allocated(reference: Reference, steps: Sequence[Step], control: Record) -> Iterator[Column]:
+    """Yield the columns in which a control run gives one object the usual value of another, and those that repeat this value."""
+    table = _Table(steps)
+    run = Observation.of(control, reference.random_names, reference.literal)
+    for expected, state in zip(reference.expected, run.states, strict=False):
+        columns = table.list_columns(expected)
+        groups = table.group([] if state is None else expected.find_differences(state))
+        for column, moved in groups.items():
+            usual = {cell.text for cell in columns.get(column, ())}
+            if moves := {str(difference.expected): str(difference.got) for difference in moved if str(difference.got) in usual}:
+                for other, differences in groups.items():
+                    if any(_replace_words(str(each.expected), moves) == str(each.got) for each in differences):
+                        yield other
 
 
 def _may_be_allocated(difference: Difference) -> bool:
@@ -88,9 +116,14 @@ def _was_reassigned(
     for (name, path), got in places.items():
         own = [value for value in versions if normaliser.normalise_name(value) == name.removesuffix(OF_SETUP)]
         earlier = {normaliser.flatten(value).get(path) for value in own if value["metadata"]["uid"] == own[-1]["metadata"]["uid"]}
-        if any(str(value) in exchange for value in earlier - {got}):
+        if any(str(value) in exchange or _is_alike(str(value), str(got)) for value in earlier - {got}):
             return True
     return False
+
+
+def _is_alike(earlier: str, text: str) -> bool:
+    """Whether an earlier value differs only in its numbers. Zero is what Go writes for none."""
+    return earlier != "0" and re.sub(r"\d+", "0", earlier) == re.sub(r"\d+", "0", text)
 
 
 def _match_words(words: Iterable[str]) -> re.Pattern[str]:
@@ -99,20 +132,34 @@ def _match_words(words: Iterable[str]) -> re.Pattern[str]:
     return re.compile(rf"(?<![^\W_])(?<!\d\.)(?:{choices})(?![^\W_]|\.\d)")
 
 
+def _replace_words(text: str, replacements: Mapping[str, str]) -> str:
+    return _match_words(replacements).sub(lambda found: replacements[found[0]], text)
+
+
+def _convert_like(value: Value, text: str) -> Value:
+    return int(text) if isinstance(value, int) and text.isdecimal() else text
+
+
 def _mentions(text: str, word: str) -> bool:
     return bool(word) and word in text and _match_words([word]).search(text) is not None
 
 
 class _Table:
-    """Arranges the expected values in columns, and knows which of them come from the plan."""
+    """Arranges the expected values in columns."""
 
     def __init__(self, steps: Sequence[Step]) -> None:
-        self._steps = steps
-        self._names = {step.target[2] for step in steps}
+        self._names = {step.target[2] for step in steps} - {""}
 
     def name_column(self, name: str, path: Path) -> Column:
         """Return the column of a field. The entries of a map that is keyed by the plan's objects share one."""
         return name.partition(" ")[0], tuple("*" if key.strip("[]") in self._names else key for key in path)
+
+    def group(self, differences: Iterable[Difference]) -> dict[Column, list[Difference]]:
+        """Return the differences that may be in allocated values. A text that contains such a value comes after that."""
+        found: dict[Column, list[Difference]] = {}
+        for difference in sorted(filter(_may_be_allocated, differences), key=lambda difference: len(str(difference.got))):
+            found.setdefault(self.name_column(*difference[:2]), []).append(difference)
+        return found
 
     def list_columns(self, expected: Expected) -> dict[Column, list[Cell]]:
         """Return the cells of a state. A name that is not made of one of the plan's has a cell, too."""
@@ -135,8 +182,7 @@ class _Table:
         if any(before[old] != 1 or after[new] != 1 for old, new in exchange.items()):
             return {}
         if column not in reference.permuted:
-            is_given = self._is_given(reference, step, [cell for cell in cells if cell.text in exchange])
-            return exchange if before == after and not is_given else {}
+            return exchange if before == after else {}
         # After a permutation, deletions free other values than they do without the fault.
         pool = {cell.text for state in reference.expected[: step + 1] for cell in self.list_columns(state).get(column, ())}
         return exchange | dict(zip(after - before, before - after, strict=True)) if pool >= after.keys() else {}
@@ -154,35 +200,22 @@ class _Table:
                 if any(len(cells) != 1 for cells in holders):
                     continue
                 cells = [*{cell for [cell] in holders}]
-                # One text with all values may be a sorted list, which stays as it is.
-                if cells[0][:2] in differing if len(cells) == 1 else not self._is_given(reference, number, cells):
+                # One text with all values may be a sorted list, which stays as it is. Nor does a size of 1 follow slot 1.
+                if len(cells) == 1:
+                    if cells[0][:2] in differing:
+                        yield column
+                elif column in reference.allocated or column[1] == NAME:
                     yield column
             known |= columns.keys()
         # A map from the values to their holders.
         yield from (self.name_column(name, path[:-1]) for name, path in differing if path and path[-1] in exchange)
 
-    def _is_given(self, reference: Reference, step: int, cells: Sequence[Cell]) -> bool:
-        """Whether one field of the plan's objects tells these cells apart."""
-        given: dict[Path, dict[tuple[str, str, str], str]] = {}
-        for earlier in self._steps[:step]:
-            for path, value in walk_leaves(earlier.value, (), ()):
-                given.setdefault(path, {})[earlier.target] = str(value)
-        sources = [self._find_sources(reference.expected[step], cell) for cell in cells]
-        for texts in given.values():
-            found = [
-                frozenset(text for target, text in texts.items() if target[2] in names and _mentions(cell.text, text))
-                for cell, names in zip(cells, sources, strict=True)
-            ]
-            if all(found) and len(set(found)) > 1:
-                return True
-        return False
-
-    def _find_sources(self, expected: Expected, cell: Cell) -> set[str]:
-        """Return the names of the plan's objects to which a cell belongs, or all of them if nothing shows that."""
-        paths = [path for fields in expected.shapes[cell.object].objects for path in fields]
+    def find_sources(self, expected: Expected, name: str, field: Path) -> set[str]:
+        """Return the names of the plan's objects to which a field belongs, or all of them if nothing shows that."""
+        paths = [path for fields in expected.shapes[name].objects for path in fields]
         owners = [path[2] for path in paths if path[:2] == ("metadata", "ownerReferences")]
-        place = " ".join([cell.object, *cell.path, *owners])
-        return {name for name in self._names if _mentions(place, name)} or self._names
+        place = " ".join([name, *field, *owners])
+        return {given for given in self._names if _mentions(place, given)} or self._names
 
 
 class _Exchange(NamedTuple):
@@ -206,18 +239,16 @@ class _Exchange(NamedTuple):
         return reference._replace(expected=[*reference.expected[:step], *later], counts=counts | Counter(reference.counts))
 
     def _rename(self, name: str) -> str:
-        return self._replace_words(name) if self.table.name_column(name, NAME) in self.columns else name
+        return _replace_words(name, self.texts) if self.table.name_column(name, NAME) in self.columns else name
 
     def _edit(self, name: str, fields: Fields) -> Fields:
         edited: Fields = {}
         for path, value in fields.items():
             if self.table.name_column(name, path[:-1]) in self.columns:
                 edited[*path[:-1], self.texts.get(path[-1], path[-1])] = value
-            elif self.table.name_column(name, path) in self.columns and (text := self._replace_words(str(value))) != str(value):
-                edited[path] = int(text) if isinstance(value, int) and text.isdecimal() else text
+            elif self.table.name_column(name, path) in self.columns:
+                text = _replace_words(str(value), self.texts)
+                edited[path] = value if text == str(value) else _convert_like(value, text)
             else:
                 edited[path] = value
         return edited
-
-    def _replace_words(self, text: str) -> str:
-        return _match_words(self.texts).sub(lambda found: self.texts[found[0]], text)

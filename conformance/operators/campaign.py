@@ -461,6 +461,8 @@ class Campaign(ABC):
         patience_s = self.patience_s * (REPLAY_PATIENCE if is_patient else 1)
         # After a lost response the state is the expected one although the retry, which may do harm, is still to come.
         waits = frozenset(fault.step for fault in case.faults if is_retry or fault.kind == "lose-response")
+        if case.kinds == "replicas":  # Likewise, a slower replica may still repeat what the first has done.
+            waits = frozenset(range(1, len(self.plan.steps) + 1))
         seed = crc32(str(case).encode()) << 32 | next(self._seeds)
         test = OperatorTest(case.faults, case.order, seed, patience_s, self.probe.startup, self.timer_s)
         # The second fault of a pair may be at a write that only the lasting lag causes.

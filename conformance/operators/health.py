@@ -21,7 +21,6 @@ from kubeproof.conformance.operators import evidence
 from kubeproof.conformance.operators.effects import Effect, identify, make_effect
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, Record
 from kubeproof.conformance.operators.harness.server import only_updates_times
-from kubeproof.conformance.operators.leadership import doubt_election
 from kubeproof.conformance.operators.observation import Observer, get_written_object
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.properties import (
@@ -79,8 +78,6 @@ def _find_doubts(plan: Plan, reference: Reference, record: Record) -> Iterator[E
         yield from evidence.find_failed_conditions(values, name)
     if any(evidence.list_active_steps(record)):  # Otherwise the campaign tries no fault, and says why.
         yield from evidence.find_ignored_steps(plan.steps, record)
-        if doubt := doubt_election(plan.container, record):
-            yield doubt
 
 
 def _find_unready(plan: Plan, normaliser: Normaliser, record: Record) -> Iterator[Effect]:

@@ -125,14 +125,14 @@ def is_elected(operator: Operator, probe: Record) -> bool:
     return operator.command[0] != REFERENCE and any(lock.is_contested for lock in probe.locks)
 
 
-def doubt_election(own: OwnContainer | None, record: Record) -> Effect | None:
-    """Return a doubt if a workload has several replicas, and a run shows no lock that would keep all but one of them idle."""
-    has_election = any(not lock.is_personal for lock in record.locks) if record.locks else record.elects_leader
+def doubt_election(own: OwnContainer | None, probe: Record) -> Effect | None:
+    """Return a doubt if a workload has several replicas, and no lock at their start would keep all but one of them idle."""
+    has_election = any(lock.is_contested for lock in probe.locks) if probe.locks else probe.elects_leader
     if not own or read_rollout(own).replicas == 1 or has_election:
         return None
     workload = f"{own.workload.value['kind']} {own.workload.name}"
     problem = f"{workload} has several replicas, but the operator elects no leader, and only one replica ran"
-    if record.fixed_ports:
+    if probe.fixed_ports:
         return make_effect(NEVER_ELECTS, ["ports"], f"{problem}, since all would listen on one port: give it {{port}}")
     return make_effect(NEVER_ELECTS, ["replicas"], f"{problem}: turn on its election, or accept this to test them all at once")
 

@@ -5,7 +5,7 @@ fault-free runs (reference.py), and the oracles compare each test with it.
 
 A few samples can miss harmless variation, such as a random value or a slow timer. So when a test reaches an unexpected state, a
 fault-free *control run* goes up to the same step. If that differs, too, it becomes another sample, and the failures are checked
-again.
+again. If objects have exchanged their values, another control run shows whether these are allocated (allocations.py).
 
 If the operator pauses for longer than the patience before a write in a fault-free run, the patience rises to 1.5 times the
 longest such pause.
@@ -23,11 +23,13 @@ import re
 import shlex
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 
+from kubeproof.conformance.operators.allocations import find_allocated, list_omissions
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
 from kubeproof.conformance.operators.effects import Effect, list_differences
 from kubeproof.conformance.operators.harness.inputs import Order
 from kubeproof.conformance.operators.harness.record import Denied, Record
 from kubeproof.conformance.operators.health import list_doubts
+from kubeproof.conformance.operators.leadership import doubt_election
 from kubeproof.conformance.operators.ledger import Case, Failure, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
 from kubeproof.conformance.operators.oracles import Oracles
@@ -66,6 +68,8 @@ class OperatorCampaign(Campaign):
             tester.design = DesignOracle(options.spec)
         super().__init__(plan, tester, options, limits)
         self._controlled: set[tuple[int | None, bool]] = set()
+        self._omitted: set[str] = set()
+        self._omission_runs: list[Record] = []
 
     def build_replay_command(self, case: Case) -> list[str]:
         """Return the words of the command that runs one test again."""
@@ -125,7 +129,10 @@ class OperatorCampaign(Campaign):
 
     def list_doubts(self) -> list[Effect]:
         """Return the signs that the operator does not work without a fault, also those that the plan accepts."""
-        return list_doubts(self.plan, self.reference, self.samples)
+        doubts = list_doubts(self.plan, self.reference, self.samples)
+        # The probe also decides which replicas run. A lock that is taken only in a step keeps none of them idle.
+        unelected = doubt_election(self.operator.container, self.probe) if self.probe and not self.stopped_by else None
+        return [*doubts, unelected] if unelected else doubts
 
     def _list_cases(self, by_order: Mapping[Order, Sequence[Record]]) -> list[Case]:
         """Omit the faults that join an ignored step with the previous one.
@@ -170,7 +177,9 @@ class OperatorCampaign(Campaign):
 
     def _relearn(self) -> None:
         """Learn from all samples, and check the failures again: a new mask may explain them."""
-        self.reference = Reference.learn(self.reference.literal, self.samples, self.patience_s)
+        reference = Reference.learn(self.reference.literal, self.samples, self.patience_s)
+        allocated = (column for run in self._omission_runs for column in find_allocated(reference, self.plan.steps, run))
+        self.reference = reference._replace(allocated=frozenset(allocated))
         for entry in self.ledger.list_with_status(Status.FAILED, Status.CONFIRMED):
             assert entry.failure
             record, broken, _ = entry.failure
@@ -202,6 +211,11 @@ class OperatorCampaign(Campaign):
         samples may lack this state: they wait in every step, so the timer of an earlier step may have fired in all of them.
         """
         for finding, order in self._list_wrong_states():
+            for name in list_omissions(self.reference, self.plan.steps, finding.step or 0, list_differences(finding)):
+                if name not in self._omitted:
+                    self._omitted.add(name)
+                    # As in the first runs, no state is expected, so that each step is taken and waited for.
+                    return Task(self._make_task(Case((), order)).test._replace(omitted=name), Reference(self.reference.literal))
             is_patient = finding.step not in self.reference.timed
             if (finding.step, is_patient) not in self._controlled:
                 self._controlled.add((finding.step, is_patient))
@@ -216,6 +230,10 @@ class OperatorCampaign(Campaign):
 
     def _handle_control_run(self, outcome: Outcome) -> None:
         record = outcome.record
+        if record.test.omitted:
+            self._omission_runs.append(record)
+            self._relearn()
+            return
         # A slow timer may have set a field back, but it does not explain an object that nobody has written.
         explained = self.reference.find_last_written(record) if record.longest_silence_s > self.patience_s else ()
         is_usable = record.ending.step in self.reference.timed or not self._misses_step(

@@ -164,6 +164,7 @@ class Oracles(NamedTuple):
                 subtle.append(difference)
             else:
                 wrong.append(difference)
+        wrong = wrong or self._find_reassigned(step, state, previous or {})
         findings: list[Effect] = []
         unexplained = self.reference.authored.union(authored)
         # Each sort of difference usually follows from the one before it. So it is reported only if that is absent or accepted.
@@ -176,6 +177,12 @@ class Oracles(NamedTuple):
                 break
             unexplained -= {difference.object for difference in differences if difference.path[:1] != ("status",)}
         return findings, notes
+
+    def _find_reassigned(self, step: int, state: State, previous: State) -> list[Difference]:
+        """Return the changes of assignments whose masks admit any order."""
+        places = self.reference.kept.get(step, ())
+        found = (Difference(*place, get_value(previous, place), get_value(state, place)) for place in places)
+        return [difference for difference in found if difference.expected not in (None, difference.got)]
 
     def is_accepted(self, finding: Effect, faults: Sequence[Fault]) -> bool:
         """Whether the plan accepts a finding in a test with these faults."""

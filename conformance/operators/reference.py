@@ -26,6 +26,8 @@ class Reference(NamedTuple):
     `literal` is the text of the plan's steps. `regenerated` has the random values that change without a fault, too.
     `timed` has the steps in which a timer has fired that is slower than the patience of a test.
     `renewed` has for each step the random values that it replaces in every run, such as a password that it rotates.
+    `kept` has for each step the values whose order varies between the runs, but which it changes in none.
+    `allocated` has the columns whose values depend on which objects were served before.
     `permuted` has the columns whose values one test has allocated in another order, each with their copies (allocations.py).
     """
 
@@ -39,6 +41,8 @@ class Reference(NamedTuple):
     denied: frozenset[Denied] = frozenset()
     timed: frozenset[int] = frozenset()
     renewed: Mapping[int, Sequence[Place]] = {}
+    kept: Mapping[int, Sequence[Place]] = {}
+    allocated: frozenset[Column] = frozenset()
     permuted: Mapping[Column, frozenset[Column]] = {}
 
     @classmethod
@@ -75,7 +79,16 @@ class Reference(NamedTuple):
         return reference._replace(
             regenerated=frozenset(place for run in runs for place in reference.find_regenerated(run)),
             renewed={step: [*reference._find_renewed(step, runs)] for step in range(1, len(states))},
+            kept={step: [*reference._find_kept(step, runs)] for step in range(1, len(states))},
         )
+
+    def _find_kept(self, step: int, runs: Sequence[Observation]) -> Iterator[Place]:
+        """Yield the fields of pools that have the same value before and after this step in every run."""
+        pairs = [run.states[step - 1 : step + 1] for run in runs if len(run.states) > step]
+        for pool in self.expected[step].pools:
+            for place in pool:
+                if all(len({get_value(state or {}, place) for state in pair}) == 1 for pair in pairs):
+                    yield place
 
     def _find_renewed(self, step: int, runs: Sequence[Observation]) -> Iterator[Place]:
         """Yield the random fields whose value changes in this step in every run."""

@@ -32,7 +32,7 @@ from kubeproof.conformance.operators.groups import (
 )
 from kubeproof.conformance.operators.harness.inputs import AT_REQUESTS, NEEDING_REPAIR, ORDERS, FaultKind
 from kubeproof.conformance.operators.harness.record import USER, FaultLimit
-from kubeproof.conformance.operators.leadership import choose_rollout, find_obstacle, is_elected
+from kubeproof.conformance.operators.leadership import choose_rollout, doubt_election, find_obstacle, is_elected
 from kubeproof.conformance.operators.learning import OperatorCampaign
 from kubeproof.conformance.operators.ledger import DECIDED, Entry, Status
 from kubeproof.conformance.operators.options import Options
@@ -258,13 +258,13 @@ def _describe_coverage(campaign: Campaign) -> str:
 def _describe_standby(campaign: Campaign) -> str:
     """Return whether a standby has taken part, for an elected program, or how many replicas of another were active."""
     operator = campaign.operator
-    if (
-        campaign.probe
-        and campaign.applicable
-        and (peers := choose_rollout(operator, campaign.probe, campaign.plan.accepted).peers)
-    ):
+    if not (campaign.probe and campaign.applicable):
+        return ""
+    if peers := choose_rollout(operator, campaign.probe, campaign.plan.accepted).peers:
         return f"{peers + 1} replicas were active at the same time, since the plan accepts that they elect no leader"
-    if not (campaign.probe and campaign.applicable and is_elected(operator, campaign.probe)):
+    if campaign.probe.fixed_ports and doubt_election(operator.container, campaign.probe):
+        return "only one replica ran, since all would listen on the same port of this machine"
+    if not is_elected(operator, campaign.probe):
         return ""
     if obstacle := find_obstacle(operator, campaign.probe):
         return f"no standby took part, since {obstacle}"

@@ -232,7 +232,7 @@ class Normaliser:
                 return TIME if part > 1e9 and self._normalise_text(str(part)) == TIME else part
             return part
 
-        found = dict(walk_leaves(normalise(value, ()), (), () if value["kind"] in ADDITIVE else ORDERED))
+        found = dict(_walk_leaves(normalise(value, ()), (), () if value["kind"] in ADDITIVE else ORDERED))
         found.pop(("metadata", "name"), None)
         for start in BOOKKEEPING.get((value["apiVersion"], value["kind"]), ()):
             found = {path: leaf for path, leaf in found.items() if path[: len(start)] != start}
@@ -359,11 +359,10 @@ def _find_revision(value: Object) -> Revision | None:
     return Revision(int(number), owners[0], suffix) if is_hashed else None
 
 
-def walk_leaves(value: Any, path: Path, ordered: Container[str]) -> Iterator[tuple[Path, Value]]:
-    """Yield the fields of a value that is at `path`. The lists with an `ordered` key also get an ORDER."""
+def _walk_leaves(value: Any, path: Path, ordered: Container[str]) -> Iterator[tuple[Path, Value]]:
     if isinstance(value, dict):
         for key, child in value.items():
-            yield from walk_leaves(child, (*path, key), ordered)
+            yield from _walk_leaves(child, (*path, key), ordered)
         if not value and path and path[-1] not in MAPS:
             yield path, "{}"
     elif isinstance(value, list):
@@ -379,7 +378,7 @@ def _walk_list_leaves(value: list[Any], path: Path, ordered: Container[str]) -> 
     if all(isinstance(item, dict) for item in items):
         keys = _choose_keys(items)
         for key, item in zip(keys, items, strict=True):
-            yield from walk_leaves(item, (*path, f"[{key}]"), ordered)
+            yield from _walk_leaves(item, (*path, f"[{key}]"), ordered)
     else:
         yield path, json.dumps(items, sort_keys=True, ensure_ascii=False)
     if not (is_set and path[-1] in ordered and path[0] != "status"):

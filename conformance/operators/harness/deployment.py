@@ -136,6 +136,8 @@ class Deployment:
             if all(milestones <= peer.milestones or peer.process.exit_code is not None for peer in peers):
                 break
             await self._lock_step.sleep(SLICE_S)
+        else:
+            self._log.warn("a further replica has not started to watch, so it may have been idle: perhaps it waits for a file")
         self._lock_step.disturb()
 
     # ---- standbys

@@ -306,6 +306,8 @@ class OperatorTest(NamedTuple):
     """If the first fault is a lasting lag, how long that goes on after the operator has become silent (lags.py)."""
     peers: int = 0
     """How many further replicas of a program without an election are active from the first step on."""
+    omitted: str | None = None
+    """In a control run, the name of the objects whose steps are not taken (allocations.py)."""
 
     @property
     def has_rivals(self) -> bool:

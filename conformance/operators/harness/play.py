@@ -339,6 +339,8 @@ class Execution:
     async def _take_step(self) -> str:
         """Take the present step. Returns why it was rejected, or ""."""
         step = self._steps[self._cluster.step - 1]
+        if step.target[2] == self._test.omitted:
+            return ""
         self._log.note("step", describe_step(step))
         if step.verb == "wait":
             await self._wait(step.value["seconds"])

@@ -6,6 +6,8 @@ import json
 
 import pytest
 
+from kubeproof.conformance.operators.allocations import find_allocated, list_omissions
+from kubeproof.conformance.operators.effects import list_differences
 from kubeproof.conformance.operators.harness.inputs import Fault, Step
 from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.operators.oracles import Oracles
@@ -25,6 +27,14 @@ def with_copy(it, name, value):
     """A pair of values puts another one into the copy."""
     slot, copy = value if isinstance(value, tuple) else (value, value)
     it.put("ConfigMap", f"{name}-config", owned_by(in_status(it, name, slot)), data={"text": f"vlan={copy}", "replicas": "1"})
+
+
+def with_address(it, name, value):
+    it.put("ConfigMap", f"{name}-config", owned_by(in_status(it, name, value)), data={"url": f"{name}.shop:{value}"})
+
+
+def with_size(it, name, value):
+    it.put("ConfigMap", f"{name}-config", owned_by(in_status(it, name, value)), data={"size": {"red": "1", "blue": "2"}[name]})
 
 
 def with_reservation(it, name, value):
@@ -57,13 +67,17 @@ def record(assign, steps, seed, *faults):
     return it.record(*faults)
 
 
-def check(usual, tested, assign=in_status, sizes=(1, 1), others=()):
+def check(usual, tested, assign=in_status, sizes=(1, 1), others=(), alone=None):
+    """Without red, blue gets the value `alone`. By default that is the one of red, as from an allocator."""
     steps = [
         Step("create", {"kind": "Tenant", "metadata": {"name": name}, "spec": {"size": size}})
         for name, size in zip(("red", "blue", "green"), sizes, strict=False)
     ]
     samples = [record(assign, run, seed) for seed, run in enumerate([usual, *others] * 3)]
-    oracles = Oracles(steps, Reference.learn(json.dumps(steps), samples, 5))
+    reference = Reference.learn(json.dumps(steps), samples, 5)
+    first = next(value for assignments in usual for _, value in assignments)
+    control = record(assign, [[], [("blue", alone or first)]], 8)
+    oracles = Oracles(steps, reference._replace(allocated=frozenset(find_allocated(reference, steps, control))))
     findings, notes = oracles.check(record(assign, tested, 9, Fault("down", 1, span=2)), {})
     return [finding.message for finding in findings], notes
 
@@ -78,11 +92,13 @@ REUSE = [[("red", None)], [("green", 1)]]
     [
         in_status,
         with_copy,
+        with_address,
+        with_size,
         with_reservation,
         with_table(lambda name, slot: {name: slot}),
         with_table(lambda name, slot: {slot: name}),
     ],
-    ids=["status", "copy", "reservation", "by name", "by value"],
+    ids=["status", "copy", "address", "equal size", "reservation", "by name", "by value"],
 )
 def test_another_order_is_only_noted(assign):
     findings, notes = check([*USUAL, [("red", None)]], [*SWAPPED, [("red", None)]], assign)
@@ -120,7 +136,7 @@ def test_later_allocations_follow_from_that_order(usual, tested):
         ([*USUAL, *REUSE], [*SWAPPED, [("red", None)], [("green", 3)]], "status.slot of Tenant green is 3, not 2"),
         ([*USUAL, [("red", 2), ("blue", 1)]], [*USUAL, [("red", 1)]], "after step 3"),
         ([[("red", "Ready")], [("blue", "Failed")]], [[], [("red", "Failed"), ("blue", "Ready")]], "is Ready, not Failed"),
-        ([[("red", "red.shop")], [("blue", "blue.shop")]], [[], [("red", "blue.shop"), ("blue", "red.shop")]], "not red.shop"),
+        (USUAL, [[], [("red", 7), ("blue", 1), ("red", 2)]], "status.slot of Tenant red is 2, not 1"),
     ],
     ids=[
         "duplicate",
@@ -132,7 +148,7 @@ def test_later_allocations_follow_from_that_order(usual, tested):
         "lost later",
         "missed",
         "phases",
-        "names",
+        "changed from a third value",
     ],
 )
 def test_anything_else_is_a_violation(usual, tested, effect):
@@ -140,9 +156,34 @@ def test_anything_else_is_a_violation(usual, tested, effect):
     assert effect in finding
 
 
-def test_values_that_the_plan_gives_must_not_be_mixed_up():
-    [finding], notes = check(USUAL, SWAPPED, sizes=(1, 2))
-    assert ("Tenant red is 2, not 1" in finding, notes) == (True, [])
+@pytest.mark.parametrize(
+    ("red", "blue", "alone"),
+    [(1, 2, 2), ("512Mi", "1024Mi", "1024Mi"), ("red.shop", "blue.shop", "blue.shop"), (33, 67, 100)],
+    ids=["size", "computed", "name", "share"],
+)
+def test_values_that_are_not_allocated_must_not_be_mixed_up(red, blue, alone):
+    usual = [[("red", red)], [("blue", blue)]]
+    [finding], notes = check(usual, [[], [("blue", red), ("red", blue)]], sizes=(1, 2), alone=alone)
+    assert (f"Tenant red is {blue}, not {red}" in finding, notes) == (True, [])
+
+
+def test_allocated_values_may_equal_those_of_the_plan():
+    assert check(USUAL, SWAPPED, sizes=(1, 2)) == ([], [NOTE])
+
+
+@pytest.mark.parametrize(("tested", "names"), [(SWAPPED, ["red"]), ([[], [("red", 1), ("blue", 1)]], [])], ids=["order", "twice"])
+def test_only_an_exchange_asks_for_a_control_run(tested, names):
+    steps = [Step("create", {"kind": "Tenant", "metadata": {"name": name}}) for name in ("red", "blue")]
+    reference = Reference.learn(json.dumps(steps), [record(in_status, USUAL, seed) for seed in range(3)], 5)
+    [finding], _ = Oracles(steps, reference).check(record(in_status, tested, 9, Fault("down", 1, span=2)), {})
+    assert list_omissions(reference, steps, 2, list_differences(finding)) == names
+
+
+@pytest.mark.parametrize(("later", "count"), [([], 0), ([("red", 2), ("blue", 1)], 1)], ids=["kept", "changed"])
+def test_an_order_that_varies_without_a_fault_masks_no_change(later, count):
+    start, green = [[], [("red", 1), ("blue", 2)]], ("green", 3)
+    findings, _ = check([*start, [green]], [*start, [*later, green]], others=[[*SWAPPED, [green]]])
+    assert len(findings) == count
 
 
 def test_a_copy_must_follow_its_value():

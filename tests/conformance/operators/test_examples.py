@@ -2,18 +2,48 @@
 
 from __future__ import annotations
 
+import json
 import re
 import shutil
 import subprocess
+import sys
 from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
 
+from tests import commands
 from tests.test_documentation import ROOT, environment, read_sessions
 from tests.timing import TIMEOUT_S
 
 SHORTENING = r" --(only|replay) '[^']*'| --patience \d+"
+MIXES_UP = """
+from client import insist, watch
+from vlans import CONFIG_MAPS
+
+def label(name, source):
+    insist("PATCH", f"{CONFIG_MAPS}/{name}", {"metadata": {"labels": {"vlan": str(97 + len(source))}}})
+
+NEW = f"{CONFIG_MAPS}?labelSelector=tenant,!vlan"
+names = [tenant["metadata"]["name"] for tenant in insist("GET", NEW)["items"]]
+for name, source in zip(names, reversed(names)):
+    label(name, source)
+for tenant in watch(NEW):
+    label(tenant["metadata"]["name"], tenant["metadata"]["name"])
+"""
+"""It computes the VLANs of fixed.py from the names, and exchanges them if it finds both tenants at its start."""
+
+
+@pytest.mark.parametrize(("program", "verdict"), [("fixed.py", "holds"), ("mixes_up.py", "violated")])
+def test_a_control_run_tells_an_allocator_from_a_mix_up(tmp_path: Path, program: str, verdict: str) -> None:
+    shutil.copytree(ROOT / "docs/examples/vlans", tmp_path, dirs_exist_ok=True)
+    (tmp_path / "mixes_up.py").write_text(MIXES_UP)
+    options = ["--json", "--replay", "down 1-2", "--patience", "0.3"]
+    done = commands.run(["operator", str(tmp_path / "plan.yaml"), *options, "--", sys.executable, str(tmp_path / program)])
+    result = json.loads(done.stdout)
+    assert result["verdict"] == verdict, result["message"]
+    assert any("in another order" in note for note in result["notes"]) == (verdict == "holds")
+    assert ("vlan of ConfigMap blue is 100, not 101" in result["message"]) == (verdict == "violated")
 
 
 @pytest.mark.slow

@@ -342,10 +342,11 @@ def test_active_replicas_restart_after_a_fault(fault, count):
 
 
 @pytest.mark.parametrize(
-    ("replicas", "name", "is_doubted"), [(2, None, True), (1, None, False), (2, "widgets", False), (2, "of-operator-1", True)]
+    ("replicas", "name", "step", "is_doubted"),
+    [(2, None, 0, True), (1, None, 0, False), (2, "widgets", 0, False), (2, "widgets", 1, True), (2, "of-operator-1", 0, True)],
 )
-def test_several_replicas_need_a_common_lock(replicas, name, is_doubted):
-    locks = (Lock(Key("leases.coordination.k8s.io", "default", name), "Lease", "operator-1", 15, 0),) if name else ()
+def test_several_replicas_need_a_common_lock(replicas, name, step, is_doubted):
+    locks = (Lock(Key("leases.coordination.k8s.io", "default", name), "Lease", "operator-1", 15, step),) if name else ()
     record = Record(OperatorTest(), Ending("completed", 0), locks=locks, elects_leader=bool(locks))
     assert bool(leadership.doubt_election(make_container(make_workload(replicas=replicas)), record)) == is_doubted
 
