@@ -26,6 +26,8 @@ class Account:
     gaps: list[Gap] = field(default_factory=list)
     outside: dict[str, str] = field(default_factory=dict)
     """The properties that lie outside the claim for this input, each with the reason. They never hold, and fail nothing."""
+    unfollowed: list[str] = field(default_factory=list)
+    """Those in `outside` because of a step that could not be followed. They do not hold for a set of runs with this one."""
 
     def extend(self, other: Account) -> None:
         """Add the account of further work on the same input."""
@@ -33,6 +35,7 @@ class Account:
         self.findings += other.findings
         self.gaps += other.gaps
         self.outside |= other.outside
+        self.unfollowed += other.unfollowed
 
 
 class Decision(NamedTuple):

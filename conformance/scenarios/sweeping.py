@@ -77,7 +77,7 @@ def sweep_scenario(name: str, scenario: Scenario, limits: Limits, executor: Exec
         for spec in scenario.refines:
             if spec not in (*account.checked, *(finding.property for finding in account.findings)):
                 reason = account.outside.get(spec, "a sweep has no mapping to it")
-                account.gaps.append(Gap(GapKind.UNCHECKED, f"no branch was checked against {spec}: {reason}", (spec,)))
+                account.gaps.append(Gap(GapKind.UNCHECKED, f"{spec} was not checked: {reason}", (spec,)))
     details = ExplorationDetails(
         sweep=_summarize(plan, tally),
         complete=is_complete,

@@ -53,6 +53,8 @@ class Tally:
     """The first finding for each property and excuse."""
     checked: dict[str, None] = field(default_factory=dict)
     outside: dict[str, str] = field(default_factory=dict)
+    unfollowed: dict[str, str] = field(default_factory=dict)
+    """The specifications in which some branch could not be followed, each with the first reason."""
     gaps: dict[tuple[str, tuple[str, ...] | None], Gap] = field(default_factory=dict)
     """The first gap of each kind for the same properties."""
     tried: int = 0
@@ -62,6 +64,8 @@ class Tally:
         account = ending.account
         self.checked |= dict.fromkeys(name for name in account.checked if name not in account.outside)
         self.outside = account.outside | self.outside
+        for name in account.unfollowed:
+            self.unfollowed.setdefault(name, f"in a branch, {account.outside[name]}")
         for gap in account.gaps:
             self.gaps.setdefault((gap.kind, gap.properties), gap)
         for finding in account.findings:
@@ -79,9 +83,10 @@ class Tally:
             self.outcomes.setdefault((ending.outcome, hazards), Counter())[fault.kind] += 1
 
     def make_account(self) -> Account:
-        """Return the account of all branches. A property is checked if some branch has put it to the test."""
-        outside = {name: reason for name, reason in self.outside.items() if name not in self.checked}
-        return Account([*self.checked], [*self.findings.values()], [*self.gaps.values()], outside)
+        """Return the account of all branches. A property is checked if one has put it to the test, and all were followed."""
+        checked = [name for name in self.checked if name not in self.unfollowed]
+        outside = {name: reason for name, reason in self.outside.items() if name not in checked} | self.unfollowed
+        return Account(checked, [*self.findings.values()], [*self.gaps.values()], outside, [*self.unfollowed])
 
 
 class _Worker:

@@ -45,10 +45,13 @@ class Tally:
         account = Account(findings=[*filter(None, [self.finding])], gaps=[*filter(None, [self.gap])])
         if self.finding or self.gap:
             return account
-        if self.omitted or not self.accepted:
-            account.outside[self.name] = self.omitted or f"this run lacks {self.needs}"
-        else:
+        if self.omitted:
+            account.outside[self.name] = self.omitted
+            account.unfollowed.append(self.name)
+        elif self.accepted:
             account.checked.append(self.name)
+        else:
+            account.outside[self.name] = f"this run lacks {self.needs}"
         return account
 
     def _describe(self, what: str, error: NotAllowed) -> str:

@@ -4,6 +4,8 @@ These are the oracles of `kubeproof check --spec` (logs/specifications/), on a h
 etcd's order, with the process that has sent it. As in logs, a cache may have any earlier version of an object, but its owner must
 account for its own writes. Here these are exactly the writes of which the process knew the success when it sent the next one.
 Where the release does not wait for its own writes, that explains a write only if the watch had not delivered them.
+
+The oracles of versions are left out. Apart from those of NOT_FOLLOWED, they check the API server, as store.py does.
 """
 
 from __future__ import annotations

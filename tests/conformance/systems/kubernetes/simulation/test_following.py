@@ -8,9 +8,12 @@ from functools import partial
 import pytest
 
 from benchmarks.mutants.mutations import Mutation, apply
+from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.simulation.checks import CheckedCluster
 from kubeproof.conformance.systems.kubernetes.simulation.rivals import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.sweep.branch import Ending, Outcome
+from kubeproof.conformance.systems.kubernetes.sweep.search import Tally
 from kubeproof.impl.client.requests import DEPLOYMENTS, LEASES, PODS, REPLICA_SETS, create, delete_all, patch_by_name
 from kubeproof.impl.cloud import USER_AGENT as CLOUD_MANAGER
 from kubeproof.impl.control_plane.cluster import SHORT, Flags, Options
@@ -163,6 +166,7 @@ def test_the_reference_follows_the_specifications(fault):
     assert [finding for finding in account.findings if not finding.excuse] == account.gaps == []
     assert {"end_to_end", "election", "replica_set", "kubelets"} <= {*account.checked}
     assert account.outside["job"] == "this run lacks a Job with `completions`"
+    assert account.unfollowed == []
     if fault == "the scheduler is lost":  # Otherwise the rival may bind the only pod.
         assert {"scheduling", "filters"} <= {*account.checked}
 
@@ -326,3 +330,11 @@ def test_what_a_mapping_cannot_follow_is_named_and_does_not_hold(fault, specific
     account = run(fault)
     assert reason in account.outside[specification]
     assert specification not in [*account.checked, *(finding.property for finding in account.findings)]
+
+    # Nor does it hold in a sweep, whatever the other branches show.
+    sweep = Tally(())
+    for each in (Account([specification]), account, Account([specification])):
+        sweep.add(None, Ending(each, Outcome((), 0, has_unacknowledged_write=False), (0, 0)))
+    decision = decide(sweep.make_account())
+    assert specification not in decision.properties
+    assert reason in decision.not_judged[specification]
