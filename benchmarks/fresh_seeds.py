@@ -27,7 +27,9 @@ NODES = 2
 def make_plan(seed: int) -> Plan:
     """Return the plan of a seed."""
     round_, kind = divmod(seed, len(KINDS))
-    topology, workload, release = (each[round_ % len(each)] for each in (TOPOLOGIES, WORKLOADS, RELEASES))
+    topology = TOPOLOGIES[round_ % len(TOPOLOGIES)]
+    workload = WORKLOADS[round_ % len(WORKLOADS)]
+    release = RELEASES[round_ % len(RELEASES)]
     return make_cluster_plan(3, NODES, seed, [KINDS[kind]], topology, workload=workload, release=release)
 
 

@@ -49,6 +49,8 @@ class Work:
         may_write: Callable[[], bool] = lambda: True,
     ) -> None:
         self.is_stopped = False
+        self.updated_at_ms = 0
+        """When it has last updated its caches and begun to work. Its requests rest on the events before that."""
         self._may_write = may_write
         self._process, self._connection, self._period_s = process, connection, period_s
         self._is_noted, self._timer_at, self._period_ends = False, 0.0, 0.0
@@ -75,6 +77,7 @@ class Work:
         is_due = self._period_s is not None and now >= self._period_ends
         if self._running.update(now) or is_due:
             self._period_ends = now + (self._period_s or 0)
+            self.updated_at_ms = self._process.machine.world.now_ms
             self._process.connections.steps.client_starts_work(self._process.name)
             self._requests = self._running.work(now)
             self._go_on(None)

@@ -24,6 +24,7 @@ from kubeproof.conformance.run.findings import AnyFinding, Finding, apply_excuse
 from kubeproof.conformance.run.format import TraceFinding, cite_finding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import LineSink
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import UNFENCED as RULE_BROKEN_BY_FORMER_LEADER
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
@@ -31,7 +32,7 @@ from kubeproof.conformance.systems.kubernetes.simulation import blame
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, PropertyViolated
 from kubeproof.conformance.systems.kubernetes.simulation.commits import Commits
 from kubeproof.conformance.systems.kubernetes.simulation.convergence import AWAITED, Problem, find_convergence_problems
-from kubeproof.conformance.systems.kubernetes.simulation.fencing import STALE_RELEASE, UNFENCED, Leaders, list_related
+from kubeproof.conformance.systems.kubernetes.simulation.fencing import STALE_RELEASE, UNFENCED, Leaders
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
 from kubeproof.conformance.systems.kubernetes.simulation.renewals import Renewals
 from kubeproof.conformance.systems.kubernetes.simulation.responses import Responses
@@ -45,7 +46,7 @@ from kubeproof.impl.control_plane.bugs import NO_BUGS
 from kubeproof.impl.control_plane.cluster import Cluster, Options
 from kubeproof.impl.control_plane.connection import Shown
 from kubeproof.impl.control_plane.messages import Call, Events, StoreAnswer, StoreCall
-from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from kubeproof.impl.release import Behaviour
 from kubeproof.impl.sim.world import World
 
@@ -54,8 +55,8 @@ HAZARD_IDS = UNFENCED.id, STALE_RELEASE.id, RULE_BROKEN_BY_FORMER_LEADER
 """The ids of the excuses that a finding can have."""
 OF_CLOUD_MANAGER = {"routes_lead_to_their_nodes", "services_have_their_balancer"}
 """The goals that no cluster reaches without a cloud controller manager."""
-OF_CONTROLLERS = "bind_within_capacity", "bind_to_existing_node", "no_evict_healthy"
-"""The properties of logs that a controller keeps by its cache, so that a former leader can break them."""
+OF_CONTROLLERS = {"bind_within_capacity": SCHEDULER, "bind_to_existing_node": SCHEDULER, "no_evict_healthy": CONTROLLER_MANAGER}
+"""The properties of logs that a component keeps by its cache, so that its former leader can break them, each with the Lease."""
 
 
 class CheckedCluster:
@@ -141,8 +142,9 @@ class CheckedCluster:
             return found
         lines = self.recording.get_lines()
         if found.property in OF_CONTROLLERS and (line := found.evidence[0].line):
-            names = [about.name.rpartition("/")[2] for about in found.objects]
-            return self._leaders.excuse(found, names, (blame.get_event(lines, line).time_ms or 0) / 1000)
+            names = [about.name.rpartition("/")[2] for about in found.objects if isinstance(about, ObjectName)]
+            time_s = (blame.get_event(lines, line).time_ms or 0) / 1000
+            return self._leaders.excuse_logged(found, OF_CONTROLLERS[found.property], names, time_s)
         version = tuple(map(int, self.cluster.options.release.api.value.split(".")))
         return apply_excuses(found, (UNFENCED, STALE_RELEASE), version, lines)
 
@@ -150,7 +152,7 @@ class CheckedCluster:
         """Return whether a former leader has caused a controller to break a rule, and keep that as a hazard."""
         if not self._has_hazards:
             return False
-        explained = self._leaders.excuse(finding, list_related(write), self.world.now_ms / 1000)
+        explained = self._leaders.excuse_write(finding, write)
         if explained.excuse:
             self._hazards.setdefault(finding.property, explained._replace(step=self.recording.line))
         return explained.excuse is not None
@@ -177,6 +179,7 @@ class CheckedCluster:
     def _take_delivery(self, then: Shown, request: Request, message: Events) -> None:
         if exchange := self._responses.get_exchange(request):
             self._watches.take_delivery(exchange, message)
+            self._leaders.take_delivery(exchange.call.sender, message)
         then(request, message)
 
     def _take_write(self, write: Write, requests: Sequence[Request]) -> None:

@@ -3,8 +3,9 @@
 Each excuse needs its cause in the run:
 
 - `former_leader_writes`: a component writes after it has lost its Lease. It must have held that Lease.
-- `former_leader_is_unfenced`: a rule about controllers is broken by such a write, or by a write about the same objects soon after
-  it. It is enough that etcd commits the write after the Lease has changed hands, as when an API server was paused.
+- `former_leader_is_unfenced`: a rule about controllers is broken by such a write, or by a successor's write about the same objects
+  soon after it. It is enough that etcd commits the write after the Lease has changed hands, as when an API server was paused.
+  A controller that has read its predecessor's write must take it into account, and has no excuse.
 - `stale_release`: a former leader reads the Lease of its successor, and then releases it.
 
 A leader that keeps writing although it has had the time to step down is no hazard: it violates `one_active_leader`.
@@ -15,6 +16,7 @@ With `--bug`, the simulation uses a stricter cluster by default, in which there 
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from math import inf
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.details.evidence import Evidence
@@ -25,12 +27,13 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import Handover
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, name, node_of, owners
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.simulation import blame
+from kubeproof.conformance.systems.kubernetes.simulation.commits import get_version
 from kubeproof.conformance.systems.kubernetes.simulation.renewals import LEASES
 from kubeproof.conformance.systems.kubernetes.simulation.responses import Report
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.candidate import NAMESPACE, TICKS
 from kubeproof.impl.control_plane.cluster import Cluster
-from kubeproof.impl.control_plane.messages import Call
+from kubeproof.impl.control_plane.messages import Call, Events
 from kubeproof.impl.control_plane.program import Elected
 
 RECENT_S = 60
@@ -83,11 +86,23 @@ STALE_RELEASE = Excuse(
 class _FormerWrite(NamedTuple):
     """A write that etcd has committed at `time_s` of the run, when its sender was no longer leader."""
 
-    sender: str
+    write: Write
+    sender: Elected
     time_s: float
     names: frozenset[str]
     """Those of the object, of its owners and of its node."""
     sentence: str
+    received_ms: dict[str, int]
+    """When its watch event has reached each identity."""
+
+
+class _Sent(NamedTuple):
+    """The request of an elected component to write, with the identity of that and the time of its caches."""
+
+    request: Request
+    component: Elected
+    identity: str
+    updated_at_ms: int
 
 
 class Leaders:
@@ -100,8 +115,8 @@ class Leaders:
         self._holders: dict[str, str] = {}
         self._renewed_ms: dict[str, int] = {}
         """When etcd has last committed a Lease with each identity as its holder."""
-        self._sent: dict[int, tuple[Request, Elected, str]] = {}
-        """The writes of elected components with their identities then, by the id of the request."""
+        self._sent: dict[int, _Sent] = {}
+        """By the id of the request."""
         self._former: list[_FormerWrite] = []
 
     def take_call(self, call: Call) -> None:
@@ -112,7 +127,9 @@ class Leaders:
         if call.request.path.startswith(LEASES.removesuffix("/")):
             return
         identity = component.candidate.identity
-        self._sent[id(call.request)] = call.request, component, identity
+        # A scheduler may have chosen the node long before it sends the binding.
+        updated_at_ms = component.work.updated_at_ms if component.work and not call.request.path.endswith("/binding") else 0
+        self._sent[id(call.request)] = _Sent(call.request, component, identity, updated_at_ms)
         if self._holders.get(component.lease) == identity:
             return
         act = f"{call.sender} sends {call.request.method} {call.request.path}"
@@ -126,29 +143,59 @@ class Leaders:
             overdue = f"it has been running for {active_s:.0f} s without a renewal, and must step down within {limit_s:.0f} s"
             self._report(ONE_LEADER, f"{act} without its Lease: {overdue}")
 
+    def take_delivery(self, client: str, message: Events) -> None:
+        """Note which writes of former leaders a component learns of."""
+        component = self._components.get(client)
+        if self._former and component and component.candidate:
+            versions = {get_version(event.object) for event in message.events if event.type not in ("BOOKMARK", "ERROR")}
+            for former in self._former:
+                if former.write.revision in versions:
+                    former.received_ms.setdefault(component.candidate.identity, self._world.now_ms)
+
     def take_write(self, write: Write, requests: Sequence[Request]) -> None:
         """Note a committed write, which one of these requests has made."""
         value = write.value
         if write.kind == "leases" and at(value, "metadata", "namespace") == NAMESPACE:
             holder = self._holders[name(value)] = at(write.new, "spec", "holderIdentity") or ""
             self._renewed_ms[holder] = self._world.now_ms
-        for _, component, identity in filter(None, (self._sent.get(id(request)) for request in requests)):
+        for _, component, identity, _ in filter(None, (self._sent.get(id(request)) for request in requests)):
             if identity in self._renewed_ms and self._holders[component.lease] != identity:
                 time_s = self._world.now_ms / 1000
                 act = f"{component.name} {write.change} {value['kind']} {name(value)} at {time_s:.3f} s"
                 sentence = f"{act}, when {self._holders[component.lease] or 'no process'} holds its Lease"
-                self._former.append(_FormerWrite(component.name, time_s, list_related(write), sentence))
+                self._former.append(_FormerWrite(write, component, time_s, _list_related(write), sentence, {}))
 
-    def excuse(self, finding: Finding[Any, Any], names: Collection[str], time_s: float) -> Finding[Any, Any]:
-        """Return a finding about controllers, excused if a former leader has just written one of the objects with these names."""
-        for former in reversed(self._former):
-            if 0 <= time_s - former.time_s <= RECENT_S and not former.names.isdisjoint(names):
-                explained = finding._replace(message=f"{finding.message}; the cause: {former.sentence}", cause=former.sentence)
-                return match_former_leader(explained, Handover({former.sender}, {former.sender}))
+    def excuse_write(self, finding: Finding[Any, Any], write: Write) -> Finding[Any, Any]:
+        """Return the finding about a write that was just committed, excused if a former leader has caused it."""
+        sent = self._sent.get(id(write.request))
+        if sent is None:
+            return finding
+        causes = [
+            former
+            for former in self._list_recent(sent.component.lease, _list_related(write), self._world.now_ms / 1000)
+            if former.write.actor != write.actor or former.received_ms.get(sent.identity, inf) >= sent.updated_at_ms
+        ]
+        return _blame(finding, causes)
+
+    def excuse_logged(self, finding: Finding[Any, Any], lease: str, names: Collection[str], time_s: float) -> Finding[Any, Any]:
+        """Return a finding in the trace, excused if a former holder of a Lease had just written an object with such a name."""
+        return _blame(finding, self._list_recent(lease, names, time_s))
+
+    def _list_recent(self, lease: str, names: Collection[str], time_s: float) -> list[_FormerWrite]:
+        recent = (former for former in self._former if 0 <= time_s - former.time_s <= RECENT_S)
+        return [former for former in recent if former.sender.lease == lease and not former.names.isdisjoint(names)]
+
+
+def _blame(finding: Finding[Any, Any], causes: Sequence[_FormerWrite]) -> Finding[Any, Any]:
+    """Return a finding that the last of some writes excuses, if there is one."""
+    if not causes:
         return finding
+    former = causes[-1]
+    explained = finding._replace(message=f"{finding.message}; the cause: {former.sentence}", cause=former.sentence)
+    return match_former_leader(explained, Handover({former.sender.name}, {former.sender.name}))
 
 
-def list_related(write: Write) -> frozenset[str]:
+def _list_related(write: Write) -> frozenset[str]:
     """Return the names of what a controller counts a write against: its object, the owners, and the node that it binds to."""
     node = node_of(write.new) if write.kind == "pods" and not node_of(write.old) else ""
     return frozenset(filter(None, (name(write.value), node, *(owner["name"] for owner in owners(write.value)))))

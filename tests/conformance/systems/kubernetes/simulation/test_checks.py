@@ -10,12 +10,12 @@ from benchmarks.mutants.mutations import Mutation, apply
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.simulation.checks import CheckedCluster
 from kubeproof.conformance.systems.kubernetes.simulation.rivals import WORKLOADS
-from kubeproof.impl.client.requests import PODS, delete_all
+from kubeproof.impl.client.requests import PODS, REPLICA_SETS, delete_all
 from kubeproof.impl.cloud import USER_AGENT as CLOUD_MANAGER
 from kubeproof.impl.control_plane.cluster import Flags, Options
 from kubeproof.impl.control_plane.messages import Call, StoreAnswer, StoreCall
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
-from kubeproof.impl.control_plane.workloads.rivals import send
+from kubeproof.impl.control_plane.workloads.rivals import Clients, annotate, send
 from kubeproof.impl.sim.world import World
 from kubeproof.impl.store.requests import TxnRequest
 from tests.sampling import sample
@@ -202,6 +202,20 @@ def test_the_delayed_creation_of_a_former_leader_is_a_hazard_with_its_cause():
     assert "holds its Lease" in surplus.cause
 
 
+SURPLUS = "controllers/replica_set.py", 'replica_set["spec"]["replicas"]', 'replica_set["spec"]["replicas"] - 1'
+
+
+def test_a_former_leader_excuses_no_successor_that_has_read_its_write(plant):
+    def err_later(cluster):
+        lasts_ms = pause_server_of_creation(cluster) + 2000
+        cluster.world.after(lasts_ms, plant, *SURPLUS)
+        cluster.world.after(lasts_ms, Clients(cluster).run, "user", 0, annotate(REPLICA_SETS.path("default", "web"), "key"))
+        return lasts_ms + 500
+
+    findings = [found for found in run("creation", err_later) if found.property == "replicas_not_exceeded"]
+    assert {found.excuse and found.excuse.id for found in findings} == {"former_leader_is_unfenced", None}
+
+
 def test_a_surplus_pod_without_a_former_leader_is_a_violation(plant):
-    plant("controllers/replica_set.py", 'replica_set["spec"]["replicas"]', 'replica_set["spec"]["replicas"] - 1')
+    plant(*SURPLUS)
     assert "replicas_not_exceeded" in [found.property for found in run("creation", lambda _: 0) if found.excuse is None]
