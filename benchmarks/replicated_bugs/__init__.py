@@ -1,0 +1,8 @@
+"""Does the manual's recipe for a store's failover find public bugs? `python -m benchmarks.replicated_bugs --etcd ETCD [NAME...]`.
+
+Each bug of bugs.toml is a switch of a front, which stands before each member of a real etcd, and is killed and paused with it.
+The recipe is read from docs/conform.md. Only its ports and its script `member` are changed. ETCD must pass without a bug, as
+3.6.14 does.
+
+The trial is model-labelled: a language model that had not read the checks drew the bugs and planted them.
+"""

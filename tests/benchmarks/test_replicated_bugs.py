@@ -1,0 +1,38 @@
+"""The trial still fits the manual's recipe, and a switch acts only after its trigger."""
+
+import asyncio
+import io
+import tomllib
+from pathlib import Path
+
+from benchmarks.replicated_bugs import switches
+from benchmarks.replicated_bugs.journal import JOURNAL
+from benchmarks.replicated_bugs.member import Member
+from benchmarks.replicated_bugs.runs import MANUAL, Ports, adapt_recipe
+from benchmarks.replicated_bugs.switches import NO_BUG, SWITCHES, Call
+from kubeproof.impl.store.requests import PutResponse, RangeRequest, ResponseHeader
+
+
+def test_each_bug_has_a_switch():
+    bugs = tomllib.loads(Path(switches.__file__).with_name("bugs.toml").read_text())["bugs"]
+    assert [NO_BUG, *[bug["name"] for bug in bugs]] == list(SWITCHES)
+
+
+def test_the_faults_of_the_recipe_are_unchanged():
+    manual = MANUAL.read_text()
+    recipe = adapt_recipe(manual, NO_BUG, "etcd", Ports(2500, 2501, 2502), is_harsh=False)
+    assert "--endpoint http://127.0.0.1:25001," in recipe
+    assert recipe[recipe.index("--custom-fault") :] in manual
+
+
+def test_a_crash_lowers_the_revisions_only_of_a_member_that_was_applying_writes(tmp_path):
+    async def restart(killed_at):
+        (tmp_path / JOURNAL).write_text(f"10 1 revision 5\n{killed_at} 1 alive 0\n")
+        switch = SWITCHES["crash-skips-entry"](Member(1, None, tmp_path, io.BytesIO(), loses_power=False))
+        await switch.start()
+        shown = await switch.change_response(PutResponse(ResponseHeader(7)), Call(None))
+        asked = await switch.change_request(RangeRequest(b"key", revision=shown.header.revision), Call(None))
+        return shown.header.revision, asked.revision
+
+    assert asyncio.run(restart(killed_at=10)) == (6, 7)
+    assert asyncio.run(restart(killed_at=20)) == (7, 7)
