@@ -33,7 +33,7 @@ def call_in_fork(work: Callable[[], R], check: Callable[[], None]) -> R:
         while not ours.poll(CHECK_EVERY_S):
             check()
         result: R | Exception = ours.recv()
-    except EOFError:
+    except (EOFError, OSError):  # The latter means that it has ended in the middle of its result.
         raise WorkerLost("a forked process has ended without a result, as when memory runs out") from None
     finally:
         ours.close()

@@ -11,8 +11,9 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import point_to_help
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.evidence import Evidence, Place
+from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SweepOutcome, SweepSummary
+from kubeproof.conformance.run.place import Place
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -57,7 +58,8 @@ class SweepPresenter(Presenter[ExplorationDetails]):
 
     def list_work(self, *, has_statistics: bool) -> Iterator[str]:
         yield _count_branches(self.sweep.tried)
-        yield format_count(self.sweep.moments, "moment")
+        if self.details.complete:
+            yield format_count(self.sweep.moments, "moment")
         yield from super().list_work(has_statistics=has_statistics)
 
     def list_problems(self) -> Iterator[Problem]:
@@ -68,7 +70,7 @@ class SweepPresenter(Presenter[ExplorationDetails]):
                 Heading.HAZARD,
                 hazard.sentence,
                 ids=(hazard.id,),
-                places=(Place("the shortest branch, for `kubeproof replay`", hazard.run or None, None),),
+                places=(Place("the shortest branch, for `kubeproof replay`", hazard.run, None),) if hazard.run else (),
                 why=(f"it occurs in {_count_branches(sum(faults.values()))}: {_format_faults(faults)}",) if faults else (),
                 steps=tuple(hazard.summary.key_steps if hazard.summary else ()),
                 all_steps=tuple(hazard.sentences or ()),
@@ -83,7 +85,7 @@ class SweepPresenter(Presenter[ExplorationDetails]):
             self.heading,
             self.result.message,
             ids=(self.result.property or "",),
-            places=(Place("the branch, for `kubeproof replay`", self.counterexample, None),),
+            places=(Place("the branch, for `kubeproof replay`", self.counterexample, None),) if self.counterexample else (),
             steps=tuple(violation.summary.key_steps[:-1]),  # The last one repeats the message.
             all_steps=tuple(violation.sentences or ()),
             fixes=make_fixes(self.next_step or point_to_help(self.result)),
@@ -118,15 +120,18 @@ class SweepPresenter(Presenter[ExplorationDetails]):
         yield from super().list_scope()
         if self.details.violation and not self.details.complete:
             yield f"the sweep has stopped at its first violation, after {sweep.tried:,} of {_count_branches(sweep.branches)}"
-        yield "a sweep tries every single fault at every moment of one schedule, and not every interleaving"
+        untried = [kind for kind in KINDS if kind not in sweep.faults]
+        subject = "this sweep" if self.details.complete and sweep.selection == ALL and not untried else "a full sweep"
+        yield f"{subject} tries every single fault at every moment of one schedule, and not every interleaving"
         yield (
             f"this is the schedule of seed {sweep.seed} for the workload {sweep.workload}, with "
             f"{format_count(sweep.masters, 'master')}, {sweep.topology} etcd and {format_count(sweep.nodes, 'node')}"
         )
-        if untried := [kind for kind in KINDS if kind not in sweep.faults]:
+        if untried:
             yield f"its faults are {join_with_and(sweep.faults)}, but not {join_with_and(untried)}; `--set fault=all` adds these"
         if sweep.selection != ALL:
-            yield f"they happen only at {MOMENTS[sweep.selection]}; `--set moments={ALL}` adds the other moments"
+            yield f"faults happen only at {MOMENTS[sweep.selection]}"
+            yield f"a process that has no part in these is spared then; `--set moments={ALL}` adds the other moments"
 
     def list_notes(self) -> Iterator[Note]:
         rows = [(f"{_count(each):,}", _describe_outcome(each), _format_faults(each.faults)) for each in self.sweep.outcomes]

@@ -31,6 +31,8 @@ class Part(NamedTuple):
     """What happens in that scenario."""
     simulations: tuple[str, ...] = ()
     """The subjects of its simulations."""
+    comes_with: str | None = None
+    """The id of a part whose mistakes its checks also find. `--part` with that id selects both."""
 
 
 PARTS = (
@@ -130,7 +132,8 @@ PARTS = (
         (),
         (),
         "sweep-binding",
-        "each process crashes or pauses during a binding",
+        "each process that takes part in a binding crashes or pauses",
+        comes_with="apiserver",
     ),
 )
 PAUSED_LEADERS = {
@@ -148,8 +151,8 @@ PAUSED_LEADERS = {
 
 
 def select_parts(id_: str | None) -> tuple[Part, ...]:
-    """Return the part that `--part` names, or else all. Raises InvalidInput."""
-    if selected := tuple(part for part in PARTS if id_ in (None, part.id)):
+    """Return the parts that `--part` selects, or else all. Raises InvalidInput."""
+    if selected := tuple(part for part in PARTS if id_ in (None, part.id, part.comes_with)):
         return selected
     raise InvalidInput("--part", None, explain_unknown_value(str(id_), [part.id for part in PARTS]))
 

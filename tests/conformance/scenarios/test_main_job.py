@@ -93,6 +93,12 @@ def test_a_part_proves_and_checks_only_its_own_properties():
     assert {name.partition(".")[0] for name in results[-1].details.properties} == {*part.specifications}
 
 
+def test_the_part_of_the_api_server_includes_the_theorem_about_its_writes():
+    assert [spec for part in select_parts("apiserver") for spec in part.specifications] == ["api", "admission", "end_to_end"]
+    assert "explore/scripted/scripted-colliding-bindings" in read_selection(parts=select_parts("apiserver"))
+    assert [part.id for part in select_parts("whole")] == ["whole"]
+
+
 def test_a_missing_recording_is_not_dropped(monkeypatch):
     replays = checks.list_replays()
     monkeypatch.setattr(checks, "list_replays", lambda: {name: replays[name] for name in replays if "/mixed." not in name})
@@ -363,7 +369,7 @@ def test_a_pass_fits_a_screen_and_names_the_unchecked_properties(capsys, monkeyp
     for fact in ("for 2 properties: mvcc.safe, job.safe", "could break 1 safety property", "of 1 proof", "not run: "):
         assert fact in text
     for private in ("control ", "controls", "restate", "refinement"):
-        assert private not in text
+        assert private not in text.replace("whole control plane", "")
     assert len(text.splitlines()) <= 24
     assert max(map(len, text.splitlines())) <= 100
 

@@ -3,9 +3,9 @@
 Each excuse needs its cause in the run:
 
 - `former_leader_writes`: a component writes after it has lost its Lease. It must have held that Lease.
-- `former_leader_is_unfenced`: a rule about controllers is broken by such a write, or by a successor's write about the same objects
-  soon after it. It is enough that etcd commits the write after the Lease has changed hands, as when an API server was paused.
-  A controller that has read its predecessor's write must take it into account, and has no excuse.
+- `former_leader_is_unfenced`: a rule about controllers is broken by such a write, or by a successor's write about the same
+  objects soon after it. It is enough that etcd commits the write after the Lease has changed hands, as when an API server was
+  paused. A controller that has read its predecessor's write must take it into account, and has no excuse.
 - `stale_release`: a former leader reads the Lease of its successor, and then releases it.
 
 A leader that keeps writing although it has had the time to step down is no hazard: it violates `one_active_leader`.

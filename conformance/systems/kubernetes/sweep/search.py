@@ -105,7 +105,10 @@ class _Worker:
                 self._trunk.start()
             self._trunk.advance(fault.moment)
             finish = partial(_finish, self._trunk, fault, self._limits)
-            return number, call_in_fork(finish, self._limits.check) if hasattr(os, "fork") else finish()
+            if hasattr(os, "fork"):
+                return number, call_in_fork(finish, self._limits.check)
+            self._trunk = None  # The branch uses it up.
+            return number, finish()
 
 
 def _finish(branch: Branch, fault: Fault, limits: Limits) -> Ending:

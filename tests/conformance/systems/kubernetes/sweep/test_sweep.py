@@ -9,7 +9,10 @@ from pathlib import Path
 import pytest
 
 from benchmarks.mutants.mutations import Mutation, apply
+from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.commands.verify.cli import print_groups
+from kubeproof.conformance.commands.verify.shipped import Groups
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
@@ -20,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.sweep import faults, search
 from kubeproof.conformance.systems.kubernetes.sweep.branch import Branch
 from kubeproof.conformance.systems.kubernetes.sweep.plan import make_plan
 from kubeproof.conformance.systems.kubernetes.sweep.story import tell_branch
-from kubeproof.conformance.workers.executor import InProcess, WorkerLost
+from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.processes import Processes
 from kubeproof.impl.control_plane.messages import Call
 from tests import commands
@@ -153,7 +156,9 @@ def test_a_hazard_has_a_story_that_is_replayed_and_drawn(keep_faults):
     result = explore("sweep", [*BINDING, "fault=pause"], Limits())
     presenter = present(result)
     assert (result.verdict, presenter.heading) == (Verdict.HOLDS, Heading.HAZARD)
-    assert "every single fault at every moment of one schedule, and not every interleaving" in format_plain_text([presenter])
+    text = format_plain_text([presenter])
+    assert "a full sweep tries every single fault at every moment of one schedule, and not every interleaving" in text
+    assert "its faults are pause, but not crash" in text
     [(hazard, picture, _)] = presenter.draw_hazards()
     story = "\n".join(hazard.sentences)
     assert re.search(r"(api-\d) is paused\n.*acquires the Lease kube-scheduler\n.*\1 resumes\n", story, re.DOTALL)
@@ -227,8 +232,19 @@ def test_a_lost_branch_is_no_pass(monkeypatch):
         raise WorkerLost("it was killed")
 
     monkeypatch.setattr(search, "call_in_fork", lose)
-    tally = search.run_sweep(make_plan(workload="binding"), Limits(), InProcess())
-    assert [gap.reason for gap in tally.make_account().gaps] == ["it was killed after 0 branches"]
+    result = explore("sweep", BINDING, Limits())
+    assert (result.verdict, result.message) == (Verdict.UNKNOWN, "it was killed after 0 branches")
+    assert not re.search(r"\d moments", format_plain_text([present(result)]))
+
+
+def test_the_main_job_counts_the_branches_and_keeps_no_story(keep_faults, tmp_path, capsys):
+    keep_faults(lambda cluster, found: select_server_of_scheduler(cluster, [each for each in found if each.kind == "pause"]))
+    groups = Groups(Limits, Processes(2), frozenset({"explore/sweep/sweep-binding"}))
+    [result] = groups.explore_selected()
+    assert any(outcome.hazards for outcome in result.details.sweep.outcomes)
+    assert not any(tmp_path.glob("*/*.ndjson"))
+    assert print_groups([("explorations", [result])], Report(as_json=False)) == 0
+    assert re.search(r"whole control plane .* 0 +0 +2 +0\n", capsys.readouterr().out)
 
 
 @pytest.mark.parametrize(
