@@ -79,7 +79,7 @@ class Machine:
     def release(self, uid: str, now: float) -> None:
         """End the containers of a pod, also those that do not end when they are told to."""
         pod = self.pods[uid]
-        ended = [each._replace(run=each.run._replace(ends=now, exit_code=TERMINATED)) for each in pod.containers if each.run]
+        ended = [each._replace(run=each.run and each.run._replace(ends=now, exit_code=TERMINATED)) for each in pod.containers]
         self.keep(pod._replace(containers=tuple(ended)), now)
 
     def running(self, now: float) -> list[NodePod]:

@@ -3,6 +3,7 @@
 import pytest
 
 from kubeproof.impl.node import Kubelet, Machine
+from kubeproof.impl.node.pods import stop
 from tests.impl.node.world import NODES, PODS, World
 
 
@@ -74,3 +75,11 @@ def test_a_kubelet_starts_only_when_it_reaches_the_api_server():
     assert (kubelet.update(0), [*kubelet.timers()]) == (False, [("node", 10)])
     kubelet.restart()
     assert kubelet.update(0)
+
+
+def test_a_released_pod_keeps_a_container_that_has_never_started():
+    machine = Machine("a", 1, {"cpu": "1"})
+    pod = {"metadata": {"namespace": "default", "name": "a", "uid": "1"}, "spec": {"containers": request()}}
+    machine.keep(stop(machine.come(pod, 0), 0), 0)
+    machine.release("1", 1)
+    assert [(container.name, container.run) for container in machine.pods["1"].containers] == [("main", None)]
