@@ -35,6 +35,8 @@ class Streams:
         resource = request.path.rpartition("/")[2]
         if resource not in RESOURCES or any(selector in request.query for selector in SELECTORS):
             return
+        if request.query.keys().isdisjoint(("resourceVersion", "sendInitialEvents")):
+            return  # Such a watch begins with the present objects, and nothing marks their end.
         component = self._component
         key = component.connection, message.sender, message.number
         base = {"stream": f"{message.sender}/{resource}/{component.name}", "t": micro_timestamp(component.machine.wall)}
