@@ -374,21 +374,15 @@ def _quantified(universal: bool, sorts_and_body: tuple[Any, ...]) -> Formula:
 
 def variables_of(body: Callable[..., object], sorts: Sequence[Sort]) -> tuple[Variable, ...]:
     """Return one variable for each parameter of `body` without a default value, or for each argument of a symbol."""
-    names = [f"x{place}" for place in range(len(body.sorts))] if isinstance(body, Symbol) else _list_required_names(body)
+    if isinstance(body, Symbol):
+        names = [f"x{place}" for place in range(len(body.sorts))]
+    else:
+        names = [name for name, each in inspect.signature(body).parameters.items() if each.default is each.empty]
     if len(sorts) == 1:
         sorts = [sorts[0]] * len(names)
     if len(sorts) != len(names):
         raise LanguageError(f"{len(names)} parameters ({', '.join(names)}) for {len(sorts)} sorts")
     return tuple(Variable(name, sort) for name, sort in zip(names, sorts, strict=True))
-
-
-def _list_required_names(body: Callable[..., object]) -> Sequence[str]:
-    # Specifications have thousands of plain lambdas, for which inspect.signature would take a tenth of their import.
-    if inspect.isfunction(body) and not vars(body):  # A wrapper has attributes, and the signature of what it wraps.
-        code = body.__code__
-        if not (code.co_kwonlyargcount or code.co_flags & (inspect.CO_VARARGS | inspect.CO_VARKEYWORDS)):
-            return code.co_varnames[: code.co_argcount - len(body.__defaults__ or ())]
-    return [name for name, each in inspect.signature(body).parameters.items() if each.default is each.empty]
 
 
 # ---- symbols
