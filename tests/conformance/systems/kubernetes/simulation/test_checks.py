@@ -219,3 +219,8 @@ def test_a_former_leader_excuses_no_successor_that_has_read_its_write(plant):
 def test_a_surplus_pod_without_a_former_leader_is_a_violation(plant):
     plant(*SURPLUS)
     assert "replicas_not_exceeded" in [found.property for found in run("creation", lambda _: 0) if found.excuse is None]
+
+
+def test_a_watch_without_a_version_is_harmless_if_nothing_was_deleted(plant):
+    plant("client/informer.py", 'f"resourceVersion={self._version}&allowWatchBookmarks=true"', '"allowWatchBookmarks=true"')
+    assert run("creation", break_watches) == []
