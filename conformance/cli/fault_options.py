@@ -13,10 +13,10 @@ from kubeproof.conformance.run.verdict import InvalidInput
 def parse_commands(_context: click.Context, parameter: click.Parameter, texts: Sequence[str]) -> dict[str, str]:
     """Read the values of an option of the form NAME=COMMAND."""
     commands = {}
-    for text in texts:
+    for number, text in enumerate(texts, 1):
         name, _, command = text.partition("=")
-        if not command or name in commands:
-            raise InvalidInput(parameter.opts[0], None, f"expected NAME=COMMAND with a name of its own, got {text!r}")
+        if not command or name in commands:  # The text is not quoted, since a command may contain a password.
+            raise InvalidInput(parameter.opts[0], None, f"value {number}: expected NAME=COMMAND with a name of its own")
         commands[name] = command
     return commands
 

@@ -23,14 +23,16 @@ RECOVERY_FACTOR = 4
 def require_valid_commands(commands: Mapping[str, str]) -> None:
     """Raise InvalidInput unless each fault has a plain name and a command."""
     for name, command in commands.items():
-        if not re.fullmatch(r"[\w.-]+", name) or not command.strip():
-            raise InvalidInput(OPTION, None, f"expected NAME=COMMAND, got {name!r} and {command!r}")
+        if not re.fullmatch(r"[\w.-]+", name):  # It may be the start of a command, with a password.
+            raise InvalidInput(OPTION, None, "expected NAME=COMMAND with a name of letters, digits, '_', '.' and '-'")
+        if not command.strip():
+            raise InvalidInput(OPTION, None, f"expected NAME=COMMAND, got no command for {name}")
 
 
 @contextmanager
 def run_fault_command(name: str, command: str, limit_s: float, option: str = OPTION) -> Iterator[subprocess.Popen[bytes]]:
     """Run a command during a block, and for at most `limit_s` after it. Raises InvalidInput if the command has failed."""
-    words = ["/bin/sh", "-c", f"trap '' INT; {command}"]  # A terminal sends Ctrl-C to the command, too.
+    words = ["/bin/sh", "-c", f"trap '' INT HUP; {command}"]  # A terminal sends Ctrl-C and its hangup to the command, too.
     with (
         tempfile.TemporaryFile() as log,
         start_command(words, leaves_children=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log) as shell,

@@ -39,7 +39,7 @@ from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSI
 from kubeproof.conformance.record.etcd.custom_faults import Fault, Injected, run_under_faults
 from kubeproof.conformance.record.etcd.endpoint import Endpoint, Security, connect_all
 from kubeproof.conformance.record.etcd.load import CLIENT_TIMEOUT_S, Recovery
-from kubeproof.conformance.run.acceptance import is_accepting, make_key, omit_accepted
+from kubeproof.conformance.run.acceptance import get_accepted_keys, is_accepting, make_key, omit_accepted
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.store import StoreFault
 from kubeproof.conformance.run.fault_commands import RECOVERY_FACTOR
@@ -121,7 +121,8 @@ class Campaign:
 
     def _test_fault(self, fault: Fault, number: int) -> bool:
         """Inject a fault, and check what it has done. Returns whether another one may follow."""
-        needs = [need for need in self._needs if need not in EXTRAS]
+        # The history of the fault is the check of `linearizable`.
+        needs = [need for need in self._needs if need not in EXTRAS and need.id != LINEARIZABLE]
         self._phase = f"before the fault {fault.name}"
         self._work = Account()
         spans = [span for id_ in SPANS if _BY_ID[id_] in needs for span in self._start_span(_BY_ID[id_])]
@@ -141,13 +142,15 @@ class Campaign:
         if unrecovered := recovery.explain():
             self._doubt(f"{self._phase}, {unrecovered}")
         self._members = [member for member in self._members if member not in recovery.down]
+        repeated = [need for need in needs if self._members and need.id not in NOT_REPEATED and self._is_open(need)]
         if self._members:
-            self._check_again([need for need in needs if need in NEEDS])
+            self._check_again([need for need in repeated if need in NEEDS])
             for span in spans:  # The leases have had time to end, and the next compaction would discard the history.
                 self._finish_span(*span)
-            self._check_again([need for need in needs if need in COMPACTION_NEEDS])
+            self._check_again([need for need in repeated if need in COMPACTION_NEEDS])
         is_survived = bool(injected.effects) and not (unrecovered or self._work.gaps or decide(self._work).violations)
-        self.faults.append(StoreFault(fault.name, injected.effects, is_survived))
+        unchecked = [need.id for need in needs if need not in repeated]
+        self.faults.append(StoreFault(fault.name, injected.effects, is_survived, unchecked))
         return not unrecovered
 
     def _inject(self, fault: Fault, probe: Probe, number: int) -> tuple[Injected, Recovery]:
@@ -167,7 +170,21 @@ class Campaign:
     def _add_findings(self, findings: Iterable[AnyFinding]) -> None:
         """Add the violations in a history, each to its need, even if `--only` has not selected that."""
         for finding in findings:
-            self._add(_BY_ID[finding.property], Account(findings=[finding]), "")
+            is_covered = self._accepts_whole(finding.property) and make_key(finding) not in get_accepted_keys()
+            keyed = finding._replace(code="", variant="") if is_covered else finding
+            self._add(_BY_ID[finding.property], Account(findings=[keyed]), "")
+
+    def _accepts_whole(self, id_: str) -> bool:
+        """Whether the bare id of a need accepts all its violations in a history.
+
+        Files from before histories had keys rely on that. They are for one endpoint without faults, so it reaches no further.
+        """
+        return len(self._versions) == 1 and not self._phase and id_ in get_accepted_keys()
+
+    def _identify(self, finding: AnyFinding) -> str | None:
+        """The check of a history stops at an operation that cannot be linearized, so no update may add a key for that."""
+        key = make_key(finding)
+        return key if key != LINEARIZABLE or self._accepts_whole(LINEARIZABLE) else None
 
     def _doubt(self, reason: str) -> None:
         self.gaps.append(Gap(GapKind.FAILED_WORK, shortened(reason), ()))
@@ -189,8 +206,7 @@ class Campaign:
 
     def _check_again(self, needs: Iterable[Need]) -> None:
         for need in needs:
-            if need.id not in NOT_REPEATED:
-                self._check_everywhere(need, 0)
+            self._check_everywhere(need, 0)
 
     def _check_everywhere(self, need: Need, race_s: float) -> None:
         self._announce(f"{need.id} {self._phase}".strip())
@@ -228,14 +244,9 @@ class Campaign:
             # The reason of a limit of the whole run stays the same for all needs.
             account.gaps = [gap if gap.limit else gap._replace(reason=f"{context}: {gap.reason}") for gap in account.gaps]
         if need not in EXTRAS:
-            omit_accepted(account, _identify)
+            omit_accepted(account, self._identify)
         self.rows.setdefault(need.id, Row(need)).account.extend(account)
         self._work.extend(account)
-
-
-def _identify(finding: AnyFinding) -> str | None:
-    """The check of a history stops at an operation that cannot be linearized, so accepting that would hide the rest."""
-    return None if finding.property == LINEARIZABLE and not finding.code else make_key(finding)
 
 
 def _attempt(id_: str, probe: Probe, check: Callable[[], object]) -> Account:

@@ -3,7 +3,7 @@
 `conform store` does so for the need `linearizable`, and during each fault. The checker knows more guarantees of etcd than
 Kubernetes needs, so this module drops some findings, and names the need for each of the others. A finding keeps its kind and its
 operation in its key, so that accepting one known difference hides no other. An operation that cannot be linearized has no
-code and cannot be accepted, since the checker stops there.
+code and gets no key, since the checker stops there.
 """
 
 from __future__ import annotations

@@ -188,8 +188,8 @@ SPANS: dict[str, Callable[[Probe], Verification]] = {
 }
 """The checks that span a fault, by their need, in the order in which they start: a compaction discards what was before it."""
 NOT_REPEATED = frozenset(
-    ("large_values", "watch_under_load", "watch_slow_reader", "progress_after_large_event", "progress_periodic", "linearizable")
+    ("large_values", "watch_under_load", "watch_slow_reader", "progress_after_large_event", "progress_periodic")
 )
-"""The needs whose costly checks do not run again after a fault. The history of the fault stands in for those of load."""
+"""The needs whose costly checks do not run again after a fault. The result names them."""
 MOSTLY_WAITING = frozenset(("watch_slow_reader", "progress_periodic", "lease_expiry", "lease_replaced"))
 """The needs that are checked at all members at the same time."""

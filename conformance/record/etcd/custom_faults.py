@@ -2,13 +2,15 @@
 
 Nothing tells kubeproof what a command does, or to which member. So a fault has taken effect only if the clients have noticed
 something that they did not notice just before it (members.py), or if a member reports a new term of Raft. A command that has hit
-the wrong process shows neither, and must not pass for a fault that the store has survived.
+the wrong process shows neither, and must not pass for a fault that the store has survived. This cannot exclude a
+coincidence: a store that stalls only while a harmless command runs.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import NamedTuple
 
 from kubeproof.conformance.record.etcd.client import Failed
@@ -72,6 +74,7 @@ def _inject(load: Load, fault: Fault, recovery_s: float) -> tuple[list[str], Rec
     members = load.members
     members.take_symptoms()
     load.sleep(CALM_S)
+    load.wait(partial(members.have_ended, members.waited_s), recovery_s)  # A timeout takes longer than the calm.
     usual = members.take_symptoms()
     term = _read_term(members.list_up())
     load.log.write("fault", fault.name)

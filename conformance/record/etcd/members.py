@@ -6,7 +6,8 @@ outcome, which tests nothing and makes a trace hard to check.
 
 from __future__ import annotations
 
-from collections import Counter, deque
+import time
+from collections import deque
 from collections.abc import Sequence
 from threading import Lock
 from typing import NamedTuple
@@ -41,7 +42,8 @@ class Members:
         self.waited_s = 0.0
         """The clock for stalls. It counts only requested sleep, so that a stall of this machine is not blamed on a member."""
         self._queue = deque(endpoints)
-        self._in_flight: Counter[Endpoint] = Counter()
+        self._in_flight: dict[Endpoint, list[float]] = {member: [] for member in endpoints}
+        """When each open request was sent, by the clock for stalls."""
         self._symptoms: dict[Symptom, None] = {}
         self._lock = Lock()
 
@@ -53,7 +55,7 @@ class Members:
         """Return the member for a request: all in turn, but the least busy first, so that a paused one blocks few clients."""
         with self._lock:
             up = (member for member in self._queue if member not in self.down)
-            chosen = min(up, key=self._in_flight.__getitem__, default=None)
+            chosen = min(up, key=lambda member: len(self._in_flight[member]), default=None)
             if chosen:
                 self._queue.remove(chosen)
                 self._queue.append(chosen)
@@ -61,21 +63,29 @@ class Members:
 
     def ask(self, member: Endpoint, op: str, req: JSON) -> JSON:
         """Send a request, and return its outcome: `resp`, `err` or `unknown`."""
-        with self._lock:
-            self._in_flight[member] += 1
         sent_s = self.waited_s
+        started = time.monotonic()
+        with self._lock:
+            self._in_flight[member].append(sent_s)
         line = member.client.ask(op, req)
         outcome = classify_outcome(line)
-        with self._lock:
-            self._in_flight[member] -= 1
+        has_stalled = self.waited_s - sent_s >= STALL_S
         if error := line.get("err"):
             self.failures.setdefault(error["msg"], Failed(error["code"], error["msg"]))
         if "unknown" in outcome:
             self.down.add(member)
-            self.note(member, UNANSWERED)
-        elif self.waited_s - sent_s >= STALL_S:
+            if has_stalled or time.monotonic() - started < STALL_S:  # Otherwise this machine has caused the timeout.
+                self.note(member, UNANSWERED)
+        if has_stalled:
             self.note(member, STALLED)
+        with self._lock:
+            self._in_flight[member].remove(sent_s)
         return outcome
+
+    def have_ended(self, before_s: float) -> bool:
+        """Whether all requests that were sent before a time of `waited_s` have ended, and their symptoms are noted."""
+        with self._lock:
+            return all(sent_s >= before_s for times in self._in_flight.values() for sent_s in times)
 
     def note(self, member: Endpoint, kind: str) -> None:
         """Note a symptom."""

@@ -44,6 +44,8 @@ class StoreFault(Struct):
     """What the clients have noticed of it; empty if it has changed nothing."""
     survived: bool
     """Whether it has taken effect, all members have recovered, and no check during or after it has failed."""
+    unchecked: list[str] = field(default_factory=list)
+    """The needs that were not checked again after it: the costly ones, and those that were already violated."""
 
 
 class StoreDetails(Details):

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import json
 import re
+import signal
+import time
 from functools import partial
 from types import SimpleNamespace
 
@@ -15,6 +17,7 @@ from click.testing import CliRunner
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.cli.record import record_etcd
+from kubeproof.conformance.commands.conform.store.cli import store
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.conform.store import compaction, concurrency, progress, result
 from kubeproof.conformance.conform.store.needs import SPANS
@@ -22,8 +25,10 @@ from kubeproof.conformance.conform.store.probe import COMPACTED, FUTURE
 from kubeproof.conformance.record.etcd import custom_faults, endpoint, load, members, shared
 from kubeproof.conformance.record.etcd.client import UNAVAILABLE, Client, Failed
 from kubeproof.conformance.record.etcd.custom_faults import Fault
+from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.acceptance import accept_keys
+from kubeproof.conformance.run.fault_commands import run_fault_command
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.etcd.histories import run
@@ -198,7 +203,8 @@ def test_members_that_share_no_data_are_violated_and_both_cleaned(address):
 def test_a_correct_store_survives(check, only):
     checked = check(Member, only, OUTAGE)
     assert checked.verdict == "holds", checked.message
-    assert checked.as_json()["faults"] == [{"name": "outage", "effects": ["requests failed at http://second"], "survived": True}]
+    effects = ["requests failed at http://second"]
+    assert checked.as_json()["faults"] == [{"name": "outage", "effects": effects, "survived": True, "unchecked": []}]
     assert "it has survived these faults: outage" in show(checked)
     assert "2 endpoints were tested" in show(checked)
 
@@ -208,6 +214,56 @@ def test_a_fault_that_changes_nothing_is_not_survived(check):
     assert (checked.verdict, checked.details["properties"]) == ("unknown", {"create": "holds"})
     assert "the fault outage changed nothing" in show(checked)
     assert "survived these" not in show(checked)
+
+
+def test_the_needs_that_are_not_checked_after_a_fault_are_named(check):
+    checked = check(store_faults.CountOfPage, "counts|create|large_values", "true")
+    assert "these needs were not checked again after each fault: large_values, counts" in show(checked)
+
+
+def test_a_timeout_that_has_begun_before_the_command_is_no_effect(check, monkeypatch):
+    take_symptoms = members.Members.take_symptoms
+    calm = []
+
+    def begin_calm(known):
+        symptoms = take_symptoms(known)
+        if not calm:
+            calm.append(known)
+            while not TimesOut.is_hanging:
+                time.sleep(0.01)
+        return symptoms
+
+    class TimesOut(Proxy):
+        is_hanging = False
+
+        def txn(self, request):
+            if calm and not TimesOut.is_hanging:
+                TimesOut.is_hanging = True
+                end_s = calm[0].waited_s + 1.5 * custom_faults.CALM_S
+                while calm[0].waited_s < end_s:
+                    time.sleep(0.01)
+                raise Failed(UNAVAILABLE, "Deadline Exceeded")
+            return self.forward(request)
+
+    monkeypatch.setattr(members.Members, "take_symptoms", begin_calm)
+    assert check(TimesOut, "create", "true").details.faults[0].effects == []
+
+
+@pytest.mark.parametrize(
+    ("clock_s", "waited_s", "symptoms"),
+    [(0, 0, [members.UNANSWERED]), (2, 2, [members.UNANSWERED, members.STALLED]), (2, 0.1, [])],
+    ids=["refused", "paused", "this machine has stalled"],
+)
+def test_a_timeout_is_a_symptom_only_if_the_main_thread_has_waited(monkeypatch, clock_s, waited_s, symptoms):
+    def ask(*_):
+        known.waited_s += waited_s
+        return {"err": {"code": UNAVAILABLE, "msg": "no response"}}
+
+    monkeypatch.setattr(members, "time", SimpleNamespace(monotonic=iter([0, clock_s]).__next__))
+    member = endpoint.Endpoint("", "", SimpleClient(ask))
+    known = members.Members([member])
+    known.ask(member, "Range", {})
+    assert ([symptom.kind for symptom in known.take_symptoms()], known.down) == (symptoms, {member})
 
 
 class Electing(Member):
@@ -254,6 +310,32 @@ def test_a_member_that_stays_down_is_unknown_and_no_fault_follows(connect, tmp_p
 def test_a_command_that_fails_is_bad_input(check):
     with pytest.raises(InvalidInput, match="outage: expected exit code 0, got 3: no such member"):
         check(Member, "create", "echo no such member; exit 3")
+
+
+def test_after_a_signal_the_command_ends_its_fault_and_no_key_remains(check, address, tmp_path):
+    def list_keys():
+        with Client(address) as client:
+            return [pair.key for pair in client.call(EVERYTHING).kvs]
+
+    before = list_keys()
+    with pytest.raises(KeyboardInterrupt), interrupt_on_signals():
+        check(Member, "list", "touch down; kill -TERM $PPID; sleep 0.5; rm down; touch back")
+    assert ((tmp_path / "back").exists(), list_keys()) == (True, before)
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGHUP])
+def test_the_signals_of_a_terminal_do_not_stop_a_command(number):
+    with run_fault_command("pause", f"kill -{number:d} $$", 60) as shell:
+        assert shell.wait() == 0
+
+
+@pytest.mark.parametrize("text", ["etcdctl --user root:secret defrag", "etcdctl --user root:secret --debug=true defrag"])
+def test_a_command_without_a_name_is_not_quoted(text):
+    with pytest.raises(InvalidInput, match="expected NAME=COMMAND") as raised:
+        CliRunner().invoke(
+            record_etcd, ["--endpoint", "", "--out", "-", "--custom-fault", text], standalone_mode=False, catch_exceptions=False
+        )
+    assert "secret" not in str(raised.value)
 
 
 # ---- bugs that only a fault shows
@@ -465,6 +547,40 @@ def test_a_known_difference_alone_can_be_accepted(check):
     assert found.keys() <= {*KNOWN}
     with accept_keys(KNOWN):
         assert check(WrongHeaders, "linearizable", OUTAGE).verdict == "holds"
+
+
+class WrongValues(Proxy):
+    def txn(self, request):
+        return self.forward(with_put(request, value=b"older"))
+
+
+class NoPreviousValues(Proxy):
+    def event(self, event):
+        return event._replace(prev_kv=event.prev_kv and event.prev_kv._replace(value=b"wrong"))
+
+
+@pytest.mark.parametrize(
+    ("bug", "key"), [(WrongHeaders, "linearizable"), (WrongValues, "linearizable"), (NoPreviousValues, "watch_previous_values")]
+)
+def test_a_stored_file_that_accepts_a_whole_need_still_works_for_one_endpoint(connect, tmp_path, bug, key):
+    def run_with(urls):
+        words = f"--endpoint {urls} --only ^linearizable$ --duration 0s --accepted accepted.toml"
+        done = CliRunner().invoke(store, words, standalone_mode=False, catch_exceptions=False)
+        return done.return_value, " ".join(done.output.split())
+
+    connect(bug)
+    (tmp_path / "accepted.toml").write_text(f'"{key}" = "known"\n')
+    code, output = run_with("http://second")
+    assert code == 0, output
+    assert ("accepted.toml accepts linearizable as a whole, which hides lost writes" in output) == (key == "linearizable")
+    assert run_with(URLS)[0] == 1
+
+
+def test_an_update_never_accepts_linearizable_as_a_whole(connect):
+    connect(WrongValues)
+    with accept_keys(()) as found:
+        checked = result.check_store("http://second", result.Options(only=re.compile("^linearizable$")), Limits())
+    assert (checked.property, "linearizable" in found) == ("linearizable", False)
 
 
 # ---- recordings
