@@ -2,9 +2,10 @@
 
     python -m benchmarks.mutants.sweeps TABLE
 
-The table has tabs and the columns file, line, old and new, like blind.tsv. Only a violation counts, and no crash or hazard. The
-seeds are those of `kubeproof simulate cluster` with all faults, from 1 on. They get the processor time that the sweeps take
-without a mistake, and each side stops at its first violation.
+The table has tabs and the columns file, line, old and new. A model that had not read the checks wrote failover.tsv, whose
+mistakes each need a failover. Only a violation counts, and no crash or hazard. The seeds are those of `kubeproof simulate
+cluster` with all faults, from 1 on. They get the processor time that the sweeps take without a mistake, and each side stops at
+its first violation.
 """
 
 from __future__ import annotations
