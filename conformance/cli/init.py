@@ -25,10 +25,11 @@ import click
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.lines import make_printable
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, name_application
+from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.inputs.applications import Application

@@ -28,11 +28,11 @@ from kubeproof.conformance.run.details.campaign import (
     FaultRow,
     ReferenceDifference,
 )
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known, suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput, Result
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 KIND = "conform"
 

@@ -85,13 +85,13 @@ from kubeproof.conformance.run.details.failover import (
     Outage,
     OutageTimes,
 )
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.failures import OUTAGES, name_failure
 from kubeproof.conformance.run.findings import Finding, accept
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import Result, Verdict, shortened
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 KIND = "failover"
 SEEDS = 3

@@ -26,8 +26,8 @@ from kubeproof.conformance.failover.inputs.versions import VERSIONED, list_versi
 from kubeproof.conformance.failover.upgrades import changes_versions, list_stages
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.failover import Concern
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 VERSION_SKEW = "version-skew"

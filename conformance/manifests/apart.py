@@ -12,9 +12,9 @@ from dataclasses import replace
 from kubeproof.conformance.manifests.discovery import name_some
 from kubeproof.conformance.manifests.joints import has_listed_workload, lists_objects, select_workload_kinds
 from kubeproof.conformance.manifests.reading import Inputs
+from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants.static import select_for
-from kubeproof.conformance.systems.kubernetes.objects.sentences import name_application
 
 UNRENDERED = "which cannot be rendered"
 ELSEWHERE = "which may be in another cluster; to check applications together, list them in one kustomization"

@@ -25,6 +25,7 @@ from kubeproof.conformance.manifests.properties import PROPERTIES, WITH_CAUSES
 from kubeproof.conformance.manifests.search.ranges import RangeProofs
 from kubeproof.conformance.manifests.sizes import list_turning_sizes
 from kubeproof.conformance.manifests.starts import Start, find_ranges, has_fixed_size, resize
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Verdict
@@ -38,7 +39,6 @@ from kubeproof.conformance.systems.kubernetes.invariants.sizes import (
     oppose_sizes,
 )
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 OF_DUMP = "the nodes of a dump are those for the present load"
 SEARCH_LONGER = "give `--time-limit 10m` or more, to search this size for longer"

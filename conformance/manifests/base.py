@@ -37,10 +37,12 @@ from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.manifests import BaseDetails, Fate, ManifestWarning
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.machine import MachineFault
 from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Incomplete, Unavailable, Unevaluated
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import enter_checkout, find_checkout
@@ -69,7 +71,6 @@ from kubeproof.conformance.systems.kubernetes.invariants.static import (
     select_for,
 )
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, name_application
 
 SCHEDULES = ("interval", "retryInterval", "timeout", "dependsOn", "healthChecks", "project", "syncPolicy", "ignoreDifferences")
 """The fields of owners and sources that say when and how manifests are applied, but not which."""

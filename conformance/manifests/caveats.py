@@ -28,11 +28,11 @@ from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.settings import IN_CONFIGURATION
 from kubeproof.conformance.manifests.world.exit_codes import find_untried_code
 from kubeproof.conformance.manifests.world.world import Cluster
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.release import Behaviour, Release
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.framework.scheduling import NODES_MIN

@@ -18,6 +18,7 @@ from contextlib import suppress
 from kubeproof.conformance.manifests.app_version import CLASSES, AppVersion, exists_everywhere, name_other_keys, read_keys
 from kubeproof.conformance.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.problem import Change, Missing
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, Decoder, Found, find_pod_template
@@ -30,7 +31,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.replicas import find_autosc
 from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced, has_annotation, require_update
 from kubeproof.conformance.systems.kubernetes.inputs.versions import resolve_kind
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.release import Release
 
 NOT_PRUNED = {

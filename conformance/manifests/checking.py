@@ -78,11 +78,13 @@ from kubeproof.conformance.manifests.traffic import HAZARDS
 from kubeproof.conformance.manifests.wiring import WIRING
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.progress import show_position
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.capabilities import find_helm_version
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Incomplete, Unavailable, Unevaluated
@@ -97,7 +99,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.values import add_values, f
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import explain_unapplied, list_resources, select_for
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and, name_application
 from kubeproof.conformance.workers.executor import Executor
 
 

@@ -14,10 +14,10 @@ from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.properties import PROPERTIES
 from kubeproof.conformance.manifests.search.examination import Examination
 from kubeproof.conformance.manifests.tasks import Task
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind, Limit
 from kubeproof.conformance.run.machine import MORE_MEMORY
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 NAMES_MAX = 3
 CROWDED = "other workloads may leave too little capacity for {}, and the joint search of all workloads did not finish"

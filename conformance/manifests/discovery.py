@@ -16,6 +16,7 @@ import msgspec
 
 from kubeproof.conformance.manifests.reading import NAMED_MAX
 from kubeproof.conformance.manifests.settings import Settings
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -35,7 +36,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.gitops.following import fol
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile import find_helmfiles, follow_helmfiles
 from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads
 from kubeproof.conformance.systems.kubernetes.inputs.reported_versions import list_reported_versions, may_report_versions
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 Versions = list[tuple[Application, Application | None]]
 """Applications, each with its deployed version unless it is new."""

@@ -18,6 +18,7 @@ from kubeproof.conformance.manifests.discovery import name_some
 from kubeproof.conformance.manifests.reading import decode_rendered
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
@@ -29,7 +30,6 @@ from kubeproof.conformance.systems.kubernetes.invariants.kinds import has_kind, 
 from kubeproof.conformance.systems.kubernetes.invariants.listings import may_list
 from kubeproof.conformance.systems.kubernetes.invariants.static import CREATORS, select_for
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import name_application
 from kubeproof.impl.apiserver.strategy import Kind
 
 

@@ -23,8 +23,10 @@ from kubeproof.conformance.manifests.accepted import (
 from kubeproof.conformance.manifests.citing import WrittenField, cite
 from kubeproof.conformance.manifests.events import parse_event
 from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import FailedDownload, Unevaluated
 from kubeproof.conformance.systems.kubernetes.inputs.confirming import BrokenMachine
@@ -32,12 +34,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import (
-    format_count,
-    format_object_name,
-    join_with_and,
-    name_application,
-)
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 
 NAMED_MAX = 3
 

@@ -14,9 +14,9 @@ from kubeproof.conformance.manifests.detail import tells_nodes_apart
 from kubeproof.conformance.manifests.events import parse_event
 from kubeproof.conformance.manifests.outcomes import Outcome
 from kubeproof.conformance.manifests.settings import IN_CONFIGURATION
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of
 from kubeproof.impl.scheduler.plugins.spread_constraints import constraints_of
 

@@ -52,10 +52,10 @@ from kubeproof.conformance.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.manifests.steps.running import is_attached_elsewhere
 from kubeproof.conformance.manifests.world.templates import Template
 from kubeproof.conformance.manifests.world.world import Scope, World
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import Constraint, constraints_of

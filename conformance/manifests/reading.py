@@ -39,6 +39,7 @@ from kubeproof.conformance.manifests.review import Review, review
 from kubeproof.conformance.manifests.risks import Effect, Risk
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.manifests.slips import find_slips
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, GivenRelease, ReleaseChoice, choose_release
@@ -69,7 +70,6 @@ from kubeproof.conformance.systems.kubernetes.invariants.static import (
 )
 from kubeproof.conformance.systems.kubernetes.manifests.releases import find_unmodelled, validate_unread
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 NAMED_MAX = 5
 DUMP_AS_DEPLOYED = ": to change a cluster, give its dump with --from, or as `from` in kubeproof.toml"

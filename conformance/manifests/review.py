@@ -30,10 +30,10 @@ from kubeproof.conformance.manifests.ordering import Ordering
 from kubeproof.conformance.manifests.problem import Change
 from kubeproof.conformance.manifests.resolving import resolve
 from kubeproof.conformance.manifests.risks import NAMES_RESOLVE, START, Effect, Risk
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 
 class Review(NamedTuple):

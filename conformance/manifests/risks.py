@@ -20,11 +20,11 @@ from kubeproof.conformance.manifests.properties import PROPERTIES
 from kubeproof.conformance.manifests.traffic import HAZARDS
 from kubeproof.conformance.manifests.wiring import WIRING
 from kubeproof.conformance.run.details.manifests import Place
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Location, Origin
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 READINESS = ("available", "budget_kept", "rollout_ends", "drain_ends", "pods_ready")
 """The properties that depend on whether pods become ready."""

@@ -18,6 +18,7 @@ from functools import cached_property
 from itertools import accumulate
 from pathlib import Path
 
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
@@ -29,7 +30,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.placeholders import read_va
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart
 from kubeproof.conformance.systems.kubernetes.inputs.template_conditions import Context, Template, Values
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.apiserver.patches.merge import merged
 
 TEMPLATES = "templates"

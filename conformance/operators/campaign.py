@@ -59,13 +59,13 @@ from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.campaign import DesignCoverage, KnownHazard
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.unfinished import Unfinished, hash_input, hash_program
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.conformance.workers.processes import Processes
 
 REPLAY_PATIENCE = 4

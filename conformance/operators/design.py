@@ -27,6 +27,7 @@ from kubeproof.conformance.operators.harness.record import (
 from kubeproof.conformance.proofs.custom_file import DesignFile, import_declaration, is_file_name
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.campaign import DesignCoverage
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -50,7 +51,6 @@ from kubeproof.conformance.systems.kubernetes.designs.watches import describe_wa
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import qualify_resource
 from kubeproof.conformance.systems.kubernetes.logs.facts.owners import COLLECTOR
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.conformance.systems.kubernetes.objects.writes import identify_actor
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 from kubeproof.impl.apiserver import messages

@@ -23,9 +23,9 @@ from kubeproof.conformance.operators.effects import identify
 from kubeproof.conformance.operators.harness.faults import describe_write_at
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, CUTS, Point
 from kubeproof.conformance.operators.ledger import DECIDED, REPLAYS, TRIES, Entry, Status
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, explain_stop
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.workers.executor import WorkerLost
 
 

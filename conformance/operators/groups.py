@@ -25,15 +25,11 @@ from kubeproof.conformance.operators.oracles import format_denied_request, forma
 from kubeproof.conformance.operators.states import format_field_path
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.campaign import CampaignEvent, FailureGroup
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
-from kubeproof.conformance.systems.kubernetes.objects.sentences import (
-    Target,
-    compose_sentence,
-    describe_object_change,
-    join_with_and,
-)
+from kubeproof.conformance.systems.kubernetes.objects.sentences import Target, compose_sentence, describe_object_change
 
 EVENTS_MAX = 400
 """The most events that are shown of a test. A hot loop has thousands."""

@@ -53,8 +53,8 @@ from kubeproof.conformance.operators.states import (
     format_field_path,
     has_timed_template,
 )
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.objects.confidential import WHOLE_PLACEHOLDER, Concealer
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 NAMED = 2
 """An effect names this many objects or fields, and counts the others."""

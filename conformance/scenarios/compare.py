@@ -29,12 +29,12 @@ from kubeproof.conformance.nodes.outcome import Difference
 from kubeproof.conformance.nodes.random_walks import RandomWalks, remove_bounds, start_members
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup, DifferingStep
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.scenarios.scenario import load
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.systems.raft.model.model import build_raft_model
 from kubeproof.conformance.systems.raft.model.setup import Setup
 

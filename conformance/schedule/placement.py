@@ -27,6 +27,7 @@ from kubeproof.conformance.run.details.placement import (
     Preemption,
     PreemptionCandidate,
 )
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -41,7 +42,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.admission import make_objec
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.reported_versions import list_reported_versions
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.scheduler.framework import (
     CycleState,
     Decision,

@@ -14,7 +14,7 @@ from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.conformance.run.english import format_count
 
 CAUSES_SHOWN = 10
 TEXT_MAX = 400

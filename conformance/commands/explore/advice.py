@@ -5,9 +5,9 @@ from __future__ import annotations
 from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES
 from kubeproof.conformance.report.opening import point_to_help
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredScenario
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.findings import NOT_AS_PINNED, NOT_REFINED, NOT_WITNESSED
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 AFTER_LIMIT = "use smaller bounds, or --checkpoint DIR, from which a later search resumes"
 AFTER_MISS = "raise the bounds if the violation needs more; if it is fixed, write `expected: holds` in the scenario"

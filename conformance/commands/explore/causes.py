@@ -15,10 +15,10 @@ from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.exploration import ExploredHazard, HazardAnswer
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.harm.merging import AnswerRank, rank_answer
 from kubeproof.conformance.systems.kubernetes.harm.recovery import TRANSIENT
 from kubeproof.conformance.systems.kubernetes.harm.wording import list_grounds, state_causes, state_harm
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 OUTAGE = "outage"
 OF_FAULTS = ("two_leaders", OUTAGE)

@@ -6,10 +6,10 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.english import format_count, join_with_and, pluralize
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.scenario import is_goal
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, pluralize
 
 SIZES = {
     "masters": ("control-plane node", "control-plane nodes"),

@@ -10,11 +10,11 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.commands.explore.hazards import list_reachable_hazards
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import NONE
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 Cells = Mapping[tuple[str, str], Result]
 """The results by their workloads and faults."""

@@ -22,11 +22,11 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import NONE
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 Searches = Sequence[Presenter[ExplorationDetails]]
 

@@ -45,11 +45,11 @@ from kubeproof.conformance.run.details.exploration import (
     ExplorationDetails,
     ExploredHazard,
 )
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.harm.wording import state_causes
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture

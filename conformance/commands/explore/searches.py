@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from kubeproof.conformance.commands.explore.failover_bounds import read_settings
 from kubeproof.conformance.report.diagnosis import Note, make_table
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, WorkloadSearch
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
 Group = list[WorkloadSearch]

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from msgspec import UNSET
 
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredScenario
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.run.english import join_with_and
 
 _OF_CONSENSUS = {
     "members": "{n} member{s}",

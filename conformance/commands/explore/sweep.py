@@ -13,10 +13,10 @@ from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SweepOutcome, SweepSummary
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.place import Place
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.sweep.faults import KINDS
 from kubeproof.conformance.systems.kubernetes.sweep.moments import ALL, MOMENTS
 

@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 from kubeproof.conformance.commands.failover.outages import find_excess, format_cell, name_column
 from kubeproof.conformance.run.details.failover import FailoverDetails
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 TICKS = 5
 

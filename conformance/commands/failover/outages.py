@@ -11,8 +11,8 @@ from msgspec import structs
 from kubeproof.conformance.report.diagnosis import Note, Table, make_table
 from kubeproof.conformance.report.tables import GAP
 from kubeproof.conformance.run.details.failover import TWO_LEADERS, FailoverDetails, OutageTimes
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 SUBJECTS = {
     "api-writes": "API writes",

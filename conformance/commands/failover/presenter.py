@@ -15,8 +15,8 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.failover import FailoverDetails
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 
 class FailoverPresenter(Presenter[FailoverDetails]):

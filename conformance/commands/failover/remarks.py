@@ -9,7 +9,7 @@ from kubeproof.conformance.failover.advice.caveats import assume_correct_code
 from kubeproof.conformance.failover.inputs.periods import format_seconds
 from kubeproof.conformance.report.diagnosis import Note
 from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, FailoverDetails
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.run.english import join_with_and
 
 Rows = Sequence[FailoverDetails]
 FULL_SEARCH = "--search tries more faults, and explains each hazard"

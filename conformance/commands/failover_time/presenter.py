@@ -21,8 +21,8 @@ from kubeproof.conformance.run.details.timing import (
     list_unsafe,
     state_condition,
 )
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 LONGER_FAILOVER = "a failover then takes that much longer"
 DEFAULT_TIMERS = "these timers are the defaults of Kubernetes, which do not rule this out"

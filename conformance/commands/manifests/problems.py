@@ -24,14 +24,10 @@ from kubeproof.conformance.run.details.manifests import (
     Repair,
     Suggestion,
 )
+from kubeproof.conformance.run.english import format_count, join_with_and, number_sentences
 from kubeproof.conformance.run.gaps import Doubt
 from kubeproof.conformance.run.verdict import Result
-from kubeproof.conformance.systems.kubernetes.objects.sentences import (
-    format_count,
-    join_with_and,
-    name_application,
-    number_sentences,
-)
+from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 
 HEADLINE_LENGTH_MAX = 87
 """With the verdict and the brackets, the sentence and its ids then fill 100 columns."""

@@ -15,9 +15,10 @@ from kubeproof.conformance.manifests.events import name_event
 from kubeproof.conformance.report.diagnosis import Note, make_table
 from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.run.details.manifests import BaseDetails, Exemption, ManifestsDetails, Repairs
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.properties import list_checked, list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, name_application
+from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 
 CLAIMS_MAX = 3
 ENFORCEMENTS = {

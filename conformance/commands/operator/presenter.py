@@ -19,8 +19,8 @@ from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes, note_unchecked
 from kubeproof.conformance.run.details.campaign import CampaignDetails, FailureGroup, ReachedLimit
 from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 REMARKS_MAX = 3
 """So many of the campaign's remarks stand in the scope. Those that call for action come first."""

@@ -14,9 +14,9 @@ from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, mak
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.proof import MutantDetails
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import Limit, name_reached_limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 
 def diagnose_mutants(results: Sequence[Result], limits: Sequence[Limit], *, explain: bool) -> Diagnosis:

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.report.diagnosis import Table, make_table
 from kubeproof.conformance.run.details.proof import NamedHypothesis, ProofDetails
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.models.coverage import INHERITED, INHERITED_SENTENCE, get_coverage
 
 UNPROVEN = "; this is assumed of the underlying systems, without a proof"

@@ -15,9 +15,9 @@ from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.placement import PlacementDetails
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 ALIKE_MAX = 20
 """More nodes with the same reason share a row."""

@@ -17,10 +17,10 @@ from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.failures import SIMULATION, name_failure
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 CLAIMS_SHOWN = 3
 MAIN_PROPERTIES = (

@@ -20,10 +20,10 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import AnyPresenter, count_passed
 from kubeproof.conformance.report.problems import list_gap_reasons, make_fixes
 from kubeproof.conformance.report.together import diagnose_all, format_time, has_failed
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import GapKind, name_reached_limits
 from kubeproof.conformance.run.progress import is_progress_shown, show_position
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 
 @dataclass

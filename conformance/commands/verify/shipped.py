@@ -30,6 +30,7 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.kinds import read_details
 from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import restore_account
@@ -39,7 +40,6 @@ from kubeproof.conformance.scenarios.actions import check_action_coverage
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.scenarios.track_record import find_skip_reason
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.workers.executor import Executor
 from kubeproof.conformance.workers.processes import make_local_executor
 

@@ -28,6 +28,7 @@ from kubeproof.conformance.operators.harness.inputs import LOOPBACK
 from kubeproof.conformance.run.acceptance import make_key, try_accept
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.elector import ElectorDetails, ElectorFinding, ElectorTest
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.output_kinds import LOG, MARK, RUN
@@ -36,7 +37,6 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.conformance.systems.election.trace.checking import list_hazardous
 from kubeproof.conformance.systems.election.trace.events import Trace, write_trace
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 KIND = "conform"
 HAZARD = "hazard"

@@ -10,8 +10,8 @@ from kubeproof.conformance.conform.generated.trial import REPLAYS
 from kubeproof.conformance.operators.properties import CONVERGES, NO_EXIT
 from kubeproof.conformance.run.acceptance import try_accept
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 
 

@@ -41,6 +41,7 @@ from kubeproof.conformance.run.details.campaign import (
     PlanViolation,
 )
 from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.findings import Excuse
 from kubeproof.conformance.run.gaps import GapKind
@@ -48,7 +49,6 @@ from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.output_kinds import MARK
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.workers.executor import WorkerLost
 
 SUBJECT = "generated plans"

@@ -33,12 +33,12 @@ from kubeproof.conformance.failover.inputs.records import (
     point_to,
 )
 from kubeproof.conformance.failover.inputs.spec import LEADER, LIMITS, PODS_REPLACED, ClusterSpec
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.election.failover_time import Timing, compute_fencing_margin, compute_longest_work
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.endpoint import READINESS_S
 from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing

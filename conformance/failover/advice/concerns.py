@@ -10,8 +10,8 @@ from kubeproof.conformance.failover.inputs.flags import EVICTION_TIMEOUT, GATES_
 from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, Health
 from kubeproof.conformance.failover.inputs.spec import LEADER, ClusterSpec
 from kubeproof.conformance.run.details.failover import Concern
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.systems.election.coordinated_time import GATE
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 

@@ -21,7 +21,7 @@ from kubeproof.conformance.failover.inputs.records import KUBELET, Endpoint
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.failover import STUCK_CLIENTS, Concern
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.conformance.run.english import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 SHARE_ENDPOINT = "point the kubelets to the `endpoint` of your users, which recovers"

@@ -18,8 +18,8 @@ from kubeproof.conformance.failover.inputs.records import ETCD
 from kubeproof.conformance.failover.inputs.revisions import list_revisions
 from kubeproof.conformance.failover.inputs.steps import Action
 from kubeproof.conformance.run.details.failover import ProcedureLayout, StepLayout
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 

@@ -66,8 +66,8 @@ from kubeproof.conformance.failover.inputs.periods import (
 )
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, Endpoint, Process, point_to
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.systems.election.failover_time import compute_step_down_time
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 

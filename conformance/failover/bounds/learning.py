@@ -18,7 +18,7 @@ from kubeproof.conformance.failover.bounds.servers import ServerBounds, add_back
 from kubeproof.conformance.failover.inputs.faults import Fault
 from kubeproof.conformance.failover.inputs.periods import Period, finish_work, intersect
 from kubeproof.conformance.failover.inputs.records import ETCD, Endpoint
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.impl.apiserver.server_endpoints import VALID_S
 from kubeproof.impl.control_plane.api_server import REGISTRATION_S
 from kubeproof.impl.control_plane.cluster import API_SERVER

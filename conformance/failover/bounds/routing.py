@@ -17,7 +17,7 @@ from kubeproof.conformance.failover.bounds.servers import DEAD_CONNECTION_S, LAT
 from kubeproof.conformance.failover.inputs.faults import Fault
 from kubeproof.conformance.failover.inputs.periods import Period, finish_work, format_seconds, intersect, subtract
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, STORAGE_WAIT_S, Endpoint, Process, Vrrp
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.conformance.run.english import format_count
 from kubeproof.impl.apiserver.server_endpoints import VALID_S
 from kubeproof.impl.control_plane.api_server import REGISTRATION_S
 from kubeproof.impl.control_plane.cluster import API_SERVER

@@ -42,7 +42,7 @@ from kubeproof.conformance.failover.inputs.periods import (
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import DATASTORE, ETCD, STORAGE_WAIT_S, Health, Process
 from kubeproof.conformance.failover.inputs.steps import ATTEMPT_S, Action
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.conformance.run.english import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.connection import BACKOFF_MAX_S, HANDSHAKE_S
 from kubeproof.impl.control_plane.keepalive import DEAD_CONNECTION_MS

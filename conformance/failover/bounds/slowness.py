@@ -36,8 +36,8 @@ from kubeproof.conformance.failover.inputs.periods import format_latency, format
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, Endpoint, Process
 from kubeproof.conformance.run.details.failover import LatencyEffects
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.systems.election.coordinated_time import GATE
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.conformance.systems.kubernetes.outages import has_majority
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.endpoint import READINESS_S

@@ -44,9 +44,9 @@ from kubeproof.conformance.failover.inputs.records import (
 from kubeproof.conformance.failover.inputs.rollouts import read_pod
 from kubeproof.conformance.failover.inputs.spec import LIMITS
 from kubeproof.conformance.run.configuration import Keys, reject_key
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.election.failover_time import Timing
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
 

@@ -16,11 +16,11 @@ from kubeproof.conformance.failover.inputs.readers.registration import TAINT
 from kubeproof.conformance.failover.inputs.records import BUNDLED, ENDPOINT, KUBELET, Host
 from kubeproof.conformance.manifests.world.topology import iter_strings
 from kubeproof.conformance.run.configuration import reject_key
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import CONTROL_PLANE_ROLES
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 ROLE = CONTROL_PLANE_ROLES[0]
 OF_RANCHER = ("k3s", "rke2")

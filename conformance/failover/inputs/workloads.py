@@ -35,7 +35,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_te
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import shorten_scheduler_message
+from kubeproof.conformance.systems.kubernetes.objects.unschedulable import shorten_scheduler_message
 from kubeproof.conformance.systems.kubernetes.outages import is_removed_without_kubelet, is_replaced_on_dead_node
 from kubeproof.impl.controllers.node_taints import UNREACHABLE
 from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of

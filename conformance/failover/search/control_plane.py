@@ -24,6 +24,7 @@ from kubeproof.conformance.failover.search.leases import list_leases
 from kubeproof.conformance.failover.search.losses import find_zone_loss, list_machine_losses
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.skew import list_minors
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.election.coordinated_time import GATE
@@ -31,7 +32,6 @@ from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import EXTERNAL, STACKED
 from kubeproof.conformance.systems.kubernetes.model.failover.gates import CONSISTENCY, WATCH_LIST
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane, Loss, LostNodes
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 

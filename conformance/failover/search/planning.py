@@ -26,6 +26,7 @@ from kubeproof.conformance.failover.skew import account_for_skew
 from kubeproof.conformance.manifests.cluster.api import Api
 from kubeproof.conformance.manifests.left_out import report_left_out
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_value
@@ -37,7 +38,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import CREATION, EVICTION, Activity
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, UserWorkload, get_job_spec, omit_names
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER

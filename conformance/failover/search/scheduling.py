@@ -20,6 +20,7 @@ from kubeproof.conformance.failover.search.planning import Search
 from kubeproof.conformance.failover.search.running import Searcher, SearchResult, delete_run
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.limits import FirstTurn
@@ -27,7 +28,6 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.kept import PackedResult, pack_result, unpack_result
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.interruptions import make_gap
 from kubeproof.conformance.workers.processes import make_local_executor

@@ -18,13 +18,13 @@ from kubeproof.conformance.interactive import documented
 from kubeproof.conformance.interactive.conditions import CONDITION
 from kubeproof.conformance.interactive.screen import DocumentedHazard, PastStep, Progress, Screen
 from kubeproof.conformance.interactive.stepper import Position, Stepper
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
 from kubeproof.conformance.run.renaming import Renaming
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 FAILOVER = "failover"
 ANSWERED = (FAILOVER, "coordinated-election", "operator-lease")

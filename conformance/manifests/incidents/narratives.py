@@ -17,14 +17,11 @@ from kubeproof.conformance.manifests.accepted import format_entry
 from kubeproof.conformance.manifests.outcomes import Counterexample, Placement, Step, Write
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.manifests import ClusterStep, ManifestViolation, NodeState, Place, PodState
+from kubeproof.conformance.run.english import format_count, join_with_and, number_sentences
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import (
-    format_count,
-    join_with_and,
-    name_controller,
-    number_sentences,
-)
+from kubeproof.conformance.systems.kubernetes.objects.sentences import name_controller
+from kubeproof.conformance.systems.kubernetes.objects.unschedulable import shorten_scheduler_message
 
 INSTALL = "install"
 NAMES_SHOWN = 12
@@ -235,7 +232,7 @@ def describe_ending(counterexample: Counterexample) -> Iterator[str]:
         if pod.message and pod.phase == "unready":  # It may be what the concerned pods wait for.
             waiting.setdefault(f"not ready: {pod.message}", []).append(pod.name)
         elif pod.message and (pod.workload in workloads or not workloads):
-            waiting.setdefault(f"Pending: {sentences.shorten_scheduler_message(pod.message)}", []).append(pod.name)
+            waiting.setdefault(f"Pending: {shorten_scheduler_message(pod.message)}", []).append(pod.name)
     for message, names in waiting.items():
         subject = f"pod {names[0]} is" if len(names) == 1 else f"pods {abbreviate_names(names)} are"
         yield f"{subject} {message}"
@@ -263,7 +260,7 @@ def _index_pods(placement: Placement) -> dict[str, PodState]:
     pods = {}
     for pod in placement.pods:
         name = sentences.qualify_name(pod.name, pod.workload.namespace)
-        message = sentences.shorten_scheduler_message(pod.message)
+        message = shorten_scheduler_message(pod.message)
         pods[name] = PodState(format_ref(pod.workload), pod.node, pod.phase, pod.revision, message)
     return pods
 

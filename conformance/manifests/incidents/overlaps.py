@@ -10,8 +10,8 @@ from collections.abc import Iterator, Mapping
 
 from kubeproof.conformance.manifests.incidents.paces import Pace
 from kubeproof.conformance.manifests.incidents.remedies import SCALED, Remedy
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 
 def mark_overlaps(remedy: Remedy, objects: Mapping[Ref, Json]) -> Remedy:

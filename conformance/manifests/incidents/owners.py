@@ -21,13 +21,14 @@ from msgspec import structs
 
 from kubeproof.conformance.manifests.incidents.patches import describe_unexplored
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Suggestion, collect_suggestions
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Doubt
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.inputs.custom import AUTOSCALER, ROLLING, StandIn
 from kubeproof.conformance.systems.kubernetes.inputs.expressions import NotEvaluable, fill, is_true, trace
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 from kubeproof.impl.apiserver.patches.merge import merged
 
 VERBATIM = ("assumptions_made", "assumptions_of_search", "main_assumptions", "counterexample")

@@ -65,6 +65,7 @@ from kubeproof.conformance.run.details.manifests import (
     RenderedChart,
     collect_suggestions,
 )
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.limits import Limits
@@ -76,7 +77,6 @@ from kubeproof.conformance.systems.kubernetes.invariants.static import Assessmen
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 KIND = "manifests"
 VALIDATED_KINDS = {BY_RESOURCE[resource].name for resource in VALIDATED}

@@ -47,6 +47,7 @@ from kubeproof.conformance.manifests.outcomes import Counterexample, Outcome
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.traffic import HAZARDS
 from kubeproof.conformance.run.details.manifests import Place, Suggestion
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
@@ -54,7 +55,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import Applica
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
 from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field, walk
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 SUGGESTIONS_MAX = 2
 REMEDIES_MAX = 3

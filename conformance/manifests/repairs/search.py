@@ -22,11 +22,11 @@ from kubeproof.conformance.manifests.repairs.secrecy import list_confidential_li
 from kubeproof.conformance.manifests.repairs.workspace import Check, Workspace
 from kubeproof.conformance.run.details.evidence import Edit
 from kubeproof.conformance.run.details.manifests import BaseDetails, Failure, ManifestsDetails, ManifestViolation, Repair, Repairs
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.outputs import make_scratch_folder
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 SUGGESTION_CHECKS_MAX = 12
 CHECKS_MAX = 40

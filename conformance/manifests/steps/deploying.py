@@ -35,8 +35,8 @@ from kubeproof.conformance.manifests.steps.probing import is_follower
 from kubeproof.conformance.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.manifests.world.templates import get_template_digest
 from kubeproof.conformance.manifests.world.world import World
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import Step
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 DEPLOYER = "deployer"
 SCHEDULE = "schedule"

@@ -21,7 +21,7 @@ from kubeproof.conformance.manifests.state import (
 )
 from kubeproof.conformance.manifests.steps.running import KUBELET
 from kubeproof.conformance.manifests.world.world import World
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.conformance.run.english import format_count
 
 RUNNING = (UNREADY, READY, AVAILABLE)
 

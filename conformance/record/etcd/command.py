@@ -19,8 +19,8 @@ from kubeproof.conformance.record.etcd.server import NOT_INSTALLED, EtcdFailed, 
 from kubeproof.conformance.record.etcd.shared import record_endpoint
 from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 FAULT_NOUNS = {"crash": "kill", "stop": "shutdown", "pause": "pause", "move_leader": "leadership transfer", "panic": "panic"}
 """What the summary calls the actions of a Run that disturb a member."""

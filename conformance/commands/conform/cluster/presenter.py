@@ -13,12 +13,12 @@ from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.acceptance import read_property
 from kubeproof.conformance.run.details.cluster import ClusterDetails, ClusterDifference
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.features import Support
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.properties import list_unchecked
 from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 
 class ClusterPresenter(Presenter[ClusterDetails]):

@@ -10,7 +10,7 @@ from kubeproof.conformance.failover.inputs.merging.machines import Inventory
 from kubeproof.conformance.failover.inputs.readers.facts import Facts, Tree, Value
 from kubeproof.conformance.failover.inputs.records import SERVING
 from kubeproof.conformance.failover.inputs.versions import UNKNOWN, VERSIONED, Version, list_version_keys, parse_minor
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.run.english import join_with_and
 
 
 def find_reported_version(facts: Facts) -> Value | None:

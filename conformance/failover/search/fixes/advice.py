@@ -25,6 +25,7 @@ from kubeproof.conformance.failover.search.planning import Search
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.search.running import Searcher, SearchResult
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation, TriedFix
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
@@ -32,7 +33,6 @@ from kubeproof.conformance.scenarios.recorded import read_header
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.harm.recovery import TRANSIENT
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import CRASH, MACHINE, NODE
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.release import Behaviour
 
 STATES_MIN = 20_000

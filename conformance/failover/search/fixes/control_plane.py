@@ -27,11 +27,11 @@ from kubeproof.conformance.failover.search.losses import find_zone_loss, list_ma
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.systems.election.takeover import find_overlap
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import PAUSE, RESTORE
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.release import Behaviour
 

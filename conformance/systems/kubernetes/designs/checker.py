@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 
 from kubeproof.conformance.proofs.custom_file import DesignFile
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.designs.assumptions import Change, select_checks
 from kubeproof.conformance.systems.kubernetes.designs.mapping import DesignMapping
 from kubeproof.conformance.systems.kubernetes.designs.past import Past
@@ -35,7 +36,6 @@ from kubeproof.conformance.systems.kubernetes.designs.search import Bindings
 from kubeproof.conformance.systems.kubernetes.designs.steps import Failure, StepMatcher
 from kubeproof.conformance.systems.kubernetes.designs.tally import Remark, Tally, Violation
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 from kubeproof.models.logic.deadline import check_time
 from kubeproof.models.logic.formulas import Formula

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 
 import msgspec
 
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.designs.checker import DesignChecker
 from kubeproof.conformance.systems.kubernetes.designs.mapping import normalize_resource
 from kubeproof.conformance.systems.kubernetes.designs.past import Past
@@ -19,7 +20,6 @@ from kubeproof.conformance.systems.kubernetes.designs.search import evaluate
 from kubeproof.conformance.systems.kubernetes.designs.tally import Tally, Violation
 from kubeproof.conformance.systems.kubernetes.logs.facts.selectors import matches
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 
 _ADVICE = "let the operator watch these objects; or remove or narrow the watch in the design, and prove the goals again"

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.designs.checker import DesignChecker
 from kubeproof.conformance.systems.kubernetes.designs.tally import Tally
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 
 def count_steps(checker: DesignChecker, tally: Tally) -> dict[str, int]:

@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 
+from kubeproof.conformance.run.long_values import skip_common_start
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Bound, Deviation
 from kubeproof.conformance.systems.kubernetes.explain.comparison import matters
-from kubeproof.conformance.systems.kubernetes.objects.sentences import skip_common_start
 
 VERBS = {"POST": "creates", "PUT": "updates", "PATCH": "patches", "DELETE": "deletes"}
 LONGEST_VALUE = 120

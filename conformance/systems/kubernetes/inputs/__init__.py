@@ -13,4 +13,5 @@ Every object keeps its file and line, so that errors and findings can point to t
     hooks  jobs  replicas  references     interpret hooks, autoscalers, and what pods refer to
     admission  merging  updates           validate objects and their updates with the reference API server
     salvage  marks  defects               read the rest of a broken file or object
+    application_names                     name an application in a message
 """

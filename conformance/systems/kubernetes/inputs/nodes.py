@@ -14,13 +14,13 @@ from itertools import zip_longest
 from math import ceil
 from typing import NamedTuple
 
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import find_autoscalers
 from kubeproof.conformance.systems.kubernetes.objects.fields import CONTROL_PLANE_ROLES, HOSTNAME, REQUIRED, ROLE, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.apiserver.quantities import InvalidQuantity, Quantity, parse
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
@@ -18,7 +19,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.files import state_problem
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_deleted_first, is_hook, is_left_in_cluster, list_steps
 from kubeproof.conformance.systems.kubernetes.inputs.merging import merge
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.apiserver.strategy import Object

@@ -16,6 +16,7 @@ from itertools import groupby
 from math import nan
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
@@ -31,7 +32,6 @@ from kubeproof.conformance.systems.kubernetes.invariants.fields import COMPARISO
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import HIDDEN_FAILURE, Invariant, explain_failure
 from kubeproof.conformance.systems.kubernetes.invariants.listings import sort_lists
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.apiserver.cel.notations import UNIT, Quantity
 from kubeproof.impl.apiserver.cel.programs import Budget, Program, TooExpensive
 from kubeproof.impl.apiserver.cel.syntax import Node

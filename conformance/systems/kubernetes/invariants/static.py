@@ -16,6 +16,7 @@ from fnmatch import fnmatchcase
 from os.path import normpath
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import explain_unknown_value
@@ -32,7 +33,6 @@ from kubeproof.conformance.systems.kubernetes.invariants.offences import View, f
 from kubeproof.conformance.systems.kubernetes.invariants.reads import find_reads
 from kubeproof.conformance.systems.kubernetes.invariants.sizes import Sizes, align_sizes, oppose_sizes, reads_replicas
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.apiserver.strategy import Kind
 
 AUTOSCALER = "HorizontalPodAutoscaler"

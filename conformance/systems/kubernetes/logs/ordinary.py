@@ -20,6 +20,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import join_names
@@ -64,7 +65,6 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.unplaced i
     doubt_unplaced,
     list_concerned,
 )
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 NEEDS = {
     ELECTION_SAFETY: "it needs elections in the logs of two members",

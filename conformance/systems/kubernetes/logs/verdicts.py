@@ -15,6 +15,7 @@ from msgspec import UNSET
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails, Incident, LeaseHolder
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import CheckedTrace, Recap, TraceFinding, cite_finding
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
@@ -57,7 +58,6 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Source
 from kubeproof.conformance.systems.kubernetes.logs.readers.watches import WatchReader
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import TOLERATED, UNFENCED
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import rank_finding
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 ONLY_EVENTS = "Events name new leaders, but not when former ones stop: add the audit log, or the logs of the components"
 WITHOUT_WATCH = "without a recorded watch, invariants are checked only for the objects that the logs have"

@@ -13,6 +13,7 @@ from typing import Any
 from urllib.parse import unquote
 
 from kubeproof.conformance.explore.system import Action, Event, Local, Message, Narrated
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.model.api import MAINTENANCE, Api, Got, Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.informers import BREAK, SEE, START
 from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import After
@@ -112,7 +113,7 @@ def _describe_deliveries(state: Any, event: Event) -> str:
     else:
         delivered = [pending[event.argument][0]] if event.name.removesuffix(DELAYED_SUFFIX) == SEE and pending else []
     nouns = {"ADDED": "the creation", "MODIFIED": "a change", "DELETED": "the deletion"}
-    return sentences.join_with_and(
+    return join_with_and(
         f"{nouns[delivery.type]} of {sentences.format_kind_and_name(json.loads(delivery.text))}"
         if delivery.type in nouns
         else "the end of a watch"

@@ -5,5 +5,5 @@ object is a `Write` (`writes`). `states` keeps the writes as a multi-version sto
 specifications and the hazards what a controller's cache may have held (`caches`), and what admission may have rejected
 (`quotas`). Where a recording is incomplete, `effects` continues an object over a write without a response, `partial` says which
 of its fields are known, and `edges`, `filters` and `sweeps` what else may justify a write. For reports, `sentences` describes
-writes in English, and `confidential` redacts passwords.
+writes in English, `unschedulable` shortens the scheduler's messages, and `confidential` redacts passwords.
 """

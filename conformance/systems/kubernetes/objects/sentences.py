@@ -10,10 +10,13 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator
 from functools import cache
-from itertools import groupby, zip_longest
+from itertools import groupby
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.english import format_count, join_with_and, number_sentences, pluralize  # noqa: F401
+from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application  # noqa: F401
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values, conceal
+from kubeproof.conformance.systems.kubernetes.objects.unschedulable import shorten_scheduler_message  # noqa: F401
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import Object, collection_of
 
@@ -178,23 +181,6 @@ def name_controller(kind: str) -> str:
     return f"the {_CONTROLLERS.get(kind, kind)} controller"
 
 
-def number_sentences(sentences: Iterable[str]) -> list[str]:
-    """Return the sentences with their numbers, which are aligned."""
-    texts = list(sentences)
-    return [f"{number:>{len(str(len(texts)))}}. {text}" for number, text in enumerate(texts, 1)]
-
-
-def format_count(count: int, noun: str) -> str:
-    """Return a number with its noun: "1 pod", "2 pods"."""
-    return f"{count:,} {noun if count == 1 else pluralize(noun)}"
-
-
-def join_with_and(texts: Iterable[str]) -> str:
-    """Return an enumeration: "a, b and c"."""
-    *first, last = [*texts] or [""]
-    return f"{', '.join(first)} and {last}" if first else last
-
-
 def _find_idioms(kind: str, target: Target, before: Object, after: Object) -> Iterator[tuple[Clause, tuple[str, ...]]]:
     """Yield the updates for which Kubernetes has a verb, each with the fields that this verb explains."""
 
@@ -321,15 +307,6 @@ def _omit_name(write: Clause) -> tuple[str, str, str, str]:
     return write.verb, write.object.noun, write.detail, write.rejection
 
 
-def pluralize(word: str) -> str:
-    """Return the plural of a noun, which is also how English forms the third person of a verb."""
-    if word.endswith("y") and word[-2:-1] not in "aeiou":
-        return f"{word[:-1]}ies"
-    if word.endswith("s") and not word.endswith(("ss", "us")):  # Endpoints, or a resource whose kind is unknown
-        return word
-    return f"{word}es" if word.endswith(("s", "sh", "ch", "x")) else f"{word}s"
-
-
 def _get_name(value: Object) -> str:
     prefix = _get_field(value, "metadata", "generateName")
     return str(_get_field(value, "metadata", "name") or (f"{prefix}*" if prefix else ""))
@@ -355,22 +332,3 @@ def _decode_body(body: bytes) -> Object:
         return _coerce_to_mapping(json.loads(body))
     except (ValueError, RecursionError):
         return {}
-
-
-def shorten_scheduler_message(message: str) -> str:
-    """Return why no node fits, without what the scheduler says about its attempts to make room."""
-    return message.partition(" preemption:")[0].removesuffix(" no new claims to deallocate,").rstrip(".,")
-
-
-def name_application(subject: str) -> str:
-    """Return the name of an application in a line of text, where a single dot would look like a full stop."""
-    return "this folder" if subject == "." else subject.removesuffix(" (.)")
-
-
-def skip_common_start(text: str, other: str, length: int) -> str:
-    """Return a text from shortly before it differs from another one, if a cut after `length` characters would hide that."""
-    common = next((index for index, (own, its) in enumerate(zip_longest(text, other)) if own != its), 0)
-    if max(len(text), len(other)) <= length or common <= length // 2:
-        return text
-    quote = '"' if text.startswith('"') else ""
-    return f"{quote}...{text[common - length // 3 :]}"

@@ -17,6 +17,7 @@ from copy import copy
 from functools import partial
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.host.driver import Processes, Unrest, choose_by_priority
 from kubeproof.conformance.systems.kubernetes.objects import sentences
@@ -132,7 +133,7 @@ class Step(NamedTuple):
             what = sentences.compose_sentence(what.actor, [sentences.describe_object_change(what.old, what.new)])
         if not self.violation:
             return what
-        return f"{what}; this breaks {sentences.join_with_and(sorted(self.violated))}: {self.violation}"
+        return f"{what}; this breaks {join_with_and(sorted(self.violated))}: {self.violation}"
 
 
 class _LateCall(NamedTuple):

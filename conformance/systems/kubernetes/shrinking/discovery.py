@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, KINDS, UserWorkload, get_job_spec
 from kubeproof.conformance.systems.kubernetes.shrinking.placement import Surroundings, find_placement
 from kubeproof.conformance.systems.kubernetes.shrinking.quotas import measure_headroom

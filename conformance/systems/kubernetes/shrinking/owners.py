@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.model.failover.given import (
@@ -33,7 +34,6 @@ from kubeproof.conformance.systems.kubernetes.model.failover.properties import C
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import DELETE, make_claim_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.conformance.systems.kubernetes.shrinking.deadlines import measure_slack
 from kubeproof.conformance.systems.kubernetes.shrinking.placement import PREFERRED, Placement, Surroundings
 from kubeproof.conformance.systems.kubernetes.shrinking.quotas import Headroom

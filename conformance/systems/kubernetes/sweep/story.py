@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects.fields import name
@@ -16,7 +17,6 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import (
     compose_sentence,
     describe_object_change,
     describe_write_request,
-    join_with_and,
 )
 from kubeproof.conformance.systems.kubernetes.sweep import faults
 from kubeproof.conformance.systems.kubernetes.sweep.branch import REST_MS, Branch, is_renewal

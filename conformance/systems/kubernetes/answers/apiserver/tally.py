@@ -9,6 +9,7 @@ import re
 from collections.abc import Collection
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.features import NUMERIC_VERSIONS, Consequence, Feature, Support, merge_features
 from kubeproof.conformance.run.format import Conclusion
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -20,7 +21,6 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.interference imp
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.operations import Offer, Operation
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import RankedMismatch, RecordedRequest
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 DISTURBED = "differs, which the cluster's controllers may cause: record the API server alone"
 

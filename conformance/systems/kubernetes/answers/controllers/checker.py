@@ -19,6 +19,7 @@ from typing import Any
 from msgspec import UNSET
 
 from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, Described
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, ComparingChecker, Mismatch
 from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import create_cloud, find_cloud_differences
@@ -37,7 +38,6 @@ from kubeproof.conformance.systems.kubernetes.answers.controllers.writes import 
 from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
 from kubeproof.conformance.systems.kubernetes.host.driver import Unrest
 from kubeproof.conformance.systems.kubernetes.objects.fields import items, uid
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.manager import ControllerManager

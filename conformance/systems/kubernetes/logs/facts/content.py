@@ -13,12 +13,12 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from kubeproof.conformance.run.long_values import skip_common_start
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, REDUCED
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import decode_document
 from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduce_object
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_both
 from kubeproof.conformance.systems.kubernetes.objects.masks import may_be_same
-from kubeproof.conformance.systems.kubernetes.objects.sentences import skip_common_start
 
 MAX_VALUE_LENGTH = 60
 """The number of characters of a value that a message repeats."""

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from functools import cache
 
 from kubeproof.conformance.explore.system import Label
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, steps
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import OWNERS
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect
@@ -28,13 +29,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import KUBELET, NO_RESPONSE, SCHEDULER, Task
 from kubeproof.conformance.systems.kubernetes.objects import fields
-from kubeproof.conformance.systems.kubernetes.objects.sentences import (
-    Clause,
-    Target,
-    compose_sentence,
-    describe_write_request,
-    format_count,
-)
+from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, Target, compose_sentence, describe_write_request
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.controllers.job import is_finished
 

@@ -10,13 +10,13 @@ from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace
 
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.roster import Action, Change, Machine, Roster
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import A_USER, FAULTS, Move
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 ADMINISTRATOR = "administrator"
 MACHINES = "control plane"

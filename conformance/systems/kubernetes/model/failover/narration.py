@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from msgspec.structs import replace
 
 from kubeproof.conformance.explore.system import Action, Event, Local, Narrated
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, steps, work_queue
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Change, Effect, Exchange
@@ -142,7 +143,7 @@ def narrate_move(names: Names, state: State, move: Move) -> Narrated:
     if BUDGET_EXCEEDED in move.after.marks:
         text += f"; {_explain_eviction(state)}"
     if move.observed:
-        pods = sentences.format_count(move.observed, "earlier creation")
+        pods = format_count(move.observed, "earlier creation")
         text += f"; its watch still lags, but delivers {pods}, which it takes for what it expects"
     if move.begun is not None and not move.begun.is_in_flight:
         text += f"; {_describe_lag(during, move.begun)}"
@@ -231,7 +232,7 @@ def describe_quorum_loss(names: Names, state: State, move: Move) -> str:
     lost = state.past.lost_machines + 1
     one_of = f"{'one' if lost == 1 else 'another'} of the {names.masters} control-plane nodes"
     machine = "the only control-plane node" if names.masters == 1 else one_of
-    left = f"{names.masters - lost} of {sentences.format_count(names.masters, 'member')}"
+    left = f"{names.masters - lost} of {format_count(names.masters, 'member')}"
     return f"{machine} is lost with its member of etcd; with {left}, etcd loses its quorum"
 
 
@@ -277,7 +278,7 @@ def _explain_eviction(state: State) -> str:
     healthy = count_healthy_pods(state.items) - 1
     return (
         f"the API server allows that, since the status of PodDisruptionBudget {budget.name} is outdated ({believed}); "
-        f"the eviction leaves {sentences.format_count(healthy, 'healthy pod')}, "
+        f"the eviction leaves {format_count(healthy, 'healthy pod')}, "
         f"and the budget requires {budget.value['spec']['minAvailable']}"
     )
 
@@ -385,7 +386,7 @@ def describe_unsent(requests: Items) -> str:
     """Return what requests would do, as in "bind pod web-1 to node-0"."""
     writes = [write for write in map(sentences.describe_write_request, map(rebuild_request, requests)) if write]
     texts = [f"{write.verb} {write.object} {write.detail}".strip() for write in writes]
-    return sentences.join_with_and(
+    return join_with_and(
         [text if texts.count(text) == 1 else f"{text} ({texts.count(text)} times)" for text in dict.fromkeys(texts)]
     )
 

@@ -18,6 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words, name_operation
 from kubeproof.conformance.systems.kubernetes.invariants.listings import UNSORTED, lists_pods, reads_order
@@ -25,7 +26,6 @@ from kubeproof.conformance.systems.kubernetes.invariants.reads import ANY_TYPE, 
 from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 from kubeproof.conformance.systems.kubernetes.model.failover.fidelity import Fidelity
 from kubeproof.conformance.systems.kubernetes.model.failover.reductions import REJECTED_MAX
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.impl.apiserver import schema
 from kubeproof.impl.apiserver.cel.syntax import Node
 

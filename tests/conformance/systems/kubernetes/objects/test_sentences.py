@@ -13,8 +13,6 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import (
     compose_sentence,
     describe_object_change,
     describe_write_request,
-    format_count,
-    number_sentences,
 )
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -154,8 +152,3 @@ def test_a_sentence_has_all_writes() -> None:
 def test_a_name_with_spaces_stays_whole() -> None:
     writes = [describe_object_change(None, {"kind": "Role", "metadata": {"name": name}}) for name in ("team a", "team b")]
     assert compose_sentence("it", writes) == "it creates Roles team a and team b"
-
-
-def test_numbers() -> None:
-    assert number_sentences("abcdefghij")[::9] == [" 1. a", "10. j"]
-    assert [format_count(1, "pod"), format_count(0, "NetworkPolicy")] == ["1 pod", "0 NetworkPolicies"]
