@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from kubeproof.models.logic.formulas import FALSE, TRUE, And, Formula, LanguageError, Not, Or
+from kubeproof.models.logic.formulas import FALSE, TRUE, And, Formula, LanguageError, Not, Or, disjunction
 
 if TYPE_CHECKING:
     from kubeproof.models.typed_store.kinds import Kind
@@ -65,7 +65,9 @@ class Term(Formula):
     type: ValueType
 
     def __eq__(self, other: object) -> Any:
-        return Same(self, convert(other, self.type, describe(self)))
+        value = convert(other, self.type, describe(self))
+        _require_different(self, value)
+        return Same(self, value)
 
     def __ne__(self, other: object) -> Any:
         return Not(self == other)
@@ -243,7 +245,20 @@ def check_condition(value: object, what: str) -> Formula:
             check_condition(part, what)
     elif not isinstance(value, Term | Same):
         raise LanguageError(f"{what}: a design has no `forall` or `exists`; use a parameter, or `Kind.exists(...)`")
+    match value:
+        case Or(parts=(Not(part=premise), *conclusions)) if conclusions:  # This is how `>>` and `iff` compare two conditions.
+            _require_different(premise, disjunction(*conclusions))
     return value
+
+
+def _require_different(left: Formula, right: Formula) -> None:
+    """Raise LanguageError if both sides of a comparison are the same. Its result is then fixed, and a proof omits what was meant."""
+    # Two objects may have one name, so equal texts are not enough.
+    if describe(left) == describe(right) and find_variables(left) == find_variables(right):
+        raise LanguageError(
+            f"{describe(left)} is compared with itself: expected two different values; "
+            "if the parameter of a lambda hides another variable, rename it"
+        )
 
 
 def _list_parts(formula: Formula) -> tuple[Formula, ...]:

@@ -172,7 +172,10 @@ MISTAKES = {
         16,
         "follows only `owner=`",
     ),
-    "tautology": (claim("a.token == a.token"), 16, "it is true for any objects"),
+    "tautology": (claim("a.deleting | ~a.deleting"), 16, "it is true for any objects"),
+    "hidden parameter": (claim("Account.exists(where=lambda a: a.token == a.token)"), 17, "token is compared with itself"),
+    "same object": (decide(GET, "do.require(a != a)", "do.delete(a)"), 18, "account.uid is compared with itself"),
+    "same condition": (claim("Account.exists(where=lambda a: a.token.is_set >> a.token.is_set)"), 17, "compared with itself"),
     "no such write": ("@design.on_delete\ndef rule(a: Account):\n    return a.deleting\n", 16, "nothing could violate it"),
 }
 
