@@ -1,4 +1,9 @@
-"""The kubelet of a machine: heartbeats, and a step for each pod, which looks after its containers and reports their state."""
+"""The kubelet of a machine: it sends the node's heartbeats, and syncs the pods that are bound to the node.
+
+`sync_pod` does in one step what upstream divides among admission, the pod workers and the status manager (pkg/kubelet). It
+compares two views of a pod: `pod` is the object of the API, and `runtime_pod` is what the container runtime has. Either may be
+missing: a new pod has no containers yet, and the containers of a force-deleted pod outlive its object.
+"""
 
 from __future__ import annotations
 
@@ -19,92 +24,101 @@ from kubeproof.impl.node.bugs import NO_BUGS, Bugs
 from kubeproof.impl.node.heartbeats import beat
 from kubeproof.impl.node.machine import Machine
 from kubeproof.impl.node.pod_status import ENDED, problems, reported
-from kubeproof.impl.node.pods import NodePod, cared_for, next_time, stop
+from kubeproof.impl.node.pods import NodePod, next_time, stop, sync_containers
 from kubeproof.impl.scheduler.framework import NodeInfo, ObjectInfo, PodInfo
 
 SYNC_S = 10.0
-"""A kubelet looks so often at pods that it cannot report, and at containers that do not end."""
+"""The period at which a pod is synced again while the API server is unreachable, or while its containers do not exit."""
 
 
 def by_uid(pod: Object) -> Iterable[Hashable]:
-    """Pods by their uid: a new one with the same name is another."""
+    """Index pods by their uid, since a new pod may have the name of one whose containers still run."""
     return (pod["metadata"]["uid"],)
 
 
 def _uids(_view: View, change: Change) -> Iterable[str]:
-    return {each["metadata"]["uid"] for each in (change.old, change.new) if each}
+    return {pod["metadata"]["uid"] for pod in (change.old, change.new) if pod}
 
 
 def sync_pod(machine: Machine, bugs: Bugs, view: View, _memory: None, uid: str, now: float) -> Reporting:
-    """Look after the containers of a pod, then report their state. When they have ended, a deleted pod may go."""
-    pod, known = next(iter(view.select(PODS, by_uid, uid)), None), machine.pods.get(uid)
+    """Admit a pod, start or stop its containers, and update its status. Remove a deleted pod once its containers have exited."""
+    pod = next(iter(view.select(PODS, by_uid, uid)), None)
+    runtime_pod = machine.pods.get(uid)
     if pod is None:
-        return _ended(machine, known, now) if known else None
-    is_deleted, has_ended = "deletionTimestamp" in pod["metadata"], pod["status"]["phase"] in ENDED
-    if known is None and not has_ended:
-        if reason := _rejected(machine, view, pod):
-            status = pod["status"] | {
-                "phase": "Failed",
-                "reason": reason.reason,
-                "message": f"Pod was rejected: {reason.message}",
-            }
-            yield from sent_unless_gone(_report(pod, status))
+        return _sync_orphaned_pod(machine, runtime_pod, now) if runtime_pod else None
+    is_deleted = "deletionTimestamp" in pod["metadata"]
+    is_terminal = pod["status"]["phase"] in ENDED
+
+    if runtime_pod is None and not is_terminal:
+        if refusal := _admit_pod(machine, view, pod):
+            yield from sent_unless_gone(_make_rejection(pod, refusal))
             return None
-        known = machine.come(pod, now)
-    if known:
-        grace_s = pod["metadata"].get("deletionGracePeriodSeconds")
-        known = stop(known, now, grace_s) if is_deleted or has_ended else cared_for(pod, known, now, machine.behaviours)
-        machine.keep(known, now)
+        runtime_pod = machine.create_sandbox(pod, now)
+    if runtime_pod:
+        if is_deleted or is_terminal:
+            runtime_pod = stop(runtime_pod, now, pod["metadata"].get("deletionGracePeriodSeconds"))
+        else:
+            runtime_pod = sync_containers(pod, runtime_pod, now, machine.behaviours)
+        machine.update_pod(runtime_pod, now)
+
     if machine.is_cut_off:
         return Next(after_s=SYNC_S)
-    if known and not has_ended:
-        new = reported(pod, known, machine.address, now, timestamp(now + machine.clock_s))
-        if new["status"] != pod["status"]:
+    if runtime_pod and not is_terminal:
+        updated = reported(pod, runtime_pod, machine.address, now, timestamp(now + machine.clock_s))
+        if updated["status"] != pod["status"]:
             if machine.writes_events:
-                yield from problems(pod, new)
-            pod = (yield from sent_unless_gone(_report(pod, new["status"]))) or pod
-    if is_deleted and not (known and known.is_running(now)):
-        yield from _let_go(machine, pod, bugs)
+                yield from problems(pod, updated)
+            pod = (yield from sent_unless_gone(_make_status_update(pod, updated["status"]))) or pod
+    if is_deleted and not (runtime_pod and runtime_pod.is_running(now)):
+        yield from _delete_terminated_pod(machine, pod, bugs)
         return None
-    time = next_time(pod, known, now) if known else inf
-    if time < inf:
-        return Next(after_s=time - now)
+
+    next_change = next_time(pod, runtime_pod, now) if runtime_pod else inf
+    if next_change < inf:
+        return Next(after_s=next_change - now)
     return _poll(machine) if is_deleted else None
 
 
 def _poll(machine: Machine) -> Next | None:
-    """Return when to look again at containers that do not end by themselves."""
+    """Return when to look again at containers that do not exit by themselves."""
     return Next(after_s=SYNC_S) if machine.may_end_containers else None
 
 
-def _ended(machine: Machine, known: NodePod, now: float) -> Next | None:
-    """Stop the containers of a pod that is gone from the API."""
-    if not known.is_running(now):
-        machine.forget(known.uid)
+def _sync_orphaned_pod(machine: Machine, runtime_pod: NodePod, now: float) -> Next | None:
+    """Stop the containers of a pod that is gone from the API, and then clean it up (SyncTerminatingRuntimePod)."""
+    if not runtime_pod.is_running(now):
+        machine.remove_pod(runtime_pod.uid)
         return None
-    machine.keep(stop(known, now), now)
-    ends = max(each.run.ends for each in machine.pods[known.uid].containers if each.run)
-    if ends < inf:
-        return Next(after_s=min(SYNC_S, ends - now))
+    machine.update_pod(stop(runtime_pod, now), now)
+    last_exit = max(container.run.ends for container in machine.pods[runtime_pod.uid].containers if container.run)
+    if last_exit < inf:
+        return Next(after_s=min(SYNC_S, last_exit - now))
     return _poll(machine)
 
 
-def _rejected(machine: Machine, view: View, pod: Object) -> Rejection | None:
-    """Why the node does not take a new pod. None if it does."""
-    info, node = PodInfo(pod), view.get(NODES, Key("", machine.name))
-    reason = rejection(info, NodeInfo(ObjectInfo(node), tuple(machine.admitted.values()))) if node else None
-    if reason is None:
+def _admit_pod(machine: Machine, view: View, pod: Object) -> Rejection | None:
+    """Reserve the node's resources for a new pod, or return why the node rejects it."""
+    info = PodInfo(pod)
+    node = view.get(NODES, Key("", machine.name))
+    refusal = rejection(info, NodeInfo(ObjectInfo(node), tuple(machine.admitted.values()))) if node else None
+    if refusal is None:
         machine.admitted[info.uid] = info
-    return reason
+    return refusal
 
 
-def _report(pod: Object, status: Object) -> Request:
-    """Write the status. The server keeps the spec, whatever it is given."""
+def _make_rejection(pod: Object, refusal: Rejection) -> Request:
+    """Return the request that marks a pod as failed because it was not admitted (rejectPod)."""
+    failure = {"phase": "Failed", "reason": refusal.reason, "message": f"Pod was rejected: {refusal.message}"}
+    return _make_status_update(pod, pod["status"] | failure)
+
+
+def _make_status_update(pod: Object, status: Object) -> Request:
+    """Return the request that writes a status. It omits the spec, which the server would ignore."""
     return replace(f"{PODS.path(*key_of(pod))}/status", {name: pod[name] for name in pod if name != "spec"} | {"status": status})
 
 
-def _let_go(machine: Machine, pod: Object, bugs: Bugs) -> Step:
-    """Delete a pod whose containers have ended.
+def _delete_terminated_pod(machine: Machine, pod: Object, bugs: Bugs) -> Step:
+    """Complete the graceful deletion of a pod whose containers have exited, as the status manager does.
 
     One without a grace period goes by itself when its finalizers are removed. If it has none, its deletion was cut short: the
     server sets the period to 0, and removes the object in a second write (apiserver, pkg/registry/rest/delete.go).
@@ -113,32 +127,33 @@ def _let_go(machine: Machine, pod: Object, bugs: Bugs) -> Step:
     if metadata.get("deletionGracePeriodSeconds") or not metadata.get("finalizers"):
         by_name = {"preconditions": None} if bugs.pods_deleted_by_name else {}
         yield from sent_unless_gone(delete(PODS.path(*key_of(pod)), metadata["uid"], gracePeriodSeconds=0, **by_name))
-    machine.forget(metadata["uid"])
+    machine.remove_pod(metadata["uid"])
     return None
 
 
 def heartbeats(machine: Machine) -> Controller:
-    """The controller that shows that the node is alive."""
-    return Controller("node", (_node(machine),), partial(beat, machine), (Key("", machine.name),))
+    """Return the controller that renews the node's Lease and updates its status."""
+    return Controller("node", (_watch_node(machine),), partial(beat, machine), (Key("", machine.name),))
 
 
 def pods_controller(machine: Machine, bugs: Bugs) -> Controller:
-    """The controller that looks after pods. At the start, it looks at all of which the machine has containers."""
+    """Return the controller that syncs pods. It starts with those of the runtime, to find orphans after a restart."""
     pods = Watched(PODS, _uids, f"fieldSelector=spec.nodeName={machine.name}")
-    known = () if bugs.containers_forgotten else tuple(machine.pods)
-    return Controller("pods", (pods, _node(machine)), partial(sync_pod, machine, bugs), known)
+    runtime_uids = () if bugs.containers_forgotten else tuple(machine.pods)
+    return Controller("pods", (pods, _watch_node(machine)), partial(sync_pod, machine, bugs), runtime_uids)
 
 
-def _node(machine: Machine) -> Watched:
+def _watch_node(machine: Machine) -> Watched:
     return Watched(NODES, no_keys, f"fieldSelector=metadata.name={machine.name}")
 
 
 class Kubelet:
-    """Starts when it reaches the API server, and goes on when it does not any more."""
+    """A kubelet's process. It starts once it reaches the API server, and keeps running pods if it is cut off later."""
 
     def __init__(self, machine: Machine, handle: Handle, notify: Callable[[], None], bugs: Bugs = NO_BUGS) -> None:
         self.user_agent = f"kubelet/{machine.name}"
-        self._machine, self._handle = machine, handle
+        self._machine = machine
+        self._handle = handle
         self._start = partial(
             ControllerManager, (heartbeats(machine), pods_controller(machine, bugs)), handle, notify, self.user_agent
         )

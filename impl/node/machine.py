@@ -57,21 +57,21 @@ class Machine:
         """The address of the machine itself."""
         return f"10.{self.number >> 16}.{self.number >> 8 & 255}.{self.number & 255}"
 
-    def come(self, pod: Object, now: float) -> NodePod:
-        """A new pod, with the lowest free address."""
+    def create_sandbox(self, pod: Object, now: float) -> NodePod:
+        """Return the runtime's pod for an admitted one, with the lowest free address."""
         used = {each.address for each in self.pods.values()}
         prefix = self.pod_cidr.removesuffix("0/24")
         free = (f"{prefix}{number}" for number in range(2, 255))
         address = self.address if pod["spec"].get("hostNetwork") else next(each for each in free if each not in used)
         return new_pod(pod, address, now, self.clock_s, self.behaviours)
 
-    def keep(self, pod: NodePod, now: float) -> None:
+    def update_pod(self, pod: NodePod, now: float) -> None:
         """Note the new state of a pod. One that has ended needs no room."""
         self.pods[pod.uid] = pod
         if pod.is_stopping and not pod.is_running(now):
             self.admitted.pop(pod.uid, None)
 
-    def forget(self, uid: str) -> None:
+    def remove_pod(self, uid: str) -> None:
         """Remove what is left of a pod."""
         self.pods.pop(uid, None)
         self.admitted.pop(uid, None)
@@ -80,7 +80,7 @@ class Machine:
         """End the containers of a pod, also those that do not end when they are told to."""
         pod = self.pods[uid]
         ended = [each._replace(run=each.run and each.run._replace(ends=now, exit_code=TERMINATED)) for each in pod.containers]
-        self.keep(pod._replace(containers=tuple(ended)), now)
+        self.update_pod(pod._replace(containers=tuple(ended)), now)
 
     def running(self, now: float) -> list[NodePod]:
         """The pods of which containers run, whatever the API server knows."""

@@ -16,17 +16,17 @@ from kubeproof.impl.node.probes import ready_at, started_at
 ENDED = ("Succeeded", "Failed")
 
 
-def reported(pod: Object, known: NodePod, host: str, now: float, clock: str) -> Object:
+def reported(pod: Object, runtime_pod: NodePod, host: str, now: float, clock: str) -> Object:
     """The pod with the status that its node sees. `clock` is the time that the node's clock shows."""
-    all_parts = parts(pod, known)
-    statuses = [_container_status(each, known, now) for each in all_parts]
-    status = {"hostIP": host, "hostIPs": [{"ip": host}], "startTime": _shown(known.begun, known)}
-    status["phase"] = _phase(pod, known, all_parts, now)
-    if known.reason:
-        status |= {"reason": known.reason, "message": known.message}
+    all_parts = parts(pod, runtime_pod)
+    statuses = [_container_status(each, runtime_pod, now) for each in all_parts]
+    status = {"hostIP": host, "hostIPs": [{"ip": host}], "startTime": _shown(runtime_pod.begun, runtime_pod)}
+    status["phase"] = _phase(pod, runtime_pod, all_parts, now)
+    if runtime_pod.reason:
+        status |= {"reason": runtime_pod.reason, "message": runtime_pod.message}
     # The sandbox gets its address before an image is pulled or a container is configured (kuberuntime_manager.go, SyncPod).
-    if any(each.run or each.how.waiting for each in known.containers):
-        status |= {"podIP": known.address, "podIPs": [{"ip": known.address}]}
+    if any(each.run or each.how.waiting for each in runtime_pod.containers):
+        status |= {"podIP": runtime_pod.address, "podIPs": [{"ip": runtime_pod.address}]}
     inits = sum(each.is_init for each in all_parts)
     status |= {"initContainerStatuses": statuses[:inits]} if inits else {}
     new = pod | {"status": pod["status"] | status | {"containerStatuses": statuses[inits:]}}
@@ -48,44 +48,48 @@ def _waiting(pod: Object) -> dict[str, Object]:
     return {each["name"]: each["state"]["waiting"] for each in statuses if "waiting" in each.get("state", ())}
 
 
-def _phase(pod: Object, known: NodePod, all_parts: list[Part], now: float) -> str:
+def _phase(pod: Object, runtime_pod: NodePod, all_parts: list[Part], now: float) -> str:
     main = [each.container.run for each in all_parts if not each.is_init]
-    if known.is_stopping or is_over(all_parts, now):
-        if known.is_running(now):
+    if runtime_pod.is_stopping or is_over(all_parts, now):
+        if runtime_pod.is_running(now):
             return str(pod["status"]["phase"])
-        return "Failed" if known.reason or any(run is None or run.exit_code for run in main) else "Succeeded"
+        return "Failed" if runtime_pod.reason or any(run is None or run.exit_code for run in main) else "Succeeded"
     return "Running" if all(main) else "Pending"
 
 
-def _container_status(part: Part, known: NodePod, now: float) -> Object:
+def _container_status(part: Part, runtime_pod: NodePod, now: float) -> Object:
     container, run = part.container, part.container.run
     status = {"name": container.name, "image": container.image, "imageID": "", "ready": False, "started": False}
-    status |= {"restartCount": container.restarts, "lastState": _terminated(container.before, known) if container.before else {}}
+    status |= {
+        "restartCount": container.restarts,
+        "lastState": _terminated(container.before, runtime_pod) if container.before else {},
+    }
     if run is None and container.how.waiting:
         return status | {"state": {"waiting": dict(zip(("reason", "message"), container.how.waiting, strict=True))}}
     if run is None:
-        reason = "ContainerCreating" if part.is_init or len(known.containers) == 1 else "PodInitializing"
+        reason = "ContainerCreating" if part.is_init or len(runtime_pod.containers) == 1 else "PodInitializing"
         return status | {"state": {"waiting": {"reason": reason}}}
     status["imageID"] = f"{container.image}@sha256:{sha256(container.image.encode()).hexdigest()}"
-    status["containerID"] = f"kubeproof://{sha256(f'{known.uid}/{container.name}/{container.restarts}'.encode()).hexdigest()}"
+    instance = f"{runtime_pod.uid}/{container.name}/{container.restarts}"
+    status["containerID"] = f"kubeproof://{sha256(instance.encode()).hexdigest()}"
     if container.is_running(now):
         status["started"] = started_at(part.spec, container.how, run) <= now
         status["ready"] = ready_at(part.spec, container.how, run) <= now
-        return status | {"state": {"running": {"startedAt": _shown(run.started, known)}}}
-    if known.is_stopping or part.is_over(now):
+        return status | {"state": {"running": {"startedAt": _shown(run.started, runtime_pod)}}}
+    if runtime_pod.is_stopping or part.is_over(now):
         status["ready"] = part.is_init and not part.is_sidecar and run.exit_code == 0
-        return status | {"state": _terminated(run, known)}
-    pod = f"{known.name}_{known.namespace}({known.uid})"
+        return status | {"state": _terminated(run, runtime_pod)}
+    pod = f"{runtime_pod.name}_{runtime_pod.namespace}({runtime_pod.uid})"
     message = f"back-off {container.delay_s:.0f}s restarting failed container={container.name} pod={pod}"
     return status | {
         "state": {"waiting": {"reason": "CrashLoopBackOff", "message": message}},
-        "lastState": _terminated(run, known),
+        "lastState": _terminated(run, runtime_pod),
     }
 
 
-def _terminated(run: Run, known: NodePod) -> Object:
+def _terminated(run: Run, runtime_pod: NodePod) -> Object:
     reason = "Error" if run.exit_code else "Completed"
-    times = {"startedAt": _shown(run.started, known), "finishedAt": _shown(run.ends, known)}
+    times = {"startedAt": _shown(run.started, runtime_pod), "finishedAt": _shown(run.ends, runtime_pod)}
     return {"terminated": {"exitCode": run.exit_code, "reason": reason, **times}}
 
 
@@ -124,6 +128,6 @@ def _containers_ready(pod: Object, all_parts: list[Part]) -> Condition:
     return Condition("ContainersReady", "True")
 
 
-def _shown(time: float, known: NodePod) -> str:
+def _shown(time: float, runtime_pod: NodePod) -> str:
     """A time by the clock of the node."""
-    return timestamp(time + known.clock_s)
+    return timestamp(time + runtime_pod.clock_s)

@@ -21,7 +21,7 @@ GRACE_S = 30
 class NodePod(NamedTuple):
     """A pod on its node. `containers` are in the order of their start: init containers first.
 
-    `reason` says why the kubelet has ended the pod. `clock_s` is the error of the node's clock when the pod came.
+    `reason` says why the kubelet has ended the pod. `clock_s` is the error of the node's clock when the pod was admitted.
     """
 
     namespace: str
@@ -80,7 +80,7 @@ class Part(NamedTuple):
 
 
 def new_pod(pod: Object, address: str, now: float, clock_s: float, behaviours: Behaviours = by_name) -> NodePod:
-    """A pod that has come to its node."""
+    """Return an admitted pod, none of whose containers has started yet."""
     metadata, spec = pod["metadata"], pod["spec"]
     containers = [
         Container(each["name"], each["image"], behaviours(pod, each))
@@ -90,7 +90,7 @@ def new_pod(pod: Object, address: str, now: float, clock_s: float, behaviours: B
     return NodePod(metadata["namespace"], metadata["name"], metadata["uid"], now, address, tuple(containers), grace_s, clock_s)
 
 
-def parts(pod: Object, known: NodePod) -> list[Part]:
+def parts(pod: Object, runtime_pod: NodePod) -> list[Part]:
     """The containers of a pod with their specifications."""
     inits, policy = pod["spec"].get("initContainers") or (), pod["spec"].get("restartPolicy", "Always")
     of_inits = "Never" if policy == "Never" else "OnFailure"
@@ -98,27 +98,30 @@ def parts(pod: Object, known: NodePod) -> list[Part]:
     specs = (*inits, *pod["spec"]["containers"])
     return [
         Part(spec, container, number < len(inits), own)
-        for number, (spec, container, own) in enumerate(zip(specs, known.containers, policies, strict=True))
+        for number, (spec, container, own) in enumerate(zip(specs, runtime_pod.containers, policies, strict=True))
     ]
 
 
-def cared_for(pod: Object, known: NodePod, now: float, behaviours: Behaviours = by_name) -> NodePod:
-    """The pod after the kubelet has done what is due."""
-    if known.is_stopping:
-        return known
-    if known.begun + pod["spec"].get("activeDeadlineSeconds", inf) <= now and not is_over(parts(pod, known), now):
+def sync_containers(pod: Object, runtime_pod: NodePod, now: float, behaviours: Behaviours = by_name) -> NodePod:
+    """Return the pod after the containers that are due have been started, restarted or stopped (SyncPod)."""
+    if runtime_pod.is_stopping:
+        return runtime_pod
+    if runtime_pod.begun + pod["spec"].get("activeDeadlineSeconds", inf) <= now and not is_over(parts(pod, runtime_pod), now):
         reason, message = "DeadlineExceeded", "Pod was active on the node longer than the specified deadline"
-        return stop(known, now)._replace(reason=reason, message=message)
-    containers, may_start = [], True
-    for part in parts(pod, known):
-        new = part._replace(container=_cared_for(part, behaviours(pod, part.spec), known.grace_s, now)) if may_start else part
-        may_start = may_start and new.lets_others_start(now)
-        containers.append(new.container)
-    known = known._replace(containers=tuple(containers))
-    return stop(known, now) if is_over(parts(pod, known), now) else known
+        return stop(runtime_pod, now)._replace(reason=reason, message=message)
+    containers = []
+    may_start = True
+    for part in parts(pod, runtime_pod):
+        container = part.container
+        if may_start:
+            container = _sync_container(part, behaviours(pod, part.spec), runtime_pod.grace_s, now)
+            may_start = part._replace(container=container).lets_others_start(now)
+        containers.append(container)
+    runtime_pod = runtime_pod._replace(containers=tuple(containers))
+    return stop(runtime_pod, now) if is_over(parts(pod, runtime_pod), now) else runtime_pod
 
 
-def _cared_for(part: Part, how: Behaviour, grace_s: float, now: float) -> Container:
+def _sync_container(part: Part, how: Behaviour, grace_s: float, now: float) -> Container:
     container, run = part.container, part.container.run
     if part.spec["image"] != container.image:
         if container.is_running(now):
@@ -143,15 +146,14 @@ def is_over(all_parts: list[Part], now: float) -> bool:
     return has_failed or all(each.is_over(now) for each in all_parts if not each.is_init)
 
 
-def stop(known: NodePod, now: float, grace_s: float | None = None) -> NodePod:
+def stop(runtime_pod: NodePod, now: float, grace_s: float | None = None) -> NodePod:
     """The pod after its containers were told to end."""
-    grace = known.grace_s if grace_s is None else grace_s
-    return known._replace(containers=tuple(stopped(each, now, grace) for each in known.containers), is_stopping=True)
+    grace = runtime_pod.grace_s if grace_s is None else grace_s
+    return runtime_pod._replace(containers=tuple(stopped(each, now, grace) for each in runtime_pod.containers), is_stopping=True)
 
 
-def next_time(pod: Object, known: NodePod, now: float) -> float:
+def next_time(pod: Object, runtime_pod: NodePod, now: float) -> float:
     """When something changes by itself; inf: never."""
-    deadline = known.begun + pod["spec"].get("activeDeadlineSeconds", inf)
-    return min(
-        (time for time in (deadline, *(time for part in parts(pod, known) for time in part.times())) if time > now), default=inf
-    )
+    deadline = runtime_pod.begun + pod["spec"].get("activeDeadlineSeconds", inf)
+    times = [time for part in parts(pod, runtime_pod) for time in part.times()]
+    return min((time for time in (deadline, *times) if time > now), default=inf)

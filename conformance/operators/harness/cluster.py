@@ -109,8 +109,8 @@ class Snapshot(NamedTuple):
 class _PunctualMachine(Machine):
     """A machine whose clock is never ahead of real time. The cluster sets it back after each jump."""
 
-    def come(self, pod: Object, now: float) -> NodePod:
-        return super().come(pod, now)._replace(clock_s=self.clock_s - CONTAINER_AGE_S)
+    def create_sandbox(self, pod: Object, now: float) -> NodePod:
+        return super().create_sandbox(pod, now)._replace(clock_s=self.clock_s - CONTAINER_AGE_S)
 
 
 class _Handler(Handler):

@@ -80,6 +80,6 @@ def test_a_kubelet_starts_only_when_it_reaches_the_api_server():
 def test_a_released_pod_keeps_a_container_that_has_never_started():
     machine = Machine("a", 1, {"cpu": "1"})
     pod = {"metadata": {"namespace": "default", "name": "a", "uid": "1"}, "spec": {"containers": request()}}
-    machine.keep(stop(machine.come(pod, 0), 0), 0)
+    machine.update_pod(stop(machine.create_sandbox(pod, 0), 0), 0)
     machine.release("1", 1)
     assert [(container.name, container.run) for container in machine.pods["1"].containers] == [("main", None)]

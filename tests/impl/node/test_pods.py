@@ -11,7 +11,7 @@ import pytest
 from kubeproof.impl.node.containers import KILLED, TERMINATED, Container, Run, changed, started
 from kubeproof.impl.node.images import INDEX, Behaviour, by_name
 from kubeproof.impl.node.pod_status import problems, reported
-from kubeproof.impl.node.pods import NodePod, cared_for, new_pod, next_time, stop
+from kubeproof.impl.node.pods import NodePod, new_pod, next_time, stop, sync_containers
 from kubeproof.impl.node.probes import fails_at
 
 END = 2000.0
@@ -29,7 +29,7 @@ def looked_after(value: Any, end: float = END) -> tuple[NodePod, list[tuple[floa
     """The pod at the end, and its phase and readiness with the time of each change."""
     known, now, seen = new_pod(value, "10.244.1.2", 0, 0), 0.0, list[tuple[float, str, bool]]()
     while now <= end:
-        known = cared_for(value, known, now)
+        known = sync_containers(value, known, now)
         value = reported(value, known, "10.0.0.1", now, "2026-01-01T00:00:00Z")
         ready = next(each["status"] == "True" for each in value["status"]["conditions"] if each["type"] == "Ready")
         if not seen or seen[-1][1:] != (value["status"]["phase"], ready):
@@ -63,7 +63,7 @@ def test_a_failing_container_is_restarted_with_delays() -> None:
     value = pod("fails")
     known, now, starts = new_pod(value, "", 0, 0), 0.0, list[float]()
     while now < END:
-        known = cared_for(value, known, now)
+        known = sync_containers(value, known, now)
         if known.containers[0].run and known.containers[0].run.started == now:
             starts.append(now)
         now = next_time(value, known, now)
@@ -110,30 +110,30 @@ def test_a_container_that_hangs_is_killed() -> None:
 )
 def test_the_end(image: str, grace_s: float, end: tuple[float, float, int]) -> None:
     value = pod(image, policy="Never")
-    known = cared_for(value, new_pod(value, "", 0, 0), 0)
+    known = sync_containers(value, new_pod(value, "", 0, 0), 0)
     assert stop(stop(known, 10, grace_s), 10.5, grace_s).containers[0].run == end
 
 
 def test_a_new_image_replaces_the_container() -> None:
     value, new = pod("app:1"), pod("unready:2")
-    known = cared_for(value, new_pod(value, "", 0, 0), 0)
-    known = cared_for(new, known, 10)
+    known = sync_containers(value, new_pod(value, "", 0, 0), 0)
+    known = sync_containers(new, known, 10)
     assert known.containers[0].run == (0, 11, TERMINATED)
-    (container,) = cared_for(new, known, 11).containers
+    (container,) = sync_containers(new, known, 11).containers
     assert (container.image, container.restarts, container.run) == ("unready:2", 1, (11, inf, 0))
 
 
 def test_values_can_be_compared() -> None:
     value = pod("app", inits=[{"image": "done"}])
     known = new_pod(value, "", 0, 0)
-    assert hash(cared_for(value, known, 0)) == hash(cared_for(value, known, 0)) != hash(known)
+    assert hash(sync_containers(value, known, 0)) == hash(sync_containers(value, known, 0)) != hash(known)
 
 
 def report_at(value, end):
     """Return a pod as it is reported so long after it has come to a node whose clock is an hour ahead, at time 100."""
     known, now = new_pod(value, "10.244.1.2", 100, 3600), 100
     while now <= 100 + end:
-        known = cared_for(value, known, now)
+        known = sync_containers(value, known, now)
         value = reported(value, known, "10.0.0.1", now, "2026-01-01T00:00:00Z")
         now = next_time(value, known, now)
     return value

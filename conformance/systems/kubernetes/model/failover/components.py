@@ -36,7 +36,7 @@ from kubeproof.impl.node.bugs import Bugs as NodeBugs
 from kubeproof.impl.node.containers import Run
 from kubeproof.impl.node.images import Behaviour
 from kubeproof.impl.node.kubelet import heartbeats, pods_controller
-from kubeproof.impl.node.pods import cared_for
+from kubeproof.impl.node.pods import sync_containers
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
 from kubeproof.impl.scheduler.configuration import Configuration
@@ -204,7 +204,9 @@ def monitor_nodes(release: Release, controller: Controller, ask: Ask) -> SyncRes
         healthy = node | {"spec": {}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}
         workers.view.put(NODES, Key("", node["metadata"]["name"]), healthy)
     (key,) = controller.starts
-    assert not [*workers.work_on(0, key, NOW - OPTIONS.node_monitor_period, "")]
+    # The first pass only records the heartbeats, from which the grace period is counted.
+    requests = [*workers.work_on(0, key, NOW - OPTIONS.node_monitor_period, "")]
+    assert not requests, "the controller has written to a healthy node"
     session.run(workers, key, "kube-controller-manager")
     return SyncResult()
 
@@ -263,12 +265,12 @@ def _build_machine(node: str, containers: Items) -> Machine:
     machine = Machine(node, 1, CAPACITY)
     machine.behaviours = lambda pod, _: Behaviour(JOB_S) if pod["spec"]["restartPolicy"] == "Never" else Behaviour()
     for item in containers:
-        node_pod = cared_for(item.value, machine.come(item.value, NOW), NOW, machine.behaviours)
+        node_pod = sync_containers(item.value, machine.create_sandbox(item.value, NOW), NOW, machine.behaviours)
         machine.admitted[item.uid] = PodInfo(item.value)
         if "exitCode" in item.value["status"]:
             exited = node_pod.containers[0]._replace(run=Run(START, START, item.value["status"]["exitCode"]))
             node_pod = node_pod._replace(containers=(exited,), is_stopping=True)
-        machine.keep(node_pod, NOW)
+        machine.update_pod(node_pod, NOW)
     return machine
 
 
