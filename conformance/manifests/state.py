@@ -213,7 +213,8 @@ class Hosts:
         self.all: list[Host] = []
         self.numbers: Memo[Host, int] = Memo(self._add)
         self._changed: Memo[tuple[int, int, int], int] = Memo(self._change)
-        assert self.numbers[Host()] == 0
+        empty = self.numbers[Host()]  # The lookup interns it.
+        assert empty == 0
 
     def apply(self, state: State, changes: Sequence[PodChange]) -> State:
         """Return the state after some changes of pods."""

@@ -38,7 +38,8 @@ class Generator:
     def add(self, name: str) -> str:
         """Describe a type, unless this is done. Returns the name that Go shows: v1.Pod for core.v1.Pod."""
         shown = ".".join(name.split(".")[-2:])
-        assert self._full_names.setdefault(shown, name) == name, f"{shown} is not unique"
+        first = self._full_names.setdefault(shown, name)
+        assert first == name, f"{shown} is not unique"
         if name in self._declared and name not in OPAQUE and shown not in self.types:
             declaration = self._declared[name]
             if declaration.definition.startswith("struct"):
