@@ -38,7 +38,7 @@ define install
 	$(2)/bin/python -P tools/link_checkout.py
 endef
 
-.venv/program: requirements-program.txt pyproject.toml tools/link_checkout.py
+.venv/program: tools/locks/program.txt pyproject.toml tools/link_checkout.py
 	$(call install,$(PYTHON),.venv,$<)
 	echo '$(CURDIR)' > $@
 
@@ -142,7 +142,7 @@ test-newest: setup  ## run the quick tests on the newest supported Python (NEWES
 	$(call install,$(NEWEST_PYTHON),$(NEWEST),requirements.txt)
 	$(NEWEST)/bin/python -m pytest -q $(FAST)
 
-.venv/ray .venv/electors .venv/site: .venv/%: requirements-%.txt | setup
+.venv/ray .venv/electors .venv/site: .venv/%: tools/locks/%.txt | setup
 	rm -rf $@
 	$(RUN) pip $(INSTALL_PINNED) --target $@ -r $<
 
@@ -186,10 +186,10 @@ LOCK := uv pip compile -q --universal --generate-hashes --no-annotate --no-heade
 
 lock:  ## pin requirements anew (needs uv)
 	$(LOCK) --group dev pyproject.toml -o requirements.txt
-	$(LOCK) pyproject.toml -c requirements.txt -o requirements-program.txt
-	sed -n 's/^scale = \["\(.*\)"\]/\1/p' pyproject.toml | $(LOCK) -c requirements.txt - -o requirements-ray.txt
-	$(LOCK) --group electors -c requirements.txt -o requirements-electors.txt
-	$(LOCK) --group site -c requirements.txt -o requirements-site.txt
+	$(LOCK) pyproject.toml -c requirements.txt -o tools/locks/program.txt
+	sed -n 's/^scale = \["\(.*\)"\]/\1/p' pyproject.toml | $(LOCK) -c requirements.txt - -o tools/locks/ray.txt
+	$(LOCK) --group electors -c requirements.txt -o tools/locks/electors.txt
+	$(LOCK) --group site -c requirements.txt -o tools/locks/site.txt
 
 clean:  ## remove what the other targets made
 	rm -rf .venv .ns .mypy_cache .pytest_cache .ruff_cache .hypothesis build *.egg-info

@@ -17,7 +17,7 @@ def read_pins(file):
 
 
 def test_the_program_has_the_same_pins_as_the_tests_and_no_other_packages():
-    pins = read_pins("requirements-program.txt")
+    pins = read_pins("tools/locks/program.txt")
     assert pins < read_pins("requirements.txt")
     declared = PROJECT["dependencies"]
     assert {pin.name for pin in list_applicable(pin.partition(" \\")[0] for pin in pins)} == {*list_needed(declared)}
