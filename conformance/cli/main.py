@@ -111,6 +111,10 @@ Examples:
   kubeproof failover app.yaml      What can a failover do to my workloads?
   kubeproof failover --lease 15s   Can these timers give me two leaders?
 
+`kubeproof verify --shipped --quick` is the main job, which `make verify` runs.
+It proves the formal model of the control plane, and checks the executable
+reference against that model and against traces of the real components.
+
 `kubeproof init --examples` writes files to try, and `kubeproof help start.md`
 leads you through one. `kubeproof COMMAND --help` lists a command's options.
 

@@ -202,6 +202,10 @@ def test_the_help_has_the_three_jobs_first_and_no_former_spelling():
     assert {*cli.commands} - {*listed} == {*FORMER_COMMANDS}
 
 
+def test_the_help_names_the_command_that_make_verify_runs():
+    assert "`kubeproof verify --shipped --quick` is the main job" in run("--help")
+
+
 def test_the_whole_help_lists_every_command():
     assert set(cli.commands) <= set(re.findall(r"^  ([\w-]+)", run("help --all"), re.MULTILINE))
 

@@ -14,7 +14,7 @@ SHIPPED = Path(__file__).parents[5] / "traces"
 def test_they_are_made_again_byte_for_byte(tmp_path: Path) -> None:
     record(tmp_path)
     made = {path.name: path.read_bytes() for path in tmp_path.iterdir()}
-    shipped = {path.name: path.read_bytes() for path in SHIPPED.iterdir() if path.is_file()}
+    shipped = {path.name: path.read_bytes() for path in SHIPPED.iterdir() if path.is_file() and path.name != "README.md"}
     assert made.keys() == shipped.keys()
     assert [name for name in made if made[name] != shipped[name]] == []
 
