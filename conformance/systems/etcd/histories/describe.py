@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kubeproof.conformance.systems.etcd.histories.operations import DELETE, PUT, Operation, Range, Step, Txn
+from kubeproof.conformance.systems.etcd.histories.operations import ALL, DELETE, PUT, Operation, Range, Step, Txn
 
 
 def describe_operation(operation: Operation) -> str:
@@ -15,7 +15,7 @@ def describe_operation(operation: Operation) -> str:
     request = operation.request
     response = operation.answer
     if request.txn is not None:
-        conditions = [condition.key for condition in request.txn.conditions or ()]
+        conditions = [_format_key(condition.key) for condition in request.txn.conditions or ()]
         text = _describe_steps(request.txn.operations_on_success or ())
         if conditions:
             text = f"transaction on {', '.join(conditions)}: {text}"
@@ -62,15 +62,32 @@ def _classify_txn(txn: Txn) -> str:
 def _describe_steps(steps: Iterable[Step]) -> str:
     texts = []
     for step in steps:
-        if step.put is not None and step.put.key:
-            texts.append(f"put {step.put.key} = {step.put.value}")
-        elif step.delete is not None and step.delete.key:
-            texts.append(f"delete {step.delete.key}")
+        # The robustness tests also write the requests that a step does not use, so only its type tells what it does.
+        if step.type == PUT and step.put is not None:
+            texts.append(f"put {_format_key(step.put.key)} = {step.put.value}")
+        elif step.type == DELETE and step.delete is not None:
+            texts.append(f"delete {_describe_keys(step.delete.key, step.delete.end)}")
+        elif step.txn is not None:
+            texts.append("a nested transaction")
         elif step.range is not None:
             texts.append(_describe_range(step.range))
     return ", ".join(texts) or "nothing"
 
 
 def _describe_range(wanted: Range) -> str:
-    keys = f"{wanted.start} to {wanted.end!r}" if wanted.end else wanted.start
+    keys = _describe_keys(wanted.start, wanted.end)
     return f"read {keys}" + (f" of revision {wanted.revision}" if wanted.revision else "")
+
+
+def _describe_keys(start: str, end: str) -> str:
+    """Describe one key or a range. Clients send a NUL byte for an open start or end, as `etcdctl get --from-key ''` does."""
+    if not end:
+        return _format_key(start)
+    if end != ALL:
+        return f"{start!r} to {end!r}"
+    return "all keys" if start <= ALL else f"all keys from {start!r}"
+
+
+def _format_key(key: str) -> str:
+    """Return a key as it is, or quoted with escapes if a terminal would not show all of it."""
+    return key if key and key.isprintable() else repr(key)
