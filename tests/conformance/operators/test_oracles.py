@@ -43,14 +43,18 @@ class History:
         return f"2030-01-01T00:{self.random.randrange(60):02}:{self.random.randrange(60):02}Z"
 
     def put(self, kind: str, name: str, metadata: Any = None, actor: str = OPERATOR, replica: int = 1, **fields: Any) -> Any:
-        metadata = {"generateName": name, **(metadata or {})} if name.endswith("-") else metadata or {}
-        key = Key(f"{kind.lower()}s", "default", name + self.word(5) * name.endswith("-"))
+        """Create or update an object. A name that ends with a hyphen is a `generateName`."""
+        metadata = metadata or {}
+        if name.endswith("-"):
+            metadata = {"generateName": name, **metadata}
+            name += self.word(5)
+        key = Key(f"{kind.lower()}s", "default", name)
         old = self.objects.get(key)
         uid = old["metadata"]["uid"] if old else str(UUID(int=self.random.getrandbits(128)))
         own = {"name": key.name, "namespace": "default", "uid": uid, "creationTimestamp": self.now()}
         own["resourceVersion"] = str(self.random.randrange(1000))
         self.objects[key] = new = {"apiVersion": "v1", "kind": kind, "metadata": own | metadata, **fields}
-        write = RecordedWrite(len(self.states), actor, "update", key, old, new, replica * (actor == OPERATOR))
+        write = RecordedWrite(len(self.states), actor, "update", key, old, new, replica if actor == OPERATOR else 0)
         is_by_former_leader = any(0 < write.replica < earlier.replica for earlier in self.writes)
         self.writes.append(write._replace(is_by_former_leader=is_by_former_leader))
         return new
@@ -74,7 +78,7 @@ class History:
 
 
 Story = Callable[[History, bool], object]
-"""Writes a history, which is that of a test if the flag is set."""
+"""Writes a history: that of a test with a fault if the flag is set, and otherwise that of a fault-free run."""
 
 
 def recorded(story: Story, seed: int, *faults: Fault) -> Record:
@@ -94,6 +98,10 @@ def findings(story: Story) -> list[Effect]:
     found = [oracles.check(recorded(story, seed, DOWN), {})[0] for seed in range(10, 30)]
     assert len({tuple(identify(each) for each in of_seed) for of_seed in found}) == 1
     return found[0]
+
+
+def list_messages(story: Story) -> list[str]:
+    return [effect.message for effect in findings(story)]
 
 
 def test_a_controllers_object_counts_alike_whether_the_operator_touches_it_or_not() -> None:
@@ -117,14 +125,17 @@ def everything_that_varies(it: History, is_test: bool) -> None:
         it.put("Pod", "a-", owned_by(shop), status={"podIPs": [{"ip": f"10.0.{n}.{it.random.randrange(99)}"}]}) for n in (1, 2)
     ]
     ports = [{"name": name, "nodePort": it.random.randrange(30000, 32000)} for name in ("a", "b")]
-    it.put("Service", "a", spec={"ports": ports[:: -1 if is_test else 1]})
-    password, job = it.word(), f"job-{it.word(6)}"
+    it.put("Service", "a", spec={"ports": ports[::-1] if is_test else ports})
+    password = it.word()
+    job = f"job-{it.word(6)}"
     it.put("Job", job, {"labels": {f"run-{it.word()}": "x", "app": "a"}})
     it.secret("a", password=password, key="\n".join(it.word(20) for _ in range(it.random.randrange(3, 9))))
-    it.put("ConfigMap", "a", data={"conf": f"size=2\nurl=db://a:{password}@db\n", "at": str(int(time.time()) + 9 * is_test)})
+    delay_s = 9 if is_test else 0
+    it.put("ConfigMap", "a", data={"conf": f"size=2\nurl=db://a:{password}@db\n", "at": str(int(time.time()) + delay_s)})
     members = [f"{pod['metadata']['name']}={pod['status']['podIPs'][0]['ip']}" for pod in it.random.sample(pods, 2)]
     status = {"members": members, "job": job, "took": it.random.random(), "id": str(UUID(int=it.random.getrandbits(128)))}
-    it.put("Shop", "a", {"generation": 3 + is_test}, status=status | {"observedGeneration": 3 + is_test, "since": it.now()})
+    generation = 4 if is_test else 3
+    it.put("Shop", "a", {"generation": generation}, status=status | {"observedGeneration": generation, "since": it.now()})
 
 
 @pytest.mark.parametrize(("workload", "kind"), [("Deployment", "ReplicaSet"), ("StatefulSet", "ControllerRevision")])
@@ -133,22 +144,29 @@ def test_the_hash_of_a_template_with_a_timestamp(workload: str, kind: str, is_re
     """The fault-free runs start within one second, and so have the same hashes."""
 
     def story(it: History, is_test: bool) -> None:
-        owner, hashes = owned_by(it.put(workload, "a")), [it.word(10), it.word(10)] if is_test else ["57b946b67f", "6d4cf56db6"]
-        for number, each in enumerate(hashes, 1):
+        owner = owned_by(it.put(workload, "a"))
+        old, new = (it.word(10), it.word(10)) if is_test else ("57b946b67f", "6d4cf56db6")
+        for number, each in enumerate((old, new), 1):
             own = {"labels": {"hash": each}, "annotations": {"deployment.kubernetes.io/revision": str(number)}}
             it.put(kind, f"a-{each}", owner | own, actor="controller", spec={"replicas": number - 1})
-        running = hashes[is_restarted or not is_test]
+        running = old if is_test and not is_restarted else new
         it.put("Pod", f"a-{running}-", {"labels": {"hash": running}}, actor="controller")
 
-    effect = "metadata.labels.hash of pod a-*-* is * (outdated), not *"
-    assert [effect in each.message for each in findings(story)] == [True] * (not is_restarted)
+    if is_restarted:
+        assert findings(story) == []
+    else:
+        [message] = list_messages(story)
+        assert "metadata.labels.hash of pod a-*-* is * (outdated), not *" in message
+
+
+MISSED_ROLLOUT = "after step 2, Deployment a was last rolled out or restarted in step 1, not in step 2"
 
 
 @pytest.mark.parametrize(
-    ("steps", "span", "is_found"),
-    [((1, 2), 1, False), ((2,), 1, False), ((1, 2, 3), 1, False), ((1,), 1, True), ((1,), 2, False)],
+    ("steps", "span", "expected"),
+    [((1, 2), 1, []), ((2,), 1, []), ((1, 2, 3), 1, []), ((1,), 1, [MISSED_ROLLOUT]), ((1,), 2, [])],
 )
-def test_a_restart_that_only_a_timestamp_shows(steps: tuple[int, ...], span: int, is_found: bool) -> None:
+def test_a_restart_that_only_a_timestamp_shows(steps: tuple[int, ...], span: int, expected: list[str]) -> None:
     def story(it: History, is_test: bool) -> None:
         for step in (1, 2, 3):
             if step in (steps if is_test else (1, 2)):
@@ -159,8 +177,7 @@ def test_a_restart_that_only_a_timestamp_shows(steps: tuple[int, ...], span: int
                 it.end_step(is_skipped=is_test and step == 1)
 
     found, _ = oracles_of(story, ["patch"] * 3).check(recorded(story, 9, Fault("down", 1, span=span)), {})
-    effect = "after step 2, Deployment a was last rolled out or restarted in step 1, not in step 2"
-    assert [each.message for each in found[:1]] == [effect] * is_found
+    assert [each.message for each in found[:1]] == expected
 
 
 def two_steps(story: Story, fault: Fault = DOWN) -> list[str]:
@@ -170,11 +187,11 @@ def two_steps(story: Story, fault: Fault = DOWN) -> list[str]:
 
 @pytest.mark.parametrize("key", ["config-resource-version", "config-revision", "resourceVersion"])
 @pytest.mark.parametrize(
-    ("fault", "is_found"),
-    [(DOWN, True), (Fault("next-step", 1, span=2), True), (Fault("hold", 1, span=2), False)],
+    ("fault", "expected"),
+    [(DOWN, [MISSED_ROLLOUT]), (Fault("next-step", 1, span=2), [MISSED_ROLLOUT]), (Fault("hold", 1, span=2), [])],
     ids=["one step", "next step", "joined steps"],
 )
-def test_a_missing_rollout_is_counted_whatever_its_annotation(key: str, fault: Fault, is_found: bool) -> None:
+def test_a_missing_rollout_is_counted_whatever_its_annotation(key: str, fault: Fault, expected: list[str]) -> None:
     def story(it: History, is_test: bool) -> None:
         for step in (1,) if is_test else (1, 2):
             it.put("Deployment", "a", spec={"template": {"metadata": {"annotations": {key: str(it.random.random())}}}})
@@ -182,14 +199,13 @@ def test_a_missing_rollout_is_counted_whatever_its_annotation(key: str, fault: F
             if step == 1:
                 it.end_step(is_skipped=is_test and fault.span > 1)
 
-    assert (
-        two_steps(story, fault)
-        == ["after step 2, Deployment a was last rolled out or restarted in step 1, not in step 2"] * is_found
-    )
+    assert two_steps(story, fault) == expected
 
 
-@pytest.mark.parametrize("is_missed", [True, False])
-def test_a_missing_restart_of_a_pod_is_counted(is_missed: bool) -> None:
+@pytest.mark.parametrize(
+    ("is_missed", "expected"), [(True, ["after step 2, pod a-* is not rolled out or restarted in step 2"]), (False, [])]
+)
+def test_a_missing_restart_of_a_pod_is_counted(is_missed: bool, expected: list[str]) -> None:
     def story(it: History, is_test: bool) -> None:
         pod = it.put("Pod", "a-", actor="controller")
         it.end_step()
@@ -197,19 +213,27 @@ def test_a_missing_restart_of_a_pod_is_counted(is_missed: bool) -> None:
             it.delete(pod)
             it.put("Pod", "a-", actor="controller")
 
-    assert two_steps(story) == ["after step 2, pod a-* is not rolled out or restarted in step 2"] * is_missed
+    assert two_steps(story) == expected
 
 
-@pytest.mark.parametrize(("rotates", "rotates_in_test"), [(True, False), (True, True), (False, False)])
-def test_a_masked_value_must_change_when_it_does_without_a_fault(rotates: bool, rotates_in_test: bool) -> None:
+@pytest.mark.parametrize(
+    ("rotates", "rotates_in_test", "expected"),
+    [
+        (True, False, ["after step 2, data.password of Secret a is the value of the previous step, not a new value"]),
+        (True, True, []),
+        (False, False, []),
+    ],
+)
+def test_a_masked_value_must_change_when_it_does_without_a_fault(
+    rotates: bool, rotates_in_test: bool, expected: list[str]
+) -> None:
     def story(it: History, is_test: bool) -> None:
         it.secret("a", password=it.word())
         it.end_step()
         if rotates_in_test if is_test else rotates:
             it.secret("a", password=it.word())
 
-    effect = "after step 2, data.password of Secret a is the value of the previous step, not a new value"
-    assert two_steps(story) == [effect] * (rotates != rotates_in_test)
+    assert two_steps(story) == expected
 
 
 @pytest.mark.parametrize(
@@ -228,7 +252,11 @@ def test_the_order_of_a_list_counts_where_it_matters(kind: str, part: str, key: 
     def story(it: History, is_test: bool) -> None:
         it.put(kind, "a", **{part: {key: [{field: each} for each in ("ba" if is_test else "ab")]}})
 
-    assert [f"{part}.{key}[order] of " in each.message for each in findings(story)] == [True] * is_found
+    if is_found:
+        [message] = list_messages(story)
+        assert f"{part}.{key}[order] of " in message
+    else:
+        assert findings(story) == []
 
 
 @pytest.mark.parametrize(("value", "is_found"), [("$(A)", True), ("$$(A)", False), ("$(C)", False), ("A", False)])
@@ -237,7 +265,11 @@ def test_the_order_of_variables_counts_only_for_references(value: str, is_found:
         variables = [{"name": "A", "value": "1"}, {"name": "B", "value": value}]
         it.put("Pod", "a", spec={"containers": [{"name": "a", "env": variables[::-1] if is_test else variables}]})
 
-    assert [each.message.endswith("none, not resolved references: B to A") for each in findings(story)] == [True] * is_found
+    if is_found:
+        [message] = list_messages(story)
+        assert message.endswith("none, not resolved references: B to A")
+    else:
+        assert findings(story) == []
 
 
 def test_an_order_that_varies_without_a_fault_is_masked() -> None:
@@ -292,12 +324,12 @@ def test_what_varies_by_itself_is_masked_and_named() -> None:
 
 
 def wrong_beside_a_random_word(it: History, is_test: bool) -> None:
-    it.put("ConfigMap", "a", data={"conf": f"token={it.word()},size={2 + is_test}"})
+    it.put("ConfigMap", "a", data={"conf": f"token={it.word()},size={3 if is_test else 2}"})
 
 
 def wrong_between_random_lines(it: History, is_test: bool) -> None:
     first, second = ("-".join(it.word(4) for _ in range(it.random.randrange(1, 4))) for _ in range(2))
-    it.put("ConfigMap", "a", data={"conf": f"user: {first}\nsize: {2 + is_test}\ntoken: {second}\n"})
+    it.put("ConfigMap", "a", data={"conf": f"user: {first}\nsize: {3 if is_test else 2}\ntoken: {second}\n"})
 
 
 def random_value_is_empty(it: History, is_test: bool) -> None:
@@ -315,7 +347,8 @@ def copy_disagrees(it: History, is_test: bool) -> None:
 
 def checksum_disagrees(it: History, is_test: bool) -> None:
     it.secret("a", password=(password := it.word()))
-    it.put("Pod", "a", {"annotations": {"checksum": hashlib.sha256((password + "x" * is_test).encode()).hexdigest()}})
+    hashed = f"{password}x" if is_test else password
+    it.put("Pod", "a", {"annotations": {"checksum": hashlib.sha256(hashed.encode()).hexdigest()}})
 
 
 def owner_is_a_predecessor(it: History, is_test: bool) -> None:
@@ -331,7 +364,7 @@ def names_a_deleted_pod(it: History, is_test: bool) -> None:
 
 
 def one_more_random_name(it: History, is_test: bool) -> None:
-    for _ in range(1 + is_test):
+    for _ in range(2 if is_test else 1):
         it.put("Job", f"job-{it.word(6)}")
 
 
@@ -340,7 +373,7 @@ def a_third_word(it: History, is_test: bool) -> None:
 
 
 def status_is_stale(it: History, is_test: bool) -> None:
-    it.put("Shop", "a", {"generation": 2}, status={"observedGeneration": 2 - is_test})
+    it.put("Shop", "a", {"generation": 2}, status={"observedGeneration": 1 if is_test else 2})
 
 
 def time_of_the_user_is_lost(it: History, is_test: bool) -> None:
@@ -348,7 +381,7 @@ def time_of_the_user_is_lost(it: History, is_test: bool) -> None:
 
 
 def arguments_are_swapped(it: History, is_test: bool) -> None:
-    it.put("Pod", "a", spec={"containers": [{"name": "cp", "args": ["from", "to"][:: -1 if is_test else 1]}]})
+    it.put("Pod", "a", spec={"containers": [{"name": "cp", "args": ["to", "from"] if is_test else ["from", "to"]}]})
 
 
 def object_of_the_setup_is_changed(it: History, is_test: bool) -> None:
@@ -395,7 +428,7 @@ def test_a_missing_object_is_never_masked() -> None:
 def test_messages_and_counters_are_notes() -> None:
     def story(it: History, is_test: bool) -> None:
         condition = {"type": "Ready", "status": "True", "message": "recovered" if is_test else "created"}
-        it.put("Shop", "a", status={"conditions": [condition], "retries": 2 * is_test})
+        it.put("Shop", "a", status={"conditions": [condition], "retries": 2 if is_test else 0})
 
     assert oracles_of(story).check(recorded(story, 9, DOWN), {}) == (
         [],
@@ -413,7 +446,7 @@ def replaced(it: History, is_test: bool) -> None:
 
 
 def regenerated(it: History, is_test: bool) -> None:
-    for _ in range(1 + is_test):
+    for _ in range(2 if is_test else 1):
         it.secret("a", password=it.word())
 
 
@@ -449,13 +482,13 @@ def created_for_a_deleted_owner(it: History, is_test: bool) -> None:
 
 
 def created_by_a_former_leader(it: History, is_test: bool) -> None:
-    it.put("Shop", "a", replica=1 + is_test)
+    it.put("Shop", "a", replica=2 if is_test else 1)
     if is_test:
         it.delete(it.put("Pod", "a"))
 
 
 def rotated_anyway(it: History, is_test: bool) -> None:
-    for _ in range(2 + is_test):
+    for _ in range(3 if is_test else 2):
         it.secret("a", password=it.word())
 
 
@@ -486,7 +519,8 @@ def test_only_the_remainder_of_an_unobserved_step_may_be_missing(verbs: tuple[st
 
 
 def test_a_denied_request_belongs_to_the_simplest_test_that_has_it() -> None:
-    usual, recovering = Denied("list", "apps", "deployments", ""), Denied("update", "apps", "deployments/scale", "default")
+    usual = Denied("list", "apps", "deployments", "")
+    recovering = Denied("update", "apps", "deployments/scale", "default")
     run = History(0).record()._replace(denied=(usual, Denied("create", "", "events", "default")))
     oracles = Oracles([], Reference.learn("", [run], 5))
     assert [each.message for each in oracles.check(run, {})[0]] == ["RBAC denies the operator to list deployments.apps"]
@@ -554,7 +588,7 @@ def test_confidential_values_are_compared_but_hidden() -> None:
 def test_a_deployment_may_be_deleted_during_its_rollout() -> None:
     def write(it: History, is_test: bool) -> None:
         owner = it.put("Deployment", "a", spec={})
-        for name, replicas in (("old", 1), ("new", 1), ("old", int(is_test))):
+        for name, replicas in (("old", 1), ("new", 1), ("old", 1 if is_test else 0)):
             it.put("ReplicaSet", name, owned_by(owner), actor="deployment-controller", spec={"replicas": replicas})
         it.delete(owner)
         for value in [*it.objects.values()]:
