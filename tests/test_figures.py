@@ -27,6 +27,7 @@ class Figure(NamedTuple):
     score: str
     scope: str
     blind: str
+    today: str
     command: str
 
 
@@ -35,7 +36,7 @@ class Parsed(BaseException):
 
 
 def read_figures(page):
-    tables = page.split("\n| question | score | scope | blind | command |\n")[1:]
+    tables = page.split("\n| question | score | scope | blind | today | command |\n")[1:]
     rows = [row for table in tables for row in table.partition("\n\n")[0].splitlines()[1:]]
     return [Figure(*row.strip("| ").split(" | ")) for row in rows]
 

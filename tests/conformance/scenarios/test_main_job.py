@@ -1,5 +1,6 @@
 """`kubeproof verify --shipped --quick`: what it selects, what its table counts, and what it keeps."""
 
+import doctest
 import json
 import shutil
 from collections import defaultdict
@@ -14,7 +15,7 @@ from kubeproof.conformance.catalogue import load_simulation
 from kubeproof.conformance.cli.output import INTERNAL_ERROR, Report
 from kubeproof.conformance.commands.verify import checks, guards, overview, proofs
 from kubeproof.conformance.commands.verify.advice import FIND_MISTAKE, format_explore_command, present_shipped
-from kubeproof.conformance.commands.verify.claims import SUBJECT, Row, read_claims, report_properties
+from kubeproof.conformance.commands.verify.claims import SUBJECT, Row, get_subject, read_claims, report_properties
 from kubeproof.conformance.commands.verify.cli import print_groups
 from kubeproof.conformance.commands.verify.guards import read_sought_guards
 from kubeproof.conformance.commands.verify.parts import PARTS, find_part_of_recording, select_parts
@@ -22,6 +23,9 @@ from kubeproof.conformance.commands.verify.selection import list_full_checks, re
 from kubeproof.conformance.commands.verify.shipped import Groups, describe_skipped, recall_or_run, run_groups
 from kubeproof.conformance.commands.verify.simulations import FAILOVERS, SIMULATED, check_pinned, list_pinned_seeds
 from kubeproof.conformance.commands.verify.totals import Totals
+from kubeproof.conformance.proofs.chain import list_hypotheses, name_hypothesis
+from kubeproof.conformance.proofs.prove import select_targets
+from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.report.fields import get_kept_time
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run import kept, unfinished
@@ -37,6 +41,7 @@ from kubeproof.impl.store import transactions
 from kubeproof.models.catalogue import NAMES
 from kubeproof.models.catalogue import load as load_specification
 from tests import commands
+from tests.blocks import read_block
 from tests.internal_errors import PLANTED
 from tests.sampling import sample
 
@@ -372,6 +377,27 @@ def test_a_pass_fits_a_screen_and_names_the_unchecked_properties(capsys, monkeyp
         assert private not in text.replace("whole control plane", "")
     assert len(text.splitlines()) <= 24
     assert max(map(len, text.splitlines())) <= 100
+
+
+def list_passed_proofs():
+    """Return what the job's proofs give if all succeed, without calling the solver."""
+    releases = ProofOptions().releases
+    results = []
+    for spec in map(load_specification, NAMES):
+        for target in select_targets(spec, None):
+            hypotheses = [name_hypothesis(hypothesis, releases) for hypothesis in list_hypotheses(spec, target)]
+            results.append(prove(spec.name, name=target.name, hypotheses=hypotheses))
+    return results
+
+
+def test_the_readme_has_the_screen_of_a_job_that_passes(capsys):
+    """The numbers of searches, runs and traces are known only after the job, so the README omits them."""
+    claimed = [explore(get_subject(row.check), 2) for row in read_claims() if row.check]
+    others = [result for result in RESULTS if result and result.kind != "proof"]
+    results = [*list_passed_proofs(), *claimed, *others]
+    print_groups([("all", results)], Report(as_json=False), skipped=["not run: the other checks of the full job"])
+    screen = capsys.readouterr().out
+    assert doctest.OutputChecker().check_output(read_block("README.md", "Z3 has proven"), screen, doctest.ELLIPSIS), screen
 
 
 # ---- failures
