@@ -1,4 +1,14 @@
-"""Upper bounds on the time for which a former leader works beside its successor, by the formulas of `failover --lease`."""
+"""Upper bounds on the time for which a former leader works beside its successor, by the formulas of `failover --lease`.
+
+Two leaders need all of these:
+
+1. The leader is silent: it cannot renew its Lease, because it is paused or reaches no API server.
+2. The silence lasts for so long that the Lease can expire.
+3. Another replica can take the Lease meanwhile.
+4. The former leader still works: it was running when it was cut off, or it resumes after its pause.
+
+The timers alone decide how long it then works, and the faults only decide which of their formulas applies.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +20,8 @@ from typing import NamedTuple
 
 from kubeproof.conformance.failover.bounds.bounds import Bounds
 from kubeproof.conformance.failover.bounds.servers import LATENCY_S, bound_retransmission
-from kubeproof.conformance.failover.inputs.periods import Period, find_longest, intersect, subtract, unite
+from kubeproof.conformance.failover.inputs.faults import Fault
+from kubeproof.conformance.failover.inputs.periods import NO_OUTAGE, Period, find_longest, intersect, subtract, unite
 from kubeproof.conformance.failover.inputs.records import Process
 from kubeproof.conformance.systems.election.coordinated_time import analyze_coordinated
 from kubeproof.conformance.systems.election.failover_time import Timing, analyze_component, compute_takeover_time
@@ -24,12 +35,25 @@ class Overlaps(NamedTuple):
     """The seconds with two leaders that some timers allow."""
 
     paused: float
+    """After the leader resumes from a pause."""
     cut_off: float
+    """If all its requests fail from some time on."""
     late: float
+    """If the response to its last renewal is late, and all further requests fail."""
     silence: float
     """The shortest pause in which the Lease can expire."""
     attempt: float
     """The time that an attempt to renew may waste."""
+
+
+class Silence(NamedTuple):
+    """A period in which a leader may not renew its Lease."""
+
+    period: Period
+    has_cut: bool
+    """Whether it reaches no API server during a part of that period."""
+    resumes: bool
+    """Whether it is paused during a part of that period, and runs again afterwards."""
 
 
 @cache
@@ -49,49 +73,104 @@ def bound_overlap(bounds: Bounds, component: str, *, is_erratic: bool) -> Period
 
 
 def _list_overlaps(bounds: Bounds, leader: Process, *, is_erratic: bool) -> Iterator[Period]:
-    timing = leader.timers.election
-    allowed = compute_overlaps(timing, is_coordinated=leader.timers.is_coordinated)
-    if is_erratic and len(bounds.plane.list_running(leader.component)) > 1:
+    """Yield the overlap after each silence in which this leader may lose its Lease to another replica."""
+    allowed = compute_overlaps(leader.timers.election, is_coordinated=leader.timers.is_coordinated)
+    has_standby = len(bounds.plane.list_running(leader.component)) > 1
+    if is_erratic and has_standby:
         yield Period(0.0, allowed.late, LATE)
-    faults = bounds.list_faults(leader.host, leader.component)
-    pauses = [Period(fault.start, fault.end) for fault in faults if fault.manner.pauses_processes]
-    cuts = bounds.bound_access(leader)
-    for fault in faults:
-        if fault.manner.isolates_processes and not fault.manner.pauses_processes:
-            cuts.append(Period(fault.start, fault.end + bound_retransmission(fault)))
-    for silence in unite([*cuts, *pauses]):
-        is_cut = any(silence.start <= cut.start <= silence.end for cut in cuts)
-        if silence.end < 0 or silence.length + LATENCY_S + (allowed.attempt if is_cut else 0.0) <= allowed.silence:
+    for silence in _list_silences(bounds, leader):
+        if not _may_outlast_lease(silence, allowed):
             continue
-        overlap = _bound_cut(bounds, leader, silence, allowed)
-        if any(silence.start <= pause.start <= silence.end and pause.end < inf for pause in pauses):
-            release_s = float(timing.request_timeout) if is_cut and timing.release_on_cancel else 0.0
-            overlap = find_longest([overlap, Period(0.0, allowed.paused + release_s, PAUSED)])
-        if overlap.length and _may_be_succeeded(bounds, leader, silence):
+        while_running = _bound_running_leader(bounds, leader, silence.period, allowed)
+        after_pause = _bound_resuming_leader(leader.timers.election, silence, allowed)
+        overlap = find_longest([while_running, after_pause])
+        if overlap.length and _may_be_succeeded(bounds, leader, silence.period):
             yield overlap
 
 
-def _bound_cut(bounds: Bounds, leader: Process, silence: Period, allowed: Overlaps) -> Period:
-    """Bound the overlap of a leader that runs on when a fault cuts it off."""
-    faults = bounds.list_faults(leader.host, leader.component)
-    stops = [fault for fault in faults if fault.manner.ends_processes or fault.manner.pauses_processes]
-    during = [fault for fault in bounds.schedule if silence.start <= fault.start <= silence.end and not fault.step]
-    starts = [silence.start, *[fault.start for fault in during]]
-    if all(start < 0 or any(stop.start <= start < stop.end for stop in stops) for start in starts):
-        return Period(0.0, 0.0)
-    # One fault may hold up the response to a renewal, and the next one prevent all others.
-    if min((fault.end for fault in during if not fault.manner.ends_processes), default=inf) <= max(starts):
+def _list_silences(bounds: Bounds, leader: Process) -> Iterator[Silence]:
+    """Yield the periods in which a leader may not renew its Lease. Cuts and pauses that touch form one silence."""
+    cuts = bounds.bound_access(leader)
+    pauses = []
+    for fault in bounds.list_faults(leader.host, leader.component):
+        if fault.manner.pauses_processes:
+            pauses.append(Period(fault.start, fault.end))
+        elif fault.manner.isolates_processes:
+            cuts.append(Period(fault.start, fault.end + bound_retransmission(fault)))
+    for period in unite([*cuts, *pauses]):
+        has_cut = any(_starts_within(cut, period) for cut in cuts)
+        resumes = any(_starts_within(pause, period) and pause.end < inf for pause in pauses)
+        yield Silence(period, has_cut, resumes)
+
+
+def _starts_within(event: Period | Fault, period: Period) -> bool:
+    return period.start <= event.start <= period.end
+
+
+def _may_outlast_lease(silence: Silence, allowed: Overlaps) -> bool:
+    """Whether the Lease can expire before the first renewal after a silence."""
+    if silence.period.end < 0:  # It was over before the failure.
+        return False
+    unrenewed_s = silence.period.length + LATENCY_S
+    if silence.has_cut:  # A request that was sent just before the cut ended may still have to time out.
+        unrenewed_s += allowed.attempt
+    return unrenewed_s > allowed.silence
+
+
+def _bound_resuming_leader(timing: Timing, silence: Silence, allowed: Overlaps) -> Period:
+    """Bound the overlap of a leader that resumes after a pause, and still believes that it leads."""
+    if not silence.resumes:
+        return NO_OUTAGE
+    seconds = allowed.paused
+    if silence.has_cut and timing.release_on_cancel:  # It works on while its attempt to release the Lease times out.
+        seconds += float(timing.request_timeout)
+    return Period(0.0, seconds, PAUSED)
+
+
+def _bound_running_leader(bounds: Bounds, leader: Process, silence: Period, allowed: Overlaps) -> Period:
+    """Bound the overlap of a leader that keeps running while a fault cuts it off."""
+    faults = [fault for fault in bounds.schedule if _starts_within(fault, silence) and not fault.step]
+    # The silence need not start with a fault, so renewals can begin to fail at its start, too.
+    onsets = [silence.start, *[fault.start for fault in faults]]
+    if not any(_runs_at(bounds, leader, onset) for onset in onsets):
+        return NO_OUTAGE
+    # A fault that leaves its processes alive only holds a response up. If it heals before another fault begins, the leader may
+    # get that response late, start a new renew deadline, and only then be cut off.
+    last_onset = max(onsets)
+    if any(fault.end <= last_onset for fault in faults if not fault.manner.ends_processes):
         return Period(0.0, allowed.late, LATE)
     return Period(0.0, allowed.cut_off, CUT_OFF)
 
 
+def _runs_at(bounds: Bounds, leader: Process, time: float) -> bool:
+    """Whether a replica can be a working leader at some time. One that was cut off before the failure has long exited."""
+    if time < 0:
+        return False
+    for fault in bounds.list_faults(leader.host, leader.component):
+        stops_it = fault.manner.ends_processes or fault.manner.pauses_processes
+        if stops_it and fault.start <= time < fault.end:
+            return False
+    return True
+
+
 def _may_be_succeeded(bounds: Bounds, leader: Process, silence: Period) -> bool:
-    """Whether another replica may write the Lease while the leader cannot. The pod of an operator may also be replaced."""
-    plane = bounds.plane
-    others = [bounds.list_absences(host, leader.component) for host in plane.list_hosts(leader.component) if host != leader.host]
+    """Whether there is a moment in a silence at which another replica runs, and etcd may take its write of the Lease."""
     obstacles = [*bounds.list_certain_minorities()]
-    faults = bounds.list_faults(leader.host, leader.component)
-    frozen = [fault.end - fault.start for fault in faults if fault.manner.pauses_processes and fault.component is None]
-    if leader.component not in plane.operators or sum(frozen) <= leader.timers.toleration:
-        obstacles += intersect(others) if others else [Period(-inf, inf)]
+    if not _may_be_replaced(bounds, leader):
+        obstacles += _list_times_without_standby(bounds, leader)
     return bool(subtract([silence.extend(LATENCY_S)], obstacles))
+
+
+def _may_be_replaced(bounds: Bounds, leader: Process) -> bool:
+    """Whether it is an operator whose machine is paused for so long that its pod is evicted, and a new one competes."""
+    faults = bounds.list_faults(leader.host, leader.component)
+    machine_pauses = [fault for fault in faults if fault.manner.pauses_processes and fault.component is None]
+    paused_s = sum(fault.end - fault.start for fault in machine_pauses)
+    return leader.component in bounds.plane.operators and paused_s > leader.timers.toleration
+
+
+def _list_times_without_standby(bounds: Bounds, leader: Process) -> list[Period]:
+    standbys = [host for host in bounds.plane.list_hosts(leader.component) if host != leader.host]
+    if not standbys:
+        return [Period(-inf, inf)]
+    return intersect([bounds.list_absences(host, leader.component) for host in standbys])
