@@ -178,7 +178,7 @@ def _search(values: Mapping[str, Any], report: Report, *, is_interactive: bool) 
 
 
 def _check_timers(values: Mapping[str, Any], report: Report) -> int:
-    """Run `failover-time`."""
+    """Check the timers of a leader election."""
     from kubeproof.conformance.commands.failover_time.job import make_jobs
     from kubeproof.conformance.commands.failover_time.options import TimingOptions
 

@@ -1,1 +1,1 @@
-"""`kubeproof failover-time` evaluates the timers of a leader election."""
+"""`kubeproof failover --lease` evaluates the timers of a leader election."""

@@ -1,4 +1,4 @@
-"""`kubeproof failover-time`: evaluates the timing flags of a leader election."""
+"""`kubeproof failover-time`, the former spelling of `kubeproof failover --lease`, which keeps working."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The job of `kubeproof failover-time`.
+"""The job of `kubeproof failover --lease`.
 
 From the lease duration, the renew deadline and the retry period, systems/election/failover_time.py computes how long each kind
 of failure leaves no leader, and whether two can be active at once. This module makes a result of that. A paused leader can

@@ -1,4 +1,4 @@
-"""The options of `kubeproof failover-time`."""
+"""The options of `kubeproof failover --lease`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Formats the result of `kubeproof failover-time`, for the terminal and the HTML page.
+"""Formats the result of `kubeproof failover --lease`, for the terminal and the HTML page.
 
 The table has a row for each way in which a leader can fail, such as a crash or a partition. It says how long there is no leader
 afterwards, and whether two can be active at the same time. systems/election/failover_time.py computes these times.

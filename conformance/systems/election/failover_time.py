@@ -1,4 +1,4 @@
-"""The formulas behind `kubeproof failover-time`, which evaluates the settings of client-go's leader election.
+"""The formulas behind `kubeproof failover --lease`, which evaluates the settings of client-go's leader election.
 
 From the lease duration, renew deadline and retry period they give how long there is no leader after each kind of failure, for
 how long there may be two, and the longest outage of the API server that a leader survives.
