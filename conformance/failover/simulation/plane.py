@@ -14,6 +14,7 @@ from kubeproof.conformance.failover.inputs.faults import Fault, Schedule, list_s
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, KUBELET, STORAGE_WAIT_S, Endpoint, Health, Vrrp
 from kubeproof.conformance.failover.inputs.steps import Action
+from kubeproof.conformance.failover.inputs.versions import Version
 from kubeproof.conformance.failover.simulation.addresses import ElectedAddress, Keepalived, LearningProxy, ServiceProxy, Session
 from kubeproof.conformance.failover.simulation.idling import LeanApiServer, QuiescentMember
 from kubeproof.conformance.failover.simulation.lifecycle import time_shutdown
@@ -42,6 +43,7 @@ from kubeproof.impl.etcd.requests import Member
 from kubeproof.impl.etcd.server import ServerOptions
 from kubeproof.impl.node import Kubelet
 from kubeproof.impl.node import Machine as Node
+from kubeproof.impl.release import Behaviour
 from kubeproof.impl.sim.network import Network
 from kubeproof.impl.sim.world import World
 from kubeproof.impl.store import Options as StoreOptions
@@ -78,10 +80,15 @@ class Goal(NamedTuple):
     """Whether the run lasts until its horizon, to observe when these components have two leaders."""
 
 
-def _make_election_options(record: records.Process) -> ElectionOptions:
+def _make_election_options(record: records.Process, version: Version) -> ElectionOptions:
     timing = record.timers.election
+    # The process may be older than the release that stands in for the cluster, and has the client-go of its own version.
+    release = version.choice._replace(minor=record.minor or version.minor).controllers
     options = replace(
-        candidate.DEFAULT, release_on_cancel=timing.release_on_cancel, release_only_own=False, cancel_before_release=False
+        candidate.DEFAULT,
+        release_on_cancel=timing.release_on_cancel,
+        release_only_own=not release.has(Behaviour.STALE_LEASE_RELEASED),
+        cancel_before_release=False,
     )
     return candidate.set_timing(options, *map(float, (timing.lease_duration, timing.renew_deadline, timing.retry_period)))
 
@@ -249,7 +256,7 @@ class SimulatedPlane(Unobserved):
             self._connections,
             self._resolve(self._plane.get_endpoint(record)),
             partial(ControllerManager, controllers, release=self._plane.release),
-            replace(_make_election_options(record), coordinated=record.timers.is_coordinated),
+            replace(_make_election_options(record, self._plane.version), coordinated=record.timers.is_coordinated),
         )
         if record.minor:
             process.versions = (f"1.{record.minor}.0",) * 2
@@ -334,7 +341,8 @@ class SimulatedPlane(Unobserved):
         if not self._coordinated:
             return
         gated = [record for record in self._list_records(API_SERVER) if record.timers.is_coordinated]
-        self._elect([[ElectionController(self._servers[each.host], timing=_make_election_options(each)) for each in gated]])
+        timings = {record.host: _make_election_options(record, self._plane.version) for record in gated}
+        self._elect([[ElectionController(self._servers[host], timing=timing) for host, timing in timings.items()]])
         groups = [sorted(self._candidates[name].values(), key=lambda process: process.versions) for name in self._coordinated]
         self._elect(groups, COORDINATOR.grant_duration)
         self._pass(COORDINATOR.election_duration * self._stream.between(100, 200) / 100)
@@ -482,7 +490,9 @@ class SimulatedPlane(Unobserved):
             if not any(other.manner.pauses_processes and self._hits(other, *key) for other in self._active):
                 process.resume()
             if fault.manner.ends_processes:
-                self._start_after(2 * HANDOVER_MS / 1000 + self._stream.between(0, 250) / 1000, *key)
+                # A balancer hands nothing over, and no start-up time in its bound would cover that wait.
+                handover_ms = 0 if self._keepalived and key[1] == ENDPOINT else 2 * HANDOVER_MS
+                self._start_after((handover_ms + self._stream.between(0, 250)) / 1000, *key)
 
     def _list_hit(self, fault: Fault) -> list[tuple[str, str]]:
         return [key for key in self._processes if self._hits(fault, *key)]
@@ -521,6 +531,8 @@ class SimulatedPlane(Unobserved):
             balancer.stopping.discard(process.name)
         if self._get_health(host, component) is Health.UP and (host, component) not in self._unstarted:
             process.start()
+        if self._keepalived and component == ENDPOINT:  # The holder of the address serves at once, and not at the next poll.
+            self._keepalived.update()
 
     def _probe_liveness(self) -> None:
         """Restart the API servers that have lacked etcd for too long. One that is starting exits by itself."""

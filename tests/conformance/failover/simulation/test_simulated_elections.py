@@ -4,7 +4,7 @@ from math import inf
 
 import pytest
 
-from kubeproof.conformance.failover.simulation.plane import Goal
+from kubeproof.conformance.failover.simulation.plane import Goal, _make_election_options
 from kubeproof.conformance.failover.simulation.simulation import simulate
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.failover.bounds.test_coordinated import CRASH, FLAGS, ON, bound
@@ -36,3 +36,9 @@ def test_an_older_candidate_that_returns_causes_a_second_outage(tmp_path):
 def test_no_leader_is_elected_if_the_api_servers_lack_the_gate(tmp_path):
     [outage] = observe(read(tmp_path, flags={SCHEDULER: ON}, story=[CRASH]), horizon_s=40)
     assert outage.end == inf
+
+
+@pytest.mark.parametrize(("release", "only_own"), [("1.33", True), ("1.34", False), (None, False)])
+def test_a_former_leader_releases_the_lease_of_its_successor_only_since_1_34(tmp_path, release, only_own):
+    plane = read(tmp_path, release=release).plane
+    assert _make_election_options(plane.get("cp-1", SCHEDULER), plane.version).release_only_own == only_own
