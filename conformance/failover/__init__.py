@@ -4,6 +4,7 @@
     simulation/      those faults on impl/control_plane, for typical times and to witness an excess
     bounds/          the longest time of each outage
     advice/          what to change, and what else can happen
+    drafts/          a description to complete, if the files leave too much open
     observing        what a simulation has to wait for, and the outages that follow from it
     skew  upgrades   the version skew policy, before and during an upgrade
     leadership       two leaders at once, and rollouts that are stuck

@@ -40,6 +40,12 @@ def format_description(spec: ClusterSpec) -> list[str]:
     return [*lines, *[_format_comment(f"assumed: {text}") for text in list_assumptions(spec)]]
 
 
+def format_entry(key: str, content: Any, comment: str = "") -> str:
+    """Return a key of a description on one line."""
+    line = f"{key}: {_format_content(content)}"
+    return f"{line}  {_format_comment(comment)}" if comment else line
+
+
 def _format_tree(tree: Tree, indent: str) -> Iterator[str]:
     for key, inner in tree.items():
         if key == "unread" and not indent:

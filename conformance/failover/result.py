@@ -45,6 +45,8 @@ from kubeproof.conformance.failover.bounds.outages import OutageBound, bound_fai
 from kubeproof.conformance.failover.bounds.outcomes import list_outcomes, may_fail
 from kubeproof.conformance.failover.bounds.slowness import find_slowness
 from kubeproof.conformance.failover.describing import summarize_plane
+from kubeproof.conformance.failover.drafts.drafting import is_invented
+from kubeproof.conformance.failover.drafts.result import offer_draft, report_draft
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.faults import Schedule
 from kubeproof.conformance.failover.inputs.manners import Manner
@@ -117,13 +119,16 @@ def check_failover(
 ) -> list[Result]:
     """Return a result for each failure of the cluster in some files. Raises InvalidInput.
 
-    `preview` gets the bounds of all failures before the first simulation.
+    If the files do not tell its machines, there is only one result, with a description to complete. `preview` gets the bounds of
+    all failures before the first simulation.
     """
     subject = " ".join(paths)
     results: list[Result] = []
     try:
         spec = replace(read_spec(paths, limits, release), forbidden=frozenset(forbid))
-        checker = Checker(spec, seeds, limits)
+        if is_invented(spec):
+            return [report_draft(subject, KIND, spec, paths, limits)]
+        checker = Checker(spec, seeds, limits, paths)
         failures = spec.list_failures(faults)
         if preview and failures:
             preview([*map(checker.summarize_bounds, failures)])
@@ -140,7 +145,7 @@ def check_failover(
     warn_of_unneeded(results, spec)
     if spec.workloads:
         results = _add_hazards(results, spec, failures, paths, limits)
-        results = _search_longer(results, spec, failures, seeds, limits)
+        results = _search_longer(results, spec, failures, paths, seeds, limits)
     for kind in spec.kinds:
         if kind.is_requested and not any(kind.name in failure.kinds for failure in failures):
             name = name_failure(OUTAGES, kind.name)
@@ -166,14 +171,14 @@ def _add_hazards(
 
 
 def _search_longer(
-    results: Sequence[Result], spec: ClusterSpec, failures: Sequence[Failure], seeds: int, limits: Limits
+    results: Sequence[Result], spec: ClusterSpec, failures: Sequence[Failure], paths: Sequence[str], seeds: int, limits: Limits
 ) -> list[Result]:
     """Use the rest of a time limit for the rows that are `unknown`. One that this does not decide stays as it is."""
     assert spec.workloads is not None
     rows = [*results]
     try:
         while any(row.verdict is Verdict.UNKNOWN for row in rows) and spec.workloads.extend():
-            checker = Checker(spec, seeds, limits)
+            checker = Checker(spec, seeds, limits, paths)
             for number, (row, failure) in enumerate(zip(rows, failures, strict=True)):
                 if row.verdict is not Verdict.UNKNOWN:
                     continue
@@ -193,9 +198,9 @@ def _amend(result: Result, **fields: object) -> Result:
 
 
 class Checker:
-    """Checks the failures of one spec. Equal simulations run once."""
+    """Checks the failures of one spec. Equal simulations run once. `paths` are the files as the user has named them."""
 
-    def __init__(self, spec: ClusterSpec, seeds: int, limits: Limits) -> None:
+    def __init__(self, spec: ClusterSpec, seeds: int, limits: Limits, paths: Sequence[str] = ()) -> None:
         spec = replace(spec, plane=replace(spec.plane, work_limits=limits))
         self._spec = spec = replace(spec, accepted=extend_accepted(spec))
         self._slowest = _slow_down_addresses(spec)
@@ -209,7 +214,8 @@ class Checker:
         self._worsenings: dict[Hashable, str] = {}
         self._defects = [*list_defects(spec)]
         self._unsafe_timers = [*list_unsafe_timers(spec)]
-        self._concerns = [*self._defects, *list_skew_concerns(spec), *list_unread(spec), *self._unsafe_timers, *list_slips(spec)]
+        unread = [offer_draft(concern, spec, paths, limits) for concern in list_unread(spec)]
+        self._concerns = [*self._defects, *list_skew_concerns(spec), *unread, *self._unsafe_timers, *list_slips(spec)]
         self._concerns += list_blocked_rollouts(spec)
 
     def summarize_bounds(self, failure: Failure) -> FailoverDetails:
@@ -323,6 +329,7 @@ class Checker:
             within=[*failure.within],
             untried=[name_failure(OUTAGES, kind) for kind in spec.list_untried()],
             main_assumption=state_main_assumption(spec, failure),
+            input_scope=[*spec.scope],
             accepted=spec.accepted.get(failure.name) if any(finding.excuse for finding in account.findings) else None,
         )
         if details.forces_election:

@@ -11,7 +11,7 @@ from msgspec import structs
 
 from kubeproof.conformance.commands.failover.outages import NAMED_MAX, state_condition
 from kubeproof.conformance.commands.failover.procedures import state_origin
-from kubeproof.conformance.report.diagnosis import Fix, Problem
+from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.failover import Concern, Excess, FailoverDetails
@@ -73,11 +73,41 @@ def list_problems(rows: Sequence[FailoverDetails]) -> Iterator[Problem]:
         alike = [case.excess for change, case in owners.items() if concern.hazard and concern.fix.startswith(change)]
         if any(not concern.property or (excess.verdict is Verdict.VIOLATED and not excess.hazard) for excess in alike):
             continue  # A block that is at least as bad has the same fix.
-        if problem.heading not in (Heading.WARNING, Heading.HAZARD) or blamed.isdisjoint(problem.places):
+        if (number := _find_same_cause(concern, groups)) is not None:
+            problems[number] = _join_problems(problems[number], problem)
+        elif problem.heading not in (Heading.WARNING, Heading.HAZARD) or blamed.isdisjoint(problem.places):
             yield problem
         elif problem.why and concern.fix not in owners and not concern.is_effect:
             yield structs.replace(problem, fixes=())  # It adds a fact, but the block about the same line has the fix.
     yield from problems
+
+
+def _find_same_cause(concern: Concern, groups: Sequence[Sequence[_Case]]) -> int | None:
+    """Return the number of the group whose cause also has this effect. An effect that fails the check keeps its own block."""
+    if not concern.is_effect or concern.property:
+        return None
+    return next((number for number, cases in enumerate(groups) if cases[0].excess.reason == concern.reasons[0]), None)
+
+
+def _join_problems(of_outage: Problem, of_effect: Problem) -> Problem:
+    """Return one block for two effects of one cause. The worse one leads, and the fix has what each of them needs."""
+    main, other = sorted((of_outage, of_effect), key=lambda problem: problem.heading.rank)
+    fixes = main.fixes or other.fixes
+    if main.fixes and other.fixes:
+        first, second = main.fixes[0], other.fixes[0]
+        both = Fix(
+            f"{first.what}; also, {second.what}",
+            is_tested=first.is_tested and second.is_tested,
+            drawback=", and ".join(filter(None, (first.drawback, second.drawback))),
+        )
+        fixes = (both, *main.fixes[1:])
+    return structs.replace(
+        main,
+        ids=tuple(dict.fromkeys((*main.ids, *other.ids))),
+        why=(*main.why, f"also, {other.sentence}"),
+        fixes=fixes,
+        notes=(*main.notes, Note("further effects", (other.sentence, *other.why))),
+    )
 
 
 def _list_concerns(rows: Sequence[FailoverDetails]) -> list[Concern]:
@@ -231,11 +261,12 @@ def _describe_concern(concern: Concern, owners: dict[str, _Case]) -> Problem:
     elif concern.hazard:
         heading = Heading.HAZARD
     id_ = concern.property or concern.hazard
+    fix = Fix(concern.fix, code=tuple(concern.description), is_tested=concern.is_tested)
     return Problem(
         heading,
         concern.sentence,
         ids=(id_,) if id_ else (),
         places=_select_places(concern.places),
         why=tuple(concern.reasons),
-        fixes=() if concern.fix in owners or not concern.fix else (Fix(concern.fix, is_tested=concern.is_tested),),
+        fixes=() if concern.fix in owners or not concern.fix else (fix,),
     )

@@ -10,7 +10,7 @@ from typing import Self
 from msgspec import UNSET, structs
 
 from kubeproof.conformance.commands.failover import causes, outage_charts, outages, plane_drawing, procedures, remarks
-from kubeproof.conformance.report.diagnosis import Diagnosis, Problem, merge, name_input
+from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, merge, name_input
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.evidence import Place
@@ -33,7 +33,7 @@ class FailoverPresenter(Presenter[FailoverDetails]):
 
     @property
     def title(self) -> str:
-        return f"{self.result.subject}: {self.details.failure}"
+        return f"{self.result.subject}: {self.details.failure}" if self.details.failure else self.result.subject
 
     @property
     def hazard_ids(self) -> list[str]:
@@ -52,9 +52,10 @@ class FailoverPresenter(Presenter[FailoverDetails]):
         for subject, own in clusters.items():
             part = merge([_diagnose_cluster(own)])
             parts.append(name_input(part, subject) if is_named else part)
-        versions = dict.fromkeys(name for each in presenters for name in each.details.versions or [each.details.release])
-        counts = f"{format_count(len(presenters), 'failure')} tried", f"Kubernetes {join_with_and(versions)}"
-        return structs.replace(merge(parts), counts=counts)
+        rows = [presenter.details for presenter in presenters if presenter.details.failure]
+        versions = dict.fromkeys(name for row in rows for name in row.versions or [row.release])
+        counts = f"{format_count(len(rows), 'failure')} tried", f"Kubernetes {join_with_and(versions)}"
+        return structs.replace(merge(parts), counts=counts if rows else ())
 
     def quote(self, place: Place) -> Place:
         """The files of the control plane are quoted already. What remains is a workload."""
@@ -69,8 +70,12 @@ def _diagnose_cluster(presenters: Sequence[FailoverPresenter]) -> Diagnosis:
     passed = [presenter.details for presenter in presenters if presenter.has_passed]
     problems = [*causes.list_problems(rows), *procedures.list_problems(rows), *_list_unchecked(presenters)]
     whole = (Place("", _find_first_file(first.result.subject), None),)
+    placed = tuple(structs.replace(each, places=tuple(map(first.quote, each.places)) or whole) for each in problems)
+    if not first.details.failure:
+        notes = Note("not modelled", tuple(first.details.not_modelled)), Note("files", tuple(first.details.input_scope))
+        return Diagnosis(problems=placed, notes=notes)
     return Diagnosis(
-        problems=tuple(structs.replace(each, places=tuple(map(first.quote, each.places)) or whole) for each in problems),
+        problems=placed,
         tables=tuple(outages.list_tables(rows)),
         passed=tuple(remarks.list_passed(rows, passed)),
         scope=tuple(remarks.list_scope(rows, has_passed=len(passed) == len(rows))),

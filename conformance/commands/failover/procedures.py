@@ -45,6 +45,8 @@ def _describe_risk(by_clause: dict[str, ProcedureLayout], told: set[str], *, has
     others = [
         "; ".join(filter(None, (f"if {clause}: {by_clause[clause].risk}", by_clause[clause].proposal))) for clause in further
     ]
+    # Only Cluster API fixes the order of its steps. The files of other installers have nothing that causes this risk.
+    has_usual_order = bool(main.origin) and not main.name.startswith("cluster-api")
     occasion = f"while {first}" if main.is_requested else f"during maintenance, for example while {first}"
     return Problem(
         Heading.HAZARD,
@@ -53,7 +55,7 @@ def _describe_risk(by_clause: dict[str, ProcedureLayout], told: set[str], *, has
         why=(main.risk, *remarks),
         fixes=() if main.proposal in told else make_fixes(main.proposal),
         notes=(Note("risks", tuple(others)),) if others else (),
-        is_common=main.origin == ASSUMED and not main.is_requested,
+        is_common=has_usual_order and not main.is_requested,
     )
 
 

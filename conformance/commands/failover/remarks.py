@@ -51,6 +51,7 @@ def _always_recovers(row: FailoverDetails) -> bool:
 def list_scope(rows: Rows, *, has_passed: bool) -> Iterator[str]:
     """Yield what a reader must know to trust the table."""
     first = rows[0]
+    yield from first.input_scope
     if first.untried:
         yield "other failures were not tried; remove the key `failures` to try every single fault"
     if has_passed:

@@ -13,10 +13,12 @@ from math import ceil, floor, inf
 from typing import Any
 
 from kubeproof.conformance.failover.advice.caveats import name_some
-from kubeproof.conformance.failover.inputs.expansion import spread_over_zones
+from kubeproof.conformance.failover.inputs.description import GivenEndpoint
+from kubeproof.conformance.failover.inputs.expansion import read_endpoint, spread_over_zones
 from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, RETRY_AFTER, WATCH_GRACE
 from kubeproof.conformance.failover.inputs.nodes import copy_node
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
+from kubeproof.conformance.failover.inputs.readers.facts import strip_sources
 from kubeproof.conformance.failover.inputs.records import (
     DATASTORE,
     ELECTED,
@@ -33,6 +35,7 @@ from kubeproof.conformance.failover.inputs.records import (
     point_to,
 )
 from kubeproof.conformance.failover.inputs.spec import LEADER, LIMITS, PODS_REPLACED, ClusterSpec
+from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.election.failover_time import Timing, compute_fencing_margin, compute_longest_work
@@ -60,7 +63,7 @@ FENCING_DRAWBACK = "a pod can run twice if you taint a node that is still runnin
 
 def list_changes(limit: str, faults: int) -> Iterator[Change]:
     """Yield the changes that may help a limit to hold under so many faults at once, the mildest first."""
-    yield from (_repair, _add_candidates, _connect_members, _add_backends, _track_balancer, _enable_pre_vote)
+    yield from (_repair, _add_candidates, _connect_members, _add_backends, _heed_script, _track_balancer, _enable_pre_vote)
     yield from (_add_fallback, partial(_redirect_client, limit), partial(_redirect_client, KUBE_PROXY), _bypass_service)
     yield from (_coordinate_servers, _stop_coordinating, _end_watches)
     yield from (_add_balancer, _close_connections, _check_readiness, _delay_shutdown, _check_sooner, _use_local_server)
@@ -252,12 +255,27 @@ def _bypass_service(spec: ClusterSpec) -> Changed:
     return _change_processes(spec, sentence, (ENDPOINT,), localize) if spec.plane.endpoint.kind == "lease" else None
 
 
+def _heed_script(spec: ClusterSpec) -> Changed:
+    """Let the script that keepalived tracks already move the address."""
+    if not (scripts := spec.list_ignored_scripts()):
+        return None
+    endpoint = spec.plane.endpoint
+    heeded = read_endpoint(spec.plane, convert(strip_sources(scripts[0].keys), GivenEndpoint))
+    balancing = heeded.balancing if endpoint.kind == heeded.kind == "vip" else endpoint.balancing
+    sentence = f"remove the weight of keepalived's script, which never moves the address, since {scripts[0].reason}"
+    return _swap_endpoint(spec, sentence, replace(endpoint, vrrp=heeded.vrrp, balancing=balancing))
+
+
 def _track_balancer(spec: ClusterSpec) -> Changed:
     endpoint = spec.plane.endpoint
-    if not endpoint.is_hosted or endpoint.vrrp is None or endpoint.vrrp.process_s < inf:
+    if not endpoint.is_hosted or endpoint.vrrp is None or spec.list_ignored_scripts():
         return None
-    vrrp = endpoint.vrrp._replace(process_s=endpoint.vrrp.machine_s + TRACKING_S)
+    vrrp = endpoint.vrrp._replace(process_s=min(endpoint.vrrp.process_s, endpoint.vrrp.machine_s + TRACKING_S))
     sentence = f"give keepalived a track_script that notices a dead balancer within {TRACKING_S:g} s"
+    if endpoint.vrrp.process_s < inf:
+        sentence = (
+            f"lower `interval` and `fall` of keepalived's script, so that it notices a dead balancer within {TRACKING_S:g} s"
+        )
     return _swap_endpoint(spec, sentence, replace(endpoint, vrrp=vrrp))
 
 
@@ -297,6 +315,8 @@ def _keep_connections(spec: ClusterSpec) -> Changed:
 
 
 def _check_readiness(spec: ClusterSpec) -> Changed:
+    if spec.plane.endpoint.kind == "vip" and spec.list_ignored_scripts():  # No check of that script has an effect yet.
+        return None
     return _change_endpoint(
         spec, "let the endpoint check /readyz", has_check=True, checks_port=True, checks_readiness=True, notices_shutdown=True
     )

@@ -44,6 +44,8 @@ def locate_change(before: ClusterSpec, after: ClusterSpec, endpoint: str, worklo
     redirected = [name for name, own in before.plane.clients.items() if own != after.plane.clients[name]]
     if redirected and before.plane.endpoint == after.plane.endpoint:
         return [lines.locate_key("clients", name) for name in redirected]
+    if after.plane.endpoint.vrrp and before.list_ignored_scripts() and not after.list_ignored_scripts():
+        return [lines.locate(script.weight) for script in before.list_ignored_scripts()]
     if before.plane.endpoint != after.plane.endpoint:
         if endpoint != ENDPOINT and KUBELET in lines.tree.get("clients", ()):
             return [lines.locate_key("clients", KUBELET)]

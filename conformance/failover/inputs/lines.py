@@ -31,11 +31,11 @@ WORD = re.compile("(" + ADDRESS.pattern + r"""|[^\s{}\[\],:="']+)(?=(["']?:(?:\s
 COMMENT = re.compile(r"(^|\s)[#!].*")
 CREDENTIAL = re.compile(r"pass|token|secret|auth|key|credential|cookie|hdr|header", re.IGNORECASE)
 KEY = re.compile(r"[A-Za-z_-]+")
-AMOUNT = re.compile(r"\d{1,5}(\.\d{1,3})?|(\d{1,6}(ms|s|m|h))+")
+AMOUNT = re.compile(r"-?\d{1,5}(\.\d{1,3})?|(\d{1,6}(ms|s|m|h))+")
 KEYWORD = re.compile(
     r"|true|false|stacked|control-plane|workers|replicas|value|maxSurge|leaseDuration|renewDeadline|retryPeriod|Node|Pod|v1"
     r"|backend|listen|(default-)?server|check(-ssl)?|verify|none|inter|fall|rise|option|httpchk"
-    r"|GET|(tcp|http)-check|timeout|connect|on-marked-down|shutdown-sessions|vrrp_instance|advert_int|interval|vip_[a-z]+"
+    r"|GET|(tcp|http)-check|timeout|connect|on-marked-down|shutdown-sessions|vrrp_instance|advert_int|interval|weight|vip_[a-z]+"
     r"|etcd-servers|endpoints|datastore-endpoint"
 )
 

@@ -1,4 +1,7 @@
-"""Rejects the well-known setups that a description cannot name, and says what to write instead."""
+"""Rejects the well-known setups that a description cannot name, and says what to write instead.
+
+It also rejects a description that kubeproof has printed, until the user has completed it.
+"""
 
 from __future__ import annotations
 
@@ -12,10 +15,14 @@ ROUTED = "a `balancer` whose `check` is that of the route, and `clients: {NAME: 
 STORES = dict.fromkeys(("dqlite", "kine", "sqlite", "mysql", "postgres", "postgresql", "nats"), OTHER_STORE)
 ADDRESSES = dict.fromkeys(("anycast", "bgp", "ecmp"), ROUTED)
 WIPING = ("wipe", "reinstall")
+PLACEHOLDER = "FILL_IN"
 
 
 def reject_unsupported(written: Field) -> None:
     """Check a description before its types are. Raises InvalidKey."""
+    for field in written.walk():
+        if PLACEHOLDER in (field.value, *field.list_keys()):
+            raise reject_key(field.keys, f"expected your own value in place of {PLACEHOLDER}")
     _reject_value(written.get("distribution"), {"microk8s": f"no `distribution`, but {OTHER_STORE}"})
     _reject_value(written.get("etcd"), STORES)
     for key in ("endpoint", "node-endpoint"):

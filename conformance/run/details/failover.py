@@ -106,6 +106,8 @@ class Concern(Struct):
     """`stuck_clients` if that effect is this hazard."""
     is_tested: bool = False
     """Whether the cluster was checked again with the fix."""
+    description: list[str] = []
+    """The lines of a description that the fix asks the user to complete."""
 
 
 class Excess(Struct):
@@ -249,7 +251,7 @@ class FailoverDetails(Details):
     """The result of `kubeproof failover` for one failure."""
 
     failure: str
-    """What fails, or the name of a story."""
+    """What fails, or the name of a story. It is empty if the files describe too little of the cluster to try any."""
     release: str
     """The release of Kubernetes."""
     times: dict[str, OutageTimes]
@@ -308,3 +310,5 @@ class FailoverDetails(Details):
     """For a lasting fault of one process, the other failures in which that process or its machine is lost."""
     untried: list[str] = field(default_factory=list)
     """The kinds of failure that are tried by default, but that the key `failures` leaves out."""
+    input_scope: list[str] = field(default_factory=list)
+    """How the files were read, such as how many of a folder were ignored."""

@@ -240,3 +240,22 @@ def test_help_explains_the_keys_and_values_of_a_description():
     entries = [*read_entries("generated/keys.md")]
     words = [*KEYS, "vip", "vrrp", "endpoint.closes-connections", "endpoint.check.every", "slow-disk", "add-learner", "pod-start"]
     assert [word for word in words if not find_entries(word, entries)] == []
+
+
+def test_the_stuck_clients_of_talos_are_one_problem(tmp_path):
+    results = check(tmp_path, zones={"a": {"control-plane": 3}}, distribution="talos", endpoint="etcd-session")
+    address, clients = [problem for problem in diagnose(results).problems if not problem.is_common]
+    assert "the address can stay" in address.why[0]
+    assert "also, controllers and scheduler may lack a leader permanently" in clients.why
+
+
+@pytest.mark.parametrize("has_balancer", [True, False])
+def test_a_script_that_keepalived_ignores_is_not_asked_for_again(tmp_path, has_balancer):
+    owner = files.KEEPALIVED.replace("fall 2", "weight -2").replace("priority 100", "priority 255")
+    (tmp_path / "lb.conf").write_text(owner + files.HAPROXY if has_balancer else owner)
+    results = check(tmp_path, zones={"a": {"control-plane": 3}}, endpoint=None, **{"from": ["lb.conf"]})
+    problem = diagnose(results).problems[0]
+    [fix] = problem.fixes
+    assert fix.what.startswith("remove the weight")
+    assert fix.what.endswith("with the priority 255, ignores scripts with weights")
+    assert (fix.is_tested, problem.places[0].quote) == (True, "  weight -2")

@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from copy import deepcopy
 from dataclasses import dataclass, field
 
 from kubeproof.conformance.failover.inputs.readers import keywords
@@ -18,6 +19,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     MALFORMED,
     TRACK_SCRIPT,
     Facts,
+    IgnoredScript,
     Machine,
     Provider,
     Tree,
@@ -96,7 +98,12 @@ def read_all(facts: Facts, texts: Sequence[Text], scripts: Mapping[str, Text]) -
         facts.assumptions.append("no two backups of keepalived have equal priorities (give the files of all machines)")
     for root, instance in instances:
         router = _read_instance(facts, root, instance, may_tie=may_tie)
-        tracked = [script for script in _list_tracked(root, instance) if _can_move_address(facts, script, instance, peers)]
+        tracked = []
+        for script in _list_tracked(root, instance):
+            if reason := _explain_idle_weight(facts, script, instance, peers):
+                _note_ignored(facts, script, reason, instance, router, scripts)
+            else:
+                tracked.append(script)
         if tracked:
             _read_script(facts, tracked[0], instance, router, scripts)
         for script in [*tracked[1:], *instance.find_all("track_file"), *root.find_all("vrrp_sync_group")]:
@@ -232,25 +239,36 @@ def _read_priority(instance: _Block) -> str:
     return str(OWNER_PRIORITY if _starts_as_master(instance) else 100)
 
 
-def _can_move_address(facts: Facts, script: _Block, instance: _Block, peers: Sequence[_Block]) -> bool:
+def _explain_idle_weight(facts: Facts, script: _Block, instance: _Block, peers: Sequence[_Block]) -> str:
+    """Return why the weight of a script keeps it from moving the address, or "" if it can move it."""
     weight = script.read_number(facts, "weight", 0, least=-255)
     if not weight.content:
-        return True  # The instance enters the state FAULT.
+        return ""  # The instance enters the state FAULT.
     numbers = sorted(int(priority) for priority in map(_read_priority, peers) if re.fullmatch(r"\d{1,3}", priority))
     if OWNER_PRIORITY in numbers:
-        reason = f"its owner, with the priority {OWNER_PRIORITY}, ignores scripts with weights"
-    elif instance.get("nopreempt") and not _starts_as_master(instance):
-        reason = "nopreempt is set"
-    elif len(numbers) < 2:
+        return f"its owner, with the priority {OWNER_PRIORITY}, ignores scripts with weights"
+    if instance.get("nopreempt") and not _starts_as_master(instance):
+        return "nopreempt is set"
+    if len(numbers) < 2:
         advice = "give the files of all machines"
         facts.add_gap(TRACK_SCRIPT, f"whether the weight at {weight.source} outweighs the other priorities ({advice})")
-        return True
-    elif numbers[-1] - numbers[-2] >= abs(weight.content):
-        reason = "the priorities differ by at least as much"
-    else:
-        return True
-    facts.assumptions.append(f"the weight at {weight.source} never moves the address, since {reason}")
-    return False
+        return ""
+    if numbers[-1] - numbers[-2] >= abs(weight.content):
+        return "the priorities differ by at least as much"
+    return ""
+
+
+def _note_ignored(
+    facts: Facts, script: _Block, reason: str, instance: _Block, router: Provider, scripts: Mapping[str, Text]
+) -> None:
+    """Keep what a script would do without its weight, so that a fix can ask for that, and not for a new script."""
+    weight = script.read_number(facts, "weight", 0, least=-255).source
+    facts.assumptions.append(f"the weight at {weight} never moves the address, since {reason}")
+    heeded = deepcopy(router)
+    unused = Facts()  # What is unknown about a script without an effect is no gap.
+    _read_script(unused, script, instance, heeded, scripts)
+    facts.scripts += unused.scripts
+    facts.ignored_scripts.append(IgnoredScript(weight, reason, heeded.keys))
 
 
 def _read_script(facts: Facts, script: _Block, instance: _Block, router: Provider, scripts: Mapping[str, Text]) -> None:

@@ -1,0 +1,161 @@
+"""Writes a description that closes the gaps of some files, with a placeholder for each value that none of them gives.
+
+It lists the same files under `from`, so that all that was read stays in force. A placeholder is invalid input, so the description
+cannot pass until the user has decided each open value.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple, get_args
+
+from kubeproof.conformance.failover.describing import format_entry
+from kubeproof.conformance.failover.drafts.inventories import ONLY_ZONE, SERVER, WORKER, Inventory, count_machines, find_release
+from kubeproof.conformance.failover.inputs.description import Distribution
+from kubeproof.conformance.failover.inputs.merging.machines import ASSUMED
+from kubeproof.conformance.failover.inputs.readers.installers import INSTALLERS
+from kubeproof.conformance.failover.inputs.readers.provisioning import list_installations
+from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD
+from kubeproof.conformance.failover.inputs.spec import ClusterSpec
+from kubeproof.conformance.failover.inputs.unsupported import PLACEHOLDER
+from kubeproof.conformance.run.limits import Limits
+
+ZONES = "zones"
+OF_ENDPOINT = ("nginx", "kubectl")
+"""The tools among INSTALLERS whose files describe only the endpoint."""
+TIMER = re.compile(
+    r"election.?timeout|heartbeat.?interval|leader.?elect|lease.?duration|renew.?deadline|retry.?period|node.?monitor"
+    r"|toleration.?seconds|eviction.?rate|shutdown.?delay",
+    re.IGNORECASE,
+)
+"""The modelled flags, however an installer spells them."""
+TIMERS_NAMED_MAX = 4
+BALANCERS = "balancer (if it is redundant), {zone: a} (if it is one machine)"
+
+
+class Entry(NamedTuple):
+    """A line of a description. Its comment has the origin of a known value, or the choices for an open one."""
+
+    key: str
+    value: Any
+    comment: str = ""
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the user has to complete it."""
+        return PLACEHOLDER in format_entry(self.key, self.value)
+
+
+def list_unread_installers(spec: ClusterSpec) -> list[str]:
+    """Return the names of the installers whose files were recognised, but not read."""
+    names = {installer.name for installer in INSTALLERS} - {*OF_ENDPOINT, ETCD}
+    return [name for name in spec.ignorable if name in names]
+
+
+def is_invented(spec: ClusterSpec) -> bool:
+    """Whether the machines of a cluster are only defaults, so that its times would say nothing about the user's."""
+    written = spec.lines.written
+    if written.get(ZONES) or written.get("machines") or spec.facts.running or SERVER in spec.facts.counts:
+        return False
+    return ZONES in spec.ignorable or bool(list_unread_installers(spec))
+
+
+def draft_description(spec: ClusterSpec, paths: Sequence[str], limits: Limits) -> list[Entry]:
+    """Return the keys of a new description, or those to set in the user's own. Raises LimitReached."""
+    entries = [] if spec.lines.written else [_list_sources(paths)]
+    inventory = None
+    if is_invented(spec):
+        inventory = count_machines(spec.lines.texts.values(), limits)
+        entries += [*_identify_cluster(spec), _draft_zones(spec, inventory)]
+    entries += [*_draft_etcd(spec, inventory), *_draft_endpoint(spec)]
+    if list_unread_installers(spec):
+        entries += _draft_flags(spec)
+    return [*entries, *_draft_ignore(spec, [entry.key for entry in entries])]
+
+
+def _list_sources(paths: Sequence[str]) -> Entry:
+    stored = [path if os.path.isfile(path) or os.path.isdir(path) else PLACEHOLDER for path in paths]
+    return Entry("from", stored, "store what came from a pipe in a file" if PLACEHOLDER in stored else "")
+
+
+def _identify_cluster(spec: ClusterSpec) -> Iterator[Entry]:
+    """Yield the release and the distribution, if only an unread file tells them."""
+    texts = spec.lines.texts.values()
+    if "release" not in spec.lines.tree and (release := find_release(texts)):
+        yield Entry("release", release.content, str(release.source))
+    installations = [own for own in list_installations(texts) if own.tool in get_args(Distribution)]
+    if "distribution" in spec.lines.tree:
+        return
+    if "k3d" in spec.ignorable:
+        yield Entry("distribution", "k3s", "k3d runs it")
+    elif len(installations) == 1:
+        yield Entry("distribution", installations[0].tool, str(installations[0].source))
+    elif installations:
+        yield Entry("distribution", PLACEHOLDER, " or ".join(own.tool for own in installations))
+
+
+def _draft_zones(spec: ClusterSpec, inventory: Inventory | None) -> Entry:
+    backends = max((balancer.backends for balancer in spec.facts.balancers), key=len, default=[])
+    if inventory is None and backends:
+        counts = {SERVER: len(backends), WORKER: PLACEHOLDER}
+        return Entry(ZONES, {ONLY_ZONE: counts}, f"one control-plane node for each server from {backends[0].source} on")
+    if inventory is None:
+        return Entry(ZONES, {ONLY_ZONE: {SERVER: PLACEHOLDER, WORKER: PLACEHOLDER}}, "the numbers of nodes, for each zone")
+    if PLACEHOLDER in inventory.zones:
+        return Entry(ZONES, inventory.zones, f"{inventory.source}; divide these among your zones")
+    return Entry(ZONES, inventory.zones, str(inventory.source))
+
+
+def _draft_etcd(spec: ClusterSpec, inventory: Inventory | None) -> Iterator[Entry]:
+    facts = spec.facts
+    if spec.lines.written.get(ETCD):
+        return
+    if inventory and inventory.etcd:
+        yield Entry(ETCD, inventory.etcd, str(inventory.source))
+        return
+    is_shown = facts.has_local_etcd or facts.members or any("etcd-servers" in own.flags for own in facts.flag_sets)
+    if ETCD in spec.ignorable or (is_invented(spec) and not is_shown):
+        yield Entry(ETCD, PLACEHOLDER, "stacked (on the control-plane nodes), {external: {a: 3}} or managed")
+
+
+def _draft_endpoint(spec: ClusterSpec) -> Iterator[Entry]:
+    if spec.lines.written.get(ENDPOINT):
+        return
+    endpoint = spec.plane.endpoint
+    is_gap = not {ENDPOINT, *OF_ENDPOINT}.isdisjoint(spec.ignorable)
+    is_assumed = spec.lines.tree[ENDPOINT]["kind"].source == ASSUMED
+    if is_gap or (is_assumed and is_invented(spec)):
+        yield Entry(ENDPOINT, PLACEHOLDER, f"{BALANCERS}, vip (keepalived), lease (kube-vip), dns, local or single")
+    elif endpoint.kind == "balancer" and not endpoint.is_hosted and is_invented(spec):
+        yield Entry(ENDPOINT, PLACEHOLDER, BALANCERS)
+
+
+def _draft_flags(spec: ClusterSpec) -> Iterator[Entry]:
+    """An installer has timers of its own even if its files set none, so these are always open."""
+    if spec.lines.written.get("flags"):
+        return
+    places = [
+        str(text.locate(number))
+        for text in spec.lines.texts.values()
+        if text is not spec.lines.written.within and TIMER.search(text.content)
+        for number, line in enumerate(text.lines, 1)
+        if TIMER.search(line.partition("#")[0])
+    ]
+    comment = "as in {etcd: {election-timeout: 5000}}, or {} for the defaults of Kubernetes"
+    if places:
+        further = f" and {len(places) - TIMERS_NAMED_MAX} more" if len(places) > TIMERS_NAMED_MAX else ""
+        comment = f"as in {{etcd: {{election-timeout: 5000}}}}; see {', '.join(places[:TIMERS_NAMED_MAX])}{further}"
+    yield Entry("flags", PLACEHOLDER, comment)
+
+
+def _draft_ignore(spec: ClusterSpec, keys: Sequence[str]) -> Iterator[Entry]:
+    """Ignore the files whose place the keys take. Whether any other gap matters is for the user to say."""
+    replaced = [*list_unread_installers(spec), *[name for name in spec.ignorable if name in OF_ENDPOINT]]
+    others = [name for name in spec.ignorable if name not in (*replaced, *keys)]
+    names = [*[item.text for item in spec.lines.written.get("ignore").list_items()], *replaced]
+    if others:
+        yield Entry("ignore", [*names, PLACEHOLDER], f"if this file covers them, or they change no failover: {', '.join(others)}")
+    elif replaced:
+        yield Entry("ignore", names, "the keys above take the place of these files")

@@ -1,0 +1,140 @@
+"""The description that takes the place of a table, for files that leave the machines open or that have no reader."""
+
+import json
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.failover.inputs.reading import read_spec
+from kubeproof.conformance.failover.result import check_failover
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from tests.conformance.failover import files
+from tests.conformance.failover.clusters import diagnose
+from tests.conformance.failover.files import SECRET
+
+KUBEADM = "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\ncontrolPlaneEndpoint: api.example.org:6443\n"
+KUBESPRAY = f"[kube_control_plane]\nm1 ansible_password={SECRET}\nm2\nm3\n[kube_node]\nw[1:4]\n"
+KOPS = """\
+apiVersion: kops.k8s.io/v1alpha2
+kind: Cluster
+spec:
+  subnets: [{name: one, zone: east}, {name: two, zone: west}]
+  etcdClusters: [{etcdMembers: [{instanceGroup: m1}, {instanceGroup: m2}, {instanceGroup: m3}]}]
+""" + "".join(
+    f"---\n{{apiVersion: kops.k8s.io/v1alpha2, kind: InstanceGroup, metadata: {{name: {name}}}, spec: {{{spec}}}}}\n"
+    for name, spec in [
+        ("m1", "subnets: [one]"),
+        ("m2", "subnets: [one]"),
+        ("m3", "subnets: [two]"),
+        ("w", "role: Node, minSize: 3, subnets: [one, two]"),
+    ]
+)
+K0S = """\
+apiVersion: k0sctl.k0sproject.io/v1beta1
+kind: Cluster
+spec:
+  hosts: [{role: controller+worker}, {role: worker}]
+"""
+OPENSHIFT = f"apiVersion: v1\nbaseDomain: example.org\ncontrolPlane: {{replicas: 3}}\npullSecret: {SECRET}\n"
+OPEN = "{a: {control-plane: FILL_IN, workers: FILL_IN}}"
+ANSWERS = {"zones": "{a: {control-plane: 3}}", "etcd": "stacked", "endpoint": "balancer", "flags": "{}"}
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def draft(*texts):
+    """Return the keys of the description that the files of a folder get, with their values."""
+    Path("given").mkdir()
+    for number, text in enumerate(texts):
+        Path("given", f"file{number}").write_text(text)
+    [result] = check_failover(["given"], Limits(), seeds=0)
+    diagnosis = diagnose([result])
+    assert (result.verdict, diagnosis.tables, diagnosis.passed) == ("unknown", (), ())
+    assert SECRET not in str((result, diagnosis))
+    [problem] = diagnosis.problems
+    return dict(line.partition("  # ")[0].split(": ", 1) for line in problem.fixes[0].code)
+
+
+def save(keys):
+    Path("plane.yaml").write_text("".join(f"{key}: {value}\n" for key, value in keys.items()))
+    return ["plane.yaml"]
+
+
+@pytest.mark.parametrize(
+    ("text", "zones", "etcd"),
+    [
+        (KUBEADM, OPEN, None),
+        (f"{KUBESPRAY}[etcd:children]\nkube_control_plane", "{a: {control-plane: 3, workers: 4}}", "stacked"),
+        (f"{KUBESPRAY}[etcd]\ne1", "{a: {control-plane: 3, workers: 4}}", "{external: {a: 1}}"),
+        (f"{KUBESPRAY}[etcd]\nm1", "{a: {control-plane: 3, workers: 4}}", "FILL_IN"),
+        (f"{KUBESPRAY}{{{{ more }}}}", OPEN, "FILL_IN"),
+        ("all:\n children:\n  kube_control_plane: {hosts: {m: }}\n  etcd: {hosts: {m: }}", "{a: {control-plane: 1}}", "stacked"),
+        (KOPS, "{east: {control-plane: 2, workers: 2}, west: {control-plane: 1, workers: 1}}", "stacked"),
+        (K0S, "{a: {control-plane: 1, workers: 1}}", "stacked"),
+        (f"{K0S}  storage:\n    type: kine", "{a: {control-plane: 1, workers: 1}}", "FILL_IN"),
+        (OPENSHIFT, "{a: {control-plane: 3}}", "stacked"),
+        (f"{OPENSHIFT}platform: {{aws: {{zones: [x, y]}}}}", "{FILL_IN: {control-plane: 3}}", "stacked"),
+        ("nodes:\n- address: a\n  role: [controlplane, etcd]", "{a: {control-plane: 1}}", "stacked"),
+        (f"#!/bin/sh\nkubeadm init --token {SECRET}", OPEN, "FILL_IN"),
+    ],
+    ids=range(13),
+)
+def test_a_description_has_what_is_known_and_must_be_completed(text, zones, etcd):
+    keys = draft(text)
+    assert (keys["zones"], keys.get("etcd")) == (zones, etcd)
+    with pytest.raises(InvalidInput, match="your own value in place of FILL_IN"):
+        read_spec(save(keys), Limits())
+    open_keys = [key for key, value in keys.items() if "FILL_IN" in value]
+    answers = {key: ANSWERS.get(key) or keys[key].replace("FILL_IN", "template, file0") for key in open_keys}
+    spec = read_spec(save(keys | answers), Limits())
+    assert (len(open_keys) <= 5, spec.ignorable) == (True, ())
+
+
+def test_a_lone_haproxy_gives_its_servers_and_is_asked_whether_it_is_one_machine():
+    keys = draft(files.HAPROXY)
+    assert (keys["zones"], keys["endpoint"]) == ("{a: {control-plane: 3, workers: FILL_IN}}", "FILL_IN")
+    endpoint = read_spec(
+        save(keys | {"zones": ANSWERS["zones"], "etcd": "stacked", "endpoint": "{zone: a}"}), Limits()
+    ).plane.endpoint
+    assert (endpoint.is_hosted, endpoint.idle_timeout_s) == (True, 20)
+
+
+def test_inventories_that_disagree_give_no_number():
+    assert draft(KUBESPRAY, KUBESPRAY.replace("m2\n", ""))["zones"] == OPEN
+
+
+def test_the_release_and_the_distribution_of_a_playbook_are_filled_in():
+    keys = draft("k3s_version: v1.33.2+k3s1\nansible_user: me\n", "[master]\nm1\nm2\n")
+    assert (keys["release"], keys["distribution"], keys["zones"]) == ('"1.33"', "k3s", "{a: {control-plane: 2}}")
+
+
+def test_a_command_in_a_comment_installs_nothing():
+    with pytest.raises(InvalidInput):
+        draft("#!/bin/sh\n# kubeadm init\n")
+
+
+def test_a_description_may_lie_in_the_folder_that_it_lists():
+    Path("kubeadm.yaml").write_text(KUBEADM)
+    assert read_spec(save({"from": "[.]"} | ANSWERS), Limits()).ignorable == ()
+
+
+def test_known_machines_keep_their_table_and_get_a_description_as_the_fix():
+    Path("talconfig.yaml").write_text(files.TALHELPER.partition("\ncontrolPlane:")[0])
+    diagnosis = diagnose(check_failover(["talconfig.yaml"], Limits(), seeds=0))
+    [code] = [fix.code for problem in diagnosis.problems for fix in problem.fixes if fix.code]
+    assert diagnosis.tables
+    assert [line.partition("  #")[0] for line in code] == ["from: [talconfig.yaml]", "endpoint: FILL_IN"]
+
+
+def test_each_front_end_has_the_description():
+    Path("install-config.yaml").write_text(OPENSHIFT)
+    result = CliRunner().invoke(cli, ["failover", "install-config.yaml", "--json", "--report=page"], catch_exceptions=False)
+    row = json.loads(result.stdout.splitlines()[0])
+    assert (row["verdict"], row["failure"], row["times"], bool(row["not_modelled"])) == ("unknown", "", {}, True)
+    assert "endpoint: FILL_IN" in Path("page").read_text()
