@@ -1,42 +1,37 @@
 """The properties that `kubeproof manifests` checks (`PROPERTIES`), and their evaluation on the states of a search.
 
 Safety properties must hold in every state: Services keep a ready pod, and disruption budgets stay met. They apply only to what
-was healthy when the stage started, which `PropertyChecker.begin` records in the state as a `Promise`. The other properties
+was healthy when the stage started, which the state records as a `Promise` (`promises`). The other properties
 are checked once the cluster has converged, that is, when no step is possible: the rollout is complete, no drain is blocked,
 and no pod is stuck. Users' CEL invariants can be of either sort, and have searches of their own (`search/deciding.py`).
 
-The safety check runs for every state, so it is memoized, and packs the ready pods of all Services and budgets into one integer.
+The safety check runs for every state, so it is memoized by the numbers of ready pods (`ready_counts`).
 """
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 
 from kubeproof.conformance.manifests.causes import Cause, Reason, decode_cause
 from kubeproof.conformance.manifests.cluster.obstacles import find_failing_probe
 from kubeproof.conformance.manifests.cluster.webhooks import REPORT_POD
-from kubeproof.conformance.manifests.cluster.workloads import ROLLING, Workload, get_pod_template
-from kubeproof.conformance.manifests.default_rollouts import find_excesses
+from kubeproof.conformance.manifests.cluster.workloads import ROLLING, Workload
 from kubeproof.conformance.manifests.events import Stage
 from kubeproof.conformance.manifests.losses import (
-    find_failures,
-    find_floors,
     find_lost_claims,
     find_tied_claims,
 )
 from kubeproof.conformance.manifests.outcomes import PENDING, PORT_RENAMED, Violation
+from kubeproof.conformance.manifests.promises import make_promise
+from kubeproof.conformance.manifests.ready_counts import Counters, Counts
 from kubeproof.conformance.manifests.search.diagnosis import Diagnosis
 from kubeproof.conformance.manifests.search.evaluation import Evaluator
 from kubeproof.conformance.manifests.state import (
-    AVAILABLE,
     AWAITED,
     DEAD,
     NOMINATED,
     PHASE,
-    PREEMPTED,
-    READY,
     STARTING,
     TERMINATING,
     UNREADY,
@@ -50,13 +45,11 @@ from kubeproof.conformance.manifests.steps.disrupting import build_agenda
 from kubeproof.conformance.manifests.steps.probing import explain_unready, is_follower
 from kubeproof.conformance.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.manifests.steps.running import is_attached_elsewhere
-from kubeproof.conformance.manifests.world.templates import Template
 from kubeproof.conformance.manifests.world.world import Scope, World
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
-from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import Constraint, constraints_of
 
@@ -78,8 +71,6 @@ SINGLE_REPLICA = "single replica"
 """Replaces `available` for a Service with a single pod, whose outage is only a note. No invariant can have this name."""
 Diagnosed = tuple[Violation, Iterable[Cause]]
 """A violation with its causes, which are computed only when they are iterated."""
-BITS = 20
-"""The ready pods of all Services and budgets are counted in one number, with so many bits for each."""
 
 
 def list_applicable(scope: Scope) -> list[str]:
@@ -151,7 +142,7 @@ class PropertyChecker:
         self._reconciling = reconciling
         self._diagnosis = Diagnosis(world, reconciling)
         self._group = world.group
-        self._ready = Memo(self._count_ready_on)
+        self._counters = Counters(world)
         self._broken = Memo(self._find_unavailable)
         self._invariants = {invariant.name: invariant for invariant in world.scope.invariants}
         self._evaluator = Evaluator(world, reconciling)
@@ -161,85 +152,20 @@ class PropertyChecker:
     def start_stage(self, state: State, stage: Stage) -> State:
         """Return the first state of a stage, given a converged state of the previous one. It records what must stay healthy."""
         world = self._world
-        promise = Promise() if world.scope.detail else self._make_promise(state, stage)
+        promise = Promise() if world.scope.detail else make_promise(world, state, stage)
         is_pruned = state.is_pruned or bool(stage.versions) or world.inventory.problem.old is None
         return state._replace(agenda=build_agenda(world, stage), promise=promise, is_pruned=is_pruned, is_installed=True)
-
-    def _make_promise(self, state: State, stage: Stage) -> Promise:
-        world = self._world
-        group = self._group
-        pods = [
-            (world.templates.get(pod), pod & PHASE in (READY, AVAILABLE) and world.hosts.get_phase(state, slot) < DEAD)
-            for pod, slot in world.hosts.list_pods(state)
-            if pod & PHASE < TERMINATING
-        ]
-        healthy = Counter([number for template, is_ready in pods if is_ready for number in template.budgets])
-        statuses = enumerate(world.budgets.compute_statuses(state))
-        budgets = {number: status.desired for number, status in statuses if healthy[number] >= max(1, status.desired)}
-        covered = Counter([number for template, _ in pods for number in template.budgets])
-        # A budget protects the only pod from evictions. No placement protects it from a failure.
-        budgets_protect = self._is_strict or not find_failures([stage])
-        promised: list[int] = []
-        single: list[int] = []
-        for number in range(len(group.services)):
-            # What a Service selects in the new version must not take away what it has in the deployed one.
-            backends = [entry for entry in pods if number in (entry[0].former_services if stage.versions else entry[0].services)]
-            backends = backends or [entry for entry in pods if number in entry[0].services]
-            if any(is_ready for _, is_ready in backends):
-                if all(template.needs.is_leader_only for template, _ in backends):  # Such a Service has one ready pod at most.
-                    backends = [entry for entry in backends if entry[1]]
-                is_protected = budgets_protect and any(
-                    budgets.get(budget) and covered[budget] == 1 for budget in backends[0][0].budgets
-                )
-                # An outage that the change itself causes is a violation even with a single replica.
-                is_protected |= bool(stage.versions) and make_ref(group.services[number]) in world.inventory.reroutings
-                is_protected |= (world.scope.event, make_ref(group.services[number])) in world.inventory.problem.guarded
-                has_several = len(backends) > 1 or make_ref(group.services[number]) in group.shared
-                if has_several or is_protected or world.inventory.problem.single_replicas:
-                    promised.append(number)
-                else:
-                    single.append(number)
-        carried = (
-            self._carry_budgets(state, [template for template, is_ready in pods if is_ready], budgets) if stage.versions else ()
-        )
-        floors = dict(find_floors(world, state, stage, budgets))
-        excesses = find_excesses(world, state, stage, budgets | dict(carried))
-        deepest = tuple([excess for excess in excesses if excess.floor < floors.get(excess.budget, excess.required)])
-        floors |= {excess.budget: excess.floor for excess in deepest}
-        return Promise(tuple(promised), tuple(single), tuple(budgets.items()), carried, tuple(floors.items()), deepest)
-
-    def _carry_budgets(self, state: State, ready: Sequence[Template], met: Collection[int]) -> tuple[tuple[int, int], ...]:
-        """Return the budgets that were met before the change replaced their selectors, and that the new ones do not meet."""
-        healthy = Counter([number for template in ready for number in template.former_budgets if number not in met])
-        statuses = self._world.former_budgets.compute_statuses(state) if healthy else ()
-        return tuple(
-            [(number, status.desired) for number, status in enumerate(statuses) if healthy[number] >= max(1, status.desired)]
-        )
-
-    def _find_counters(self, template: Template) -> Iterator[int]:
-        """Yield the counters to which a ready pod adds: those of Services, then of budgets, then of carried budgets."""
-        group = self._group
-        yield from template.services
-        yield from [len(group.services) + number for number in template.budgets]
-        if not self._world.inventory.former_selectors:
-            return
-        successor = group.workloads[template.workload].updated
-        labels = (get_pod_template(successor)["metadata"].get("labels") or {}) if successor else {}
-        for number in {*template.budgets, *template.former_budgets}:
-            if number in template.budgets or selector_of(group.budgets[number]["spec"].get("selector")).matches(labels):
-                yield len(group.services) + len(group.budgets) + number
 
     def check_always(self, state: State) -> Sequence[Violation]:
         """Return the violations of the properties that must hold in every state."""
         if self._world.scope.detail:
             return self._check_invariants(state, is_converged=False)
-        broken = self._broken[state.promise, sum(map(self._ready.__getitem__, state.nodes))]
+        broken = self._broken[state.promise, self._counters.count(state)]
         return [*broken, *self._check_invariants(state, is_converged=False)] if self._invariants else broken
 
     def check_counts(self, promise: Promise, ready: Mapping[Ref, int]) -> Sequence[Violation]:
         """Return the violations if the Services and budgets have so many ready pods."""
-        refs = map(make_ref, (*self._group.services, *self._group.budgets))
-        return self._broken[promise, sum(ready[ref] << BITS * counter for counter, ref in enumerate(refs))]
+        return self._broken[promise, self._counters.pack_ready(ready)]
 
     def check_converged(self, state: State, stage: Stage) -> Iterator[Violation]:
         """Yield the violations in a converged state."""
@@ -305,56 +231,45 @@ class PropertyChecker:
                 message = f"a pod of {ref} never becomes ready: {reason}"
                 yield Finding("pods_ready", message, objects=(ref,)), diagnosis.diagnose_readiness(state, slot, pod)
 
-    def _count_ready_on(self, number: int) -> int:
-        """Return the packed counters of the ready pods of one `Host`. Their sum over all nodes has the totals.
-
-        The last counters have the pods of each budget that are being preempted.
-        """
-        phase, pods, _ = self._world.hosts.all[number]
-        ready = [self._world.templates.get(pod) for pod in pods if phase < DEAD and pod & PHASE in (READY, AVAILABLE)]
-        counters = [counter for template in ready for counter in self._find_counters(template)]
-        victims = [self._world.templates.get(pod) for pod in pods if pod & PHASE == PREEMPTED]
-        first = len(self._group.services) + 2 * len(self._group.budgets)
-        counters += [first + budget for template in victims for budget in template.budgets]
-        return sum(1 << BITS * counter for counter in counters)
-
     def _find_unavailable(self, key: tuple[Promise, int]) -> list[Violation]:
-        """Return the violations of Services and budgets, given what must stay healthy and the packed counters."""
-        promise, counts = key
-        group = self._group
-        broken: list[Violation] = []
+        """Return the violations of Services and budgets, given what must stay healthy and the packed counts of the pods."""
+        promise, packed = key
+        counts = self._counters.unpack(packed)
+        broken = [self._report_outage("available", number) for number in promise.services if not counts.services[number]]
+        broken += [
+            self._report_outage(SINGLE_REPLICA, number) for number in promise.single_services if not counts.services[number]
+        ]
+        return [*broken, *self._find_broken_budgets(promise, counts)]
 
-        def count_ready(number: int) -> int:
-            return (counts >> (BITS * number)) & ((1 << BITS) - 1)
+    def _report_outage(self, name: str, number: int) -> Violation:
+        inventory = self._world.inventory
+        service = self._group.services[number]
+        ref = make_ref(service)
+        selector = service["spec"]["selector"]
+        message = f"{ref} has no ready pod"
+        if inventory.old_selectors.get(ref, selector) != selector:
+            labels = ",".join([f"{key}={value}" for key, value in selector.items()])
+            message += f" for its new selector {labels}"
+        code = ""
+        if (rerouting := inventory.reroutings.get(ref)) and rerouting.ports:
+            message += f" with a port named {join_with_and([port['targetPort'] for port in rerouting.ports])}"
+            code = PORT_RENAMED
+        return Finding(name, message, code, (ref,))
 
-        for name, numbers in (("available", promise.services), (SINGLE_REPLICA, promise.single_services)):
-            for number in [service for service in numbers if not count_ready(service)]:
-                ref = make_ref(group.services[number])
-                selector = group.services[number]["spec"]["selector"]
-                is_new = self._world.inventory.old_selectors.get(ref, selector) != selector
-                labels = ",".join([f"{key}={value}" for key, value in selector.items()])
-                message = f"{ref} has no ready pod"
-                if is_new:
-                    message += f" for its new selector {labels}"
-                code = ""
-                if (rerouting := self._world.inventory.reroutings.get(ref)) and rerouting.ports:
-                    message += f" with a port named {join_with_and([port['targetPort'] for port in rerouting.ports])}"
-                    code = PORT_RENAMED
-                broken.append(Finding(name, message, code, (ref,)))
-        first = len(group.services)
+    def _find_broken_budgets(self, promise: Promise, counts: Counts) -> Iterator[Violation]:
         floors = {} if self._is_strict else dict(promise.floors)
         for excess in promise.excesses:
-            if count_ready(first + 2 * len(group.budgets) + excess.budget):  # A preemption is no part of a default rollout.
+            if counts.preempted[excess.budget]:  # A preemption is no part of a default rollout.
                 del floors[excess.budget]
-        for offset, budgets in ((first, promise.budgets), (first + len(group.budgets), promise.carried_budgets)):
+        for budgets, healthy, remark in (
+            (promise.budgets, counts.budgets, ""),
+            (promise.carried_budgets, counts.carried_budgets, " for its new selector"),
+        ):
             for number, required in budgets:
-                if (healthy := count_ready(offset + number)) < min(required, floors.get(number, required)):
-                    ref = make_ref(group.budgets[number])
-                    message = f"{ref} requires {format_count(required, 'ready pod')} and has {healthy}"
-                    if offset > first:
-                        message += " for its new selector"
-                    broken.append(Finding("budget_kept", message, objects=(ref,)))
-        return broken
+                if healthy[number] < min(required, floors.get(number, required)):
+                    ref = make_ref(self._group.budgets[number])
+                    message = f"{ref} requires {format_count(required, 'ready pod')} and has {healthy[number]}{remark}"
+                    yield Finding("budget_kept", message, objects=(ref,))
 
     def _check_invariants(self, state: State, *, is_converged: bool) -> Sequence[Violation]:
         offences = self._evaluator.find_offences(state, is_converged=is_converged)
@@ -375,7 +290,8 @@ class PropertyChecker:
             if violation := self._find_waiting(state, ref, slot, pod):
                 yield violation, self._diagnosis.diagnose_placement(state, slot, pod)
         if self._is_strict and lost and not any(self._find_waiting(state, ref, slot, pod) for pod, slot in lost):
-            node = world.topology.names[lost[0][1]]
+            _, first_slot = lost[0]
+            node = world.topology.names[first_slot]
             yield _report_unplaced(ref, f"is not replaced: it stays on the dead node {node}"), [Cause(Reason.DEAD_NODE)]
 
     def _find_waiting(self, state: State, ref: Ref, slot: int, pod: int) -> Violation | None:

@@ -20,6 +20,8 @@ from kubeproof.impl.controllers.deployment_status import AVAILABLE
 
 SUMMED = {"updatedReplicas": "replicas", "unavailableReplicas": "availableReplicas"}
 """The counters of a Deployment that come from one with another name in its ReplicaSets."""
+NOT_SUMMED = {"observedGeneration", "conditions"}
+"""The fields of a Deployment's status that are no counters."""
 OF_PROGRESS = {"replicas", "updatedReplicas", "readyReplicas", "availableReplicas"}
 """The counters that a Deployment compares with its former status, to tell whether it makes progress."""
 ONLY_REPORTED = {"active", "ready", "terminating"}
@@ -34,16 +36,14 @@ class StoredFields:
     """The fields of a group's workloads that are part of its states."""
 
     def __init__(self, workloads: Sequence[Workload], detail: Detail | None) -> None:
-        self._statuses: dict[str, set[str]] = {}
-        self._with_generation: set[str] = set()
         self.is_detailed = detail is not None
-        self._has_revisions = False
-        self.has_progress = False
+        self._statuses = _choose_status_fields(workloads, detail) if detail else {}
+        self._with_generation = _choose_generations(detail) if detail else set()
+        self._has_revisions = detail is not None and "deployments.metadata.annotations" in detail.fields
+        self.has_progress = detail is not None and _reads_progress(detail)
         """Whether Deployments have the condition Progressing."""
-        self.jobs: set[int] = set()
+        self.jobs = _choose_jobs(workloads, detail) if detail else set()
         """The numbers of the Jobs that run during the event, and count their pods as real ones do."""
-        if detail:
-            self._add_detail(workloads, detail)
         self._job_refs = {workloads[number].ref for number in self.jobs}
 
     def has_status(self, kind: str) -> bool:
@@ -77,30 +77,71 @@ class StoredFields:
                 status["conditions"] = kept
         return value | {"metadata": metadata, "status": {"replicas": 0} | status}
 
-    def _add_detail(self, workloads: Sequence[Workload], detail: Detail) -> None:
-        statuses = self._statuses = {resource: detail.list_status_fields(resource) for resource in (*GENERATED, "jobs")}
-        self._has_revisions = "deployments.metadata.annotations" in detail.fields
-        for resource in GENERATED:
-            if "observedGeneration" in statuses[resource] or f"{resource}.metadata.generation" in detail.fields:
-                self._with_generation.add(resource)
-        if "daemonsets.metadata.annotations" in detail.fields:
-            self._with_generation.add("daemonsets")
-        self.has_progress = "conditions" in statuses["deployments"]
-        if self.has_progress:
-            statuses["deployments"] |= OF_PROGRESS
-        elif AVAILABILITY in detail.fields:
-            statuses["deployments"].add("conditions")
-        summed = {SUMMED.get(name, name) for name in statuses["deployments"]} - {"observedGeneration", "conditions"}
-        if statuses["deployments"] or statuses["replicasets"]:
-            statuses["replicasets"] |= {*summed, "availableReplicas"}
-            specs = [version["spec"] for workload in workloads for version in workload.versions]
-            if any(spec.get("strategy", {}).get("type") == "Recreate" for spec in specs):
-                statuses["replicasets"].add("replicas")
-        if statuses["daemonsets"]:
-            statuses["daemonsets"].add(DESIRED)
-        statuses["jobs"] |= {*STATUS_FIELDS["jobs"]} - ONLY_REPORTED
-        if detail.has_pods or "jobs" in detail.fields:
-            self.jobs = {number for number, workload in enumerate(workloads) if runs_with_event(workload)}
+
+def _choose_status_fields(workloads: Sequence[Workload], detail: Detail) -> dict[str, set[str]]:
+    """Return the stored fields of each resource's status: those that are read, and those that their controllers need for them."""
+    of_deployments = _choose_deployment_fields(detail)
+    return {
+        "deployments": of_deployments,
+        "replicasets": _choose_replica_set_fields(workloads, detail, of_deployments),
+        "statefulsets": detail.list_status_fields("statefulsets"),
+        "daemonsets": _choose_daemon_set_fields(detail),
+        # A Job counts its finished pods in its own status, so its controller cannot compute that from the pods.
+        "jobs": detail.list_status_fields("jobs") | ({*STATUS_FIELDS["jobs"]} - ONLY_REPORTED),
+    }
+
+
+def _reads_progress(detail: Detail) -> bool:
+    return "conditions" in detail.list_status_fields("deployments")
+
+
+def _choose_deployment_fields(detail: Detail) -> set[str]:
+    read = detail.list_status_fields("deployments")
+    if _reads_progress(detail):
+        return read | OF_PROGRESS
+    if AVAILABILITY in detail.fields:
+        return read | {"conditions"}  # Available needs no former status, and `reduce` drops the other conditions.
+    return read
+
+
+def _choose_replica_set_fields(workloads: Sequence[Workload], detail: Detail, of_deployments: set[str]) -> set[str]:
+    read = detail.list_status_fields("replicasets")
+    if not (read or of_deployments):
+        return read
+    # The counters of a Deployment are the sums of those of its ReplicaSets, and lag behind the pods as these do.
+    summed = {SUMMED.get(name, name) for name in of_deployments - NOT_SUMMED}
+    # Once these statuses are stored, a rollout acts on them, too: a rolling one scales down by the available pods, and
+    # `Recreate` waits until the old ReplicaSets report no replicas.
+    of_rollouts = {"availableReplicas"}
+    strategies = [version["spec"].get("strategy", {}) for workload in workloads for version in workload.versions]
+    if any(strategy.get("type") == "Recreate" for strategy in strategies):
+        of_rollouts.add("replicas")
+    return read | summed | of_rollouts
+
+
+def _choose_daemon_set_fields(detail: Detail) -> set[str]:
+    read = detail.list_status_fields("daemonsets")
+    # The stored number of nodes tells whether the controller has seen the loss of one (`steps/reconciling.py`).
+    return read | {DESIRED} if read else read
+
+
+def _choose_generations(detail: Detail) -> set[str]:
+    """Return the resources whose generation is stored. That of all others stays 1, so that it tells no states apart."""
+    resources = set()
+    for resource in GENERATED:
+        is_copied_to_status = "observedGeneration" in detail.list_status_fields(resource)
+        if is_copied_to_status or f"{resource}.metadata.generation" in detail.fields:
+            resources.add(resource)
+    if "daemonsets.metadata.annotations" in detail.fields:  # One of them has the generation of the template.
+        resources.add("daemonsets")
+    return resources
+
+
+def _choose_jobs(workloads: Sequence[Workload], detail: Detail) -> set[int]:
+    """Return the Jobs whose run an invariant can see, by their pods or by their status."""
+    if not (detail.has_pods or "jobs" in detail.fields):
+        return set()
+    return {number for number, workload in enumerate(workloads) if runs_with_event(workload)}
 
 
 def describe_change(old: Json, new: Json) -> str:
