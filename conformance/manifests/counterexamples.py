@@ -3,18 +3,19 @@
 The search knows states only up to symmetry, so a pod or node has no stable identity along its path. `build_counterexample`
 therefore takes the path again from the start, with fixed names, and at each step picks a move whose result is equivalent to
 the next state of the path. `walk` does the same for the step keys in a Run file, so that `kubeproof replay` can confirm a
-violation without a search.
+violation without a search, and `imitate` for the steps that an equal workload has taken.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from kubeproof.conformance.manifests.cluster.workloads import Workload
 from kubeproof.conformance.manifests.detail import LATE_JOBS, STALE_BUDGETS, Detail
 from kubeproof.conformance.manifests.effort import Effort
 from kubeproof.conformance.manifests.events import parse_event
-from kubeproof.conformance.manifests.outcomes import Counterexample, Overtaking, Step, Target, Violation, get_target
+from kubeproof.conformance.manifests.outcomes import Counterexample, Overtaking, Step, Target, Violation, Write, get_target
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.search.narration import Narration
 from kubeproof.conformance.manifests.search.search import LIVELOCK, Path, Search
@@ -108,8 +109,7 @@ def walk(
     workloads = [workload for workload in cluster.inventory.workloads if workload.ref in members]
     if not workloads or len(workloads) < len(members):
         raise InvalidInput("group", None, "expected workloads that are among the objects")
-    scope = _rebuild_scope(cluster, workloads, event, name, detail)
-    run = _Replay(Search(World(scope, Effort(limits or Limits()), reductions=ALL._replace(symmetry=False, order=False))), event)
+    run = _start_replay(_rebuild_scope(cluster, workloads, event, name, detail), limits or Limits())
     for index, key in enumerate(keys):
         while run.can_start_next_stage():
             run.start_next_stage()
@@ -120,10 +120,56 @@ def walk(
         if move is None:
             raise Diverged(index, key)
         run.take(move)
-    target = LIVELOCK if name == LIVELOCK[0] else (name, subject and Ref(*subject))
-    while (found := run.conclude(target)) is None and run.can_start_next_stage():
-        run.start_next_stage()
-    return found
+    return run.finish(name, subject and Ref(*subject))
+
+
+def imitate(example: Counterexample, cluster: Cluster, names: Mapping[Ref, Ref], limits: Limits) -> Counterexample | None:
+    """Take the steps of a counterexample with the twin that has other `names`. Return None unless they end in the same violation.
+
+    Raises LimitReached.
+    """
+    group = [names[ref] for ref in example.group]
+    workloads = [workload for workload in cluster.inventory.workloads if workload.ref in group]
+    name, subject, *code = get_target(example.violation)
+    run = _start_replay(_rebuild_scope(cluster, workloads, example.event, name, example.detail), limits)
+    counterparts: dict[Ref, Ref] = {}
+    for step in example.steps:
+        while run.can_start_next_stage():
+            run.start_next_stage()
+        for move in run.generate_moves(step.actor):
+            if (paired := _pair_targets(step.writes, run.narration.list_writes(move), counterparts)) is not None:
+                counterparts = paired
+                run.take(move)
+                break
+        else:
+            return None
+    own = run.finish(name, subject and names[subject], *code)
+    if own is None or own.identity.code != example.identity.code:
+        return None
+    return replace(own, overtakings=example.overtakings, needs_delay=example.needs_delay, conflict=example.conflict)
+
+
+def _pair_targets(writes: Sequence[Write], others: Sequence[Write], known: Mapping[Ref, Ref]) -> dict[Ref, Ref] | None:
+    """Return the counterpart of each object that has been written, or None unless the others do the same to the counterparts."""
+    if [*_list_effects(writes)] != [*_list_effects(others)]:
+        return None
+    paired = dict(known)
+    for write, other in zip(writes, others, strict=True):
+        if paired.setdefault(write.target, other.target) != other.target:
+            return None
+    return paired if len({*paired.values()}) == len(paired) else None
+
+
+def _list_effects(writes: Iterable[Write]) -> Iterator[object]:
+    """Yield what each write does, without the names of the user's objects. Nodes and zones are the same for twins."""
+    for write in writes:
+        target = write.target.kind if write.target.namespace else write.target
+        place = write.detail if write.verb == "provision" else write.node
+        yield write.verb, target, place, write.before, write.after
+
+
+def _start_replay(scope: Scope, limits: Limits) -> _Replay:
+    return _Replay(Search(World(scope, Effort(limits), reductions=ALL._replace(symmetry=False, order=False))), scope.event)
 
 
 def _rebuild_scope(cluster: Cluster, workloads: Sequence[Workload], event: str, name: str, fields: Sequence[str] | None) -> Scope:
@@ -184,6 +230,15 @@ class _Replay:
         """Return the number of steps after which the current state first occurred, or None if it is new."""
         first = self._states.index(self._states[-1])
         return first if first < len(self._steps) else None
+
+    def finish(self, name: str, subject: Ref | None, code: str = "") -> Counterexample | None:
+        """Return the counterexample if a property fails now, or at the start of a later stage. Prefer one with this `code`."""
+        target: Target = (name, subject, code) if code else (name, subject)
+        if name == LIVELOCK[0]:
+            target = LIVELOCK
+        while (found := self.conclude(target)) is None and self.can_start_next_stage():
+            self.start_next_stage()
+        return found
 
     def conclude(self, target: Target) -> Counterexample | None:
         """Return the counterexample if the property fails in the current state, and None otherwise."""

@@ -8,7 +8,7 @@ is `unknown`.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from hashlib import sha256
 from itertools import count
@@ -20,6 +20,7 @@ from kubeproof.conformance.manifests.caveats import (
     list_guesses,
     list_not_modelled,
 )
+from kubeproof.conformance.manifests.cluster.api import Admissions
 from kubeproof.conformance.manifests.conclusions import build_outcome, merge_explorations
 from kubeproof.conformance.manifests.events import DEFAULT_EVENTS, parse_event
 from kubeproof.conformance.manifests.outcomes import Counterexample, Exploration, Outcome
@@ -30,6 +31,7 @@ from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT, Exa
 from kubeproof.conformance.manifests.starts import Start, find_starts
 from kubeproof.conformance.manifests.tasks import Examiner, Task, abandon
 from kubeproof.conformance.manifests.traffic import add_forbidden, note_hazards
+from kubeproof.conformance.manifests.twins import Originals, Twins
 from kubeproof.conformance.manifests.wiring import add_wiring
 from kubeproof.conformance.manifests.world.traits import ALL, Reductions
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -39,6 +41,14 @@ from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLo
 
 Examined = dict[bytes, dict[tuple[Task, int], Examination]]
 """The rounds that have run to their end: by the digest of the problem, and then by the task and its effort."""
+
+
+@dataclass(frozen=True, slots=True)
+class Memory:
+    """The work that explorations of similar problems share, such as those of a version and of its fixes."""
+
+    admissions: Admissions = field(default_factory=dict)
+    originals: Originals = field(default_factory=dict)
 
 
 def explore(
@@ -55,6 +65,7 @@ def explore(
     effort: int | None = None,
     rounds: Rounds = DEFAULT_ROUNDS,
     examined: Examined | None = None,
+    memory: Memory | None = None,
 ) -> Exploration:
     """Find out what each event can do. A limit that is reached gives the verdict `unknown`.
 
@@ -63,9 +74,10 @@ def explore(
     `progress` is told how many tasks are done, and how many there are. `report` gets the counterexamples of each task as soon as
     that ends, unless other workloads might prevent them. `before_long` is called when searches go beyond their short first round.
     With `only`, just the groups of these workloads are explored. `effort` replaces the default budget of each search. The rounds
-    in `examined` are not repeated, and new ones are added to it.
+    in `examined` are not repeated, and new ones are added to it. So it is with the work in `memory`.
     """
     limits = limits or Limits()
+    memory = memory or Memory()
     done = count(1)
     refuted: set[str] = set()
 
@@ -93,9 +105,9 @@ def explore(
 
     def run_further(start: Start) -> Exploration:
         budget = FURTHER_EFFORT if start.problem.invariants or problem.sought else FIRST_EFFORT
-        return run([_Campaign(start, limits, reductions, examined)], budget)[0]
+        return run([_Campaign(start, limits, reductions, examined, memory)], budget)[0]
 
-    first = [_Campaign(start, limits, reductions, examined) for start in find_starts(problem, events, only)]
+    first = [_Campaign(start, limits, reductions, examined, memory) for start in find_starts(problem, events, only)]
     explorations = run(first, THOROUGH)
     known = [outcome for part in explorations for outcome in part.outcomes]
     for each in first:
@@ -107,14 +119,15 @@ def explore(
 class _Campaign:
     """The searches from one starting point (see `starts`)."""
 
-    def __init__(self, start: Start, limits: Limits, reductions: Reductions, examined: Examined | None) -> None:
+    def __init__(self, start: Start, limits: Limits, reductions: Reductions, examined: Examined | None, memory: Memory) -> None:
         self.start = start
-        self._examiner = Examiner(start.problem, limits, reductions)
+        self._examiner = Examiner(start.problem, limits, reductions, memory.admissions)
         cluster = self._examiner.cluster
         self.inventory = cluster.inventory
         self._impossible = {event: explain_impossible(cluster.inventory, parse_event(event)) for event in start.events}
         self._possible = [event for event, reason in self._impossible.items() if not reason]
         self.plan = Plan(cluster, self._possible, start.only, reductions)
+        self._twins = Twins(cluster, limits, memory.originals) if reductions.twins else None
         self._examined = {} if examined is None else examined.setdefault(sha256(repr(start.problem).encode()).digest(), {})
 
     def advance(
@@ -132,23 +145,41 @@ class _Campaign:
                     self.plan.note(task, known)
                 else:
                     new.append(task)
-            yield from self._run(new, units, executor)
-
-    def _run(self, tasks: Sequence[Task], units: int, executor: Executor | None) -> Iterator[tuple[Examination, int]]:
-        # Most further sizes are counted in less time than workers take to start.
-        needs_workers = len(tasks) > 1 and (units > FIRST_EFFORT or not self.start.sizes)
-        runner = executor if executor and needs_workers else InProcess()
-        remaining = {*tasks}
-        try:
-            for task, examination in runner.map_unordered(self._examiner, [(task, units) for task in tasks], lambda: None):
+            for number, (task, examination) in enumerate(self._examine(new, units, executor), 1):
                 self.plan.note(task, examination)
                 if not examination.interruption:
                     self._examined[task, units] = examination
-                remaining.discard(task)
-                yield examination, len(remaining)
+                yield examination, len(new) - number
+
+    def _examine(self, tasks: list[Task], units: int, executor: Executor | None) -> Iterator[tuple[Task, Examination]]:
+        """Yield the result of each task. Of those that are equal, only the first is searched."""
+        if not self._twins:
+            yield from self._search(tasks, units, executor)
+            return
+        leaders, followers = self._twins.split(tasks, units)
+        for task, examination in self._search(leaders, units, executor):
+            self._twins.note(task, units, examination)
+            yield task, examination
+        unmatched = []
+        for task in followers:
+            if followed := self._twins.follow(task, units):
+                yield task, followed
+            else:
+                unmatched.append(task)
+        yield from self._search(unmatched, units, executor)
+
+    def _search(self, tasks: Sequence[Task], units: int, executor: Executor | None) -> Iterator[tuple[Task, Examination]]:
+        # Most further sizes are counted in less time than workers take to start.
+        needs_workers = len(tasks) > 1 and (units > FIRST_EFFORT or not self.start.sizes)
+        runner = executor if executor and needs_workers else InProcess()
+        remaining = dict.fromkeys(tasks)
+        try:
+            for task, examination in runner.map_unordered(self._examiner, [(task, units) for task in tasks], lambda: None):
+                del remaining[task]
+                yield task, examination
         except WorkerLost as lost:
             for task in remaining:
-                self.plan.note(task, abandon(task, lost))
+                yield task, abandon(task, lost)
 
     def conclude(self) -> Exploration:
         """Return what is known of the events of this start."""

@@ -14,7 +14,7 @@ from hashlib import sha256
 
 from kubeproof.conformance.manifests.accepted import Acceptance
 from kubeproof.conformance.manifests.events import name_event
-from kubeproof.conformance.manifests.exploration import Examined, explore
+from kubeproof.conformance.manifests.exploration import Examined, Memory, explore
 from kubeproof.conformance.manifests.kept import KeptExploration
 from kubeproof.conformance.manifests.outcomes import Counterexample, Exploration
 from kubeproof.conformance.manifests.problem import Problem
@@ -54,6 +54,7 @@ class Explorer:
         self._withheld: list[tuple[Counterexample, str]] = []
         """The violations that are announced only if their results have to wait for a long search, each with its remark."""
         self._examined: Examined = {}
+        self._memory = Memory()
         self._turn = Turn()
 
     def fork(self) -> Explorer:
@@ -131,6 +132,7 @@ class Explorer:
             effort=effort,
             rounds=rounds,
             examined=self._examined if has_turns else None,
+            memory=self._memory,
         )
         found = self._recall_or_search(problem, ([*events], sorted(only), effort), rounds, search)
         for outcome in found.outcomes if has_turns else ():

@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import cached_property
 from typing import NamedTuple
 
+from kubeproof.conformance.manifests.cluster.api import Admissions
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.properties import PROPERTIES
 from kubeproof.conformance.manifests.search.deciding import decide_invariants
@@ -34,8 +35,9 @@ class Task(NamedTuple):
 class Examiner:
     """Runs tasks, possibly in a worker. A forked worker inherits `cluster`; one on another machine derives it again."""
 
-    def __init__(self, problem: Problem, limits: Limits, reductions: Reductions) -> None:
+    def __init__(self, problem: Problem, limits: Limits, reductions: Reductions, admissions: Admissions | None = None) -> None:
         self._arguments = problem, limits, reductions
+        self._admissions = admissions
 
     def __reduce__(self) -> tuple[type[Examiner], tuple[Problem, Limits, Reductions]]:
         return Examiner, self._arguments
@@ -43,7 +45,7 @@ class Examiner:
     @cached_property
     def cluster(self) -> Cluster:
         """The analysis of the problem, which all tasks share."""
-        return Cluster(*self._arguments[:2])
+        return Cluster(*self._arguments[:2], self._admissions)
 
     def __call__(self, order: tuple[Task, int]) -> tuple[Task, Examination]:
         task, units = order

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Generator, Iterable, Sequence
+from dataclasses import dataclass, field
 from functools import lru_cache
 from random import Random
 from typing import Any
@@ -65,18 +66,38 @@ SUBJECT = "evicted"
 CHECK_EVERY = 100
 
 
+@dataclass(slots=True)
+class _Responses:
+    """What a server has made of some objects, by their texts."""
+
+    defaulted: dict[str, Json] = field(default_factory=dict)
+    admitted: dict[str, Json | str] = field(default_factory=dict)
+
+
+Admissions = dict[str, _Responses]
+"""The responses of servers, by all that they depend on. The test of a fix changes few objects, and so repeats few requests."""
+
+
 class Api:
     """A server with the objects that admission reads. Queries leave it as it was, and may raise LimitReached."""
 
     def __init__(
-        self, objects: Sequence[Json], limits: Limits | None = None, release: Release = DEFAULT_RELEASE, minor: int | None = None
+        self,
+        objects: Sequence[Json],
+        limits: Limits | None = None,
+        release: Release = DEFAULT_RELEASE,
+        minor: int | None = None,
+        admissions: Admissions | None = None,
     ) -> None:
         self._limits = limits or Limits()
         self._requests = 0
         self.release = release
         self._server = Alone(lambda: LONG_AGO, Random(0), libraries=LIBRARIES, settings=Settings(release=release, minor=minor))
         self._prepared: set[tuple[str, str]] = set()
-        self._admitted: dict[str, Json | str] = {}
+        self._responses = _Responses()
+        if admissions is not None:
+            key = repr([release, minor, [given for given in objects if given["kind"] in STORED]])
+            self._responses = admissions.setdefault(key, self._responses)
         self.quotas: dict[str, list[Json]] = {}
         for kind in STORED:
             for value in [given for given in objects if given["kind"] == kind]:
@@ -97,7 +118,15 @@ class Api:
 
     def apply_defaults(self, value: Json) -> Json:
         """Return an object as the server would store it. Raises InvalidInput."""
-        return self._create(value, is_dry_run=True)
+        if value["kind"] == "Job":  # Its selector has a UID, which is only unique on one server.
+            return self._create(value, is_dry_run=True)
+        if namespace := value["metadata"].get("namespace"):
+            self._prepare(namespace, "default")
+        text = repr(value)
+        defaulted = self._responses.defaulted
+        if text not in defaulted:
+            defaulted[text] = self._create(value, is_dry_run=True)
+        return defaulted[text]
 
     def require_update(self, old: Json, new: Json) -> None:
         """Raise InvalidInput unless the server lets one version of an object replace another."""
@@ -111,11 +140,12 @@ class Api:
     def admit(self, namespace: str, pod: Json) -> Json | str:
         """Return a pod after admission, or the reason why it is rejected. Quotas are not checked here."""
         text = json.dumps([namespace, pod])
-        if text not in self._admitted:
-            self._prepare(namespace, pod["spec"].get("serviceAccountName") or "default")
+        self._prepare(namespace, pod["spec"].get("serviceAccountName") or "default")
+        admitted = self._responses.admitted
+        if text not in admitted:
             response = self.handle(create(PODS.path(namespace), _fix_name(pod)), is_dry_run=True)
-            self._admitted[text] = _normalize(response.body) if response.code == CREATED else _explain(response)
-        return self._admitted[text]
+            admitted[text] = _normalize(response.body) if response.code == CREATED else _explain(response)
+        return admitted[text]
 
     def find_quota_rejection(self, resource: Resource, namespace: str, value: Json, present: Iterable[Json]) -> str:
         """Return why quotas reject an object in addition to those that are `present`, or "" if they admit it."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from functools import cached_property
 
-from kubeproof.conformance.manifests.cluster.api import RESOURCES, Api
+from kubeproof.conformance.manifests.cluster.api import RESOURCES, Admissions, Api
 from kubeproof.conformance.manifests.cluster.jobs import derive_job, is_recurring, is_selected
 from kubeproof.conformance.manifests.cluster.routes import find_portless, find_reroutings
 from kubeproof.conformance.manifests.cluster.storage import Storage
@@ -47,7 +47,7 @@ STAYING = (
 class Inventory:
     """All that the groups of a problem share. Raises InvalidInput for objects that the API server rejects."""
 
-    def __init__(self, problem: Problem, limits: Limits | None = None) -> None:
+    def __init__(self, problem: Problem, limits: Limits | None = None, admissions: Admissions | None = None) -> None:
         self.problem = problem
         new = {make_ref(value): value for value in problem.objects if is_built_in(value)}
         old = new if problem.old is None else {make_ref(value): value for value in problem.old if is_built_in(value)}
@@ -55,7 +55,7 @@ class Inventory:
         # A new version replaces a whole release, but only a part of a cluster.
         removed = set() if self.is_dump else old.keys() - new.keys()
         self.objects = [value for ref, value in (old | new).items() if ref not in removed or ref.kind not in PRUNED]
-        self.api = Api(self.objects, limits, problem.release, problem.minor)
+        self.api = Api(self.objects, limits, problem.release, problem.minor, admissions)
         self.nodes = [_complete_node(value) for value in self.list_kind("Node")]
         if not self.nodes:
             raise InvalidInput("manifests", None, "expected at least one Node")

@@ -74,9 +74,13 @@ class Narration:
         self._created: Counter[str] = Counter()
         self._order = [world.topology.number[node["metadata"]["name"]] for node in world.inventory.nodes]
 
+    def list_writes(self, move: Move) -> tuple[Write, ...]:
+        """Return what a move would write."""
+        return self._name_changes(move).writes
+
     def compute_key(self, move: Move) -> str:
         """Return a key that identifies a move among the possible ones, whichever reductions are enabled."""
-        writes = sorted(self._name_changes(move).writes, key=repr)
+        writes = sorted(self.list_writes(move), key=repr)
         digest = crc32(repr([writes, len(move.state.agenda)]).encode())
         return f"{move.actor} {writes[0].verb} {writes[0].target.name} {digest:08x}"
 

@@ -7,31 +7,21 @@ move is noted as *held*: the group may converge there.
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-from kubeproof.conformance.manifests.cluster.groups import DISKS, GENERATED
 from kubeproof.conformance.manifests.effort import Effort
-from kubeproof.conformance.manifests.events import INSTALLED
 from kubeproof.conformance.manifests.outcomes import Target, Violation, get_target
-from kubeproof.conformance.manifests.search.replicas import create_pods
 from kubeproof.conformance.manifests.search.search import LIVELOCK, Search
+from kubeproof.conformance.manifests.search.shapes import list_refs
 from kubeproof.conformance.manifests.state import DRAINING, UPGRADING, State
 from kubeproof.conformance.manifests.steps.evicting import DRAIN
 from kubeproof.conformance.manifests.world.crowding import NeedsNodes
-from kubeproof.conformance.manifests.world.topology import iter_strings
 from kubeproof.conformance.manifests.world.traits import Reductions
 from kubeproof.conformance.manifests.world.world import Scope, World
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
-from kubeproof.impl.apiserver.label_selectors import selector_of
-from kubeproof.impl.scheduler.framework import PodInfo
-from kubeproof.impl.scheduler.plugins.node_ports import host_ports
-
-NOT_OF_PLACEMENT = ("containers", "initContainers", "volumes", "serviceAccount", "serviceAccountName", "hostname", "subdomain")
-"""The fields of a pod that matter only through its `Template`, its host ports and its disks, if all nodes have capacity."""
 
 
 class Summary(NamedTuple):
@@ -44,7 +34,7 @@ class Summary(NamedTuple):
 
     def rename(self, old: Scope, new: Scope) -> Summary:
         """Return the summary of a twin."""
-        names: dict[Ref | None, Ref] = dict(zip(_list_refs(old), _list_refs(new), strict=True))
+        names: dict[Ref | None, Ref] = dict(zip(list_refs(old.group), list_refs(new.group), strict=True))
 
         def rename_target(target: Target) -> Target:
             return (target[0], names[target[1]], target[2]) if len(target) == 3 else (target[0], names[target[1]])
@@ -110,49 +100,6 @@ def count_ready(world: World, state: State) -> Counter[Ref]:
         template = world.templates.get(pod)
         ready.update([services[number] for number in template.services] + [budgets[number] for number in template.budgets])
     return ready
-
-
-def describe_shape(part: Scope, effort: Effort) -> str | None:
-    """Return what is equal for *twins*: lone workloads that differ in nothing that a search reads. None if that is not known."""
-    workload, *others = part.group.workloads
-    if others or workload.ref.kind not in ("Deployment", "StatefulSet") or not (workload.installed and workload.updated):
-        return None
-    samples = part.inventory.samples[workload]
-    words = {*iter_strings([dict(pod.spec) for pod in samples])}
-    if part.group.limited or not words.isdisjoint([*GENERATED, *DISKS, "nodeName", "matchLabelKeys", "mismatchLabelKeys"]):
-        return None
-    world = World(part, effort)
-    shape: list[object] = [workload.ref[:2], workload.limits, workload.reset, workload.sets_replicas, workload.order]
-    for version in (INSTALLED, *part.stages[-1].versions):
-        templates = [*map(world.templates.get, create_pods(world, version).waiting)]
-        shape.append([(each.revision, each.final, each.services, each.budgets) for each in templates])
-    if any(template.claims or template.rejection or any(template.obstacles) for template in world.templates.all):
-        return None
-    for value, pod in zip(workload.versions, samples, strict=True):
-        shape.append(
-            {name: field for name, field in value["spec"].items() if name not in ("template", "selector", "serviceName")}
-        )
-        rules = {name: field for name, field in pod.spec.items() if name not in NOT_OF_PLACEMENT}
-        shape += [_resolve_selectors(rules, samples), sorted(host_ports(pod))]
-    shape += [len(part.group.services), [budget["spec"] | {"selector": None} for budget in part.group.budgets]]
-    return json.dumps(shape, sort_keys=True)
-
-
-def _resolve_selectors(value: Any, pods: Sequence[PodInfo]) -> Any:
-    """Replace each label selector by which of the pods it matches."""
-    if isinstance(value, list):
-        return [_resolve_selectors(item, pods) for item in value]
-    if not isinstance(value, dict):
-        return value
-    resolved = {name: _resolve_selectors(field, pods) for name, field in value.items()}
-    if "topologyKey" in value and (selector := value.get("labelSelector")):
-        resolved["labelSelector"] = [selector_of(selector).matches(pod.labels) for pod in pods]
-    return resolved
-
-
-def _list_refs(part: Scope) -> list[Ref]:
-    group = part.group
-    return [*[workload.ref for workload in group.workloads], *map(make_ref, (*group.services, *group.budgets))]
 
 
 def _lower(fewest: dict[Ref, int], ready: Mapping[Ref, int]) -> None:

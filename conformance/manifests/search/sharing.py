@@ -14,8 +14,9 @@ from kubeproof.conformance.manifests.causes import Cause, Reason
 from kubeproof.conformance.manifests.detail import runs_with_event
 from kubeproof.conformance.manifests.effort import Effort, Exhausted
 from kubeproof.conformance.manifests.outcomes import Target, get_target
-from kubeproof.conformance.manifests.search.parts import Summary, count_ready, describe_shape, search_part
+from kubeproof.conformance.manifests.search.parts import Summary, count_ready, search_part
 from kubeproof.conformance.manifests.search.search import Search
+from kubeproof.conformance.manifests.search.shapes import describe_shape
 from kubeproof.conformance.manifests.state import AVAILABLE, COMPLETED, PHASE
 from kubeproof.conformance.manifests.world.crowding import NeedsDepth
 from kubeproof.conformance.manifests.world.traits import Reductions

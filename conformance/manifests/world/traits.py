@@ -63,7 +63,7 @@ class Reductions(NamedTuple):
     sharing: bool = True
     """Workloads that share only budgets are searched apart, and their ready pods are added up."""
     twins: bool = True
-    """Of such workloads that differ only by name, one is searched."""
+    """Of workloads that differ only by name, one is searched."""
     filters: bool = True
     """The search of an invariant omits the workloads, pods and conditions that its own filters drop."""
     combining: bool = True

@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from functools import cached_property
 from typing import Any
 
+from kubeproof.conformance.manifests.cluster.api import Admissions
 from kubeproof.conformance.manifests.cluster.capacity import Capacity, Demand
 from kubeproof.conformance.manifests.cluster.groups import Relations
 from kubeproof.conformance.manifests.cluster.inventory import Inventory
@@ -67,8 +68,8 @@ SPARE_DEPTH = 3
 class Cluster:
     """What is derived from a problem once, for all groups and events."""
 
-    def __init__(self, problem: Problem, limits: Limits | None = None) -> None:
-        self.inventory = Inventory(problem, limits)
+    def __init__(self, problem: Problem, limits: Limits | None = None, admissions: Admissions | None = None) -> None:
+        self.inventory = Inventory(problem, limits, admissions)
         self.relations = Relations(self.inventory)
         self.demand = Demand(self.inventory)
         self.stoppages = Stoppages(self.inventory)
