@@ -16,6 +16,9 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.manifests.cluster import needs
 from kubeproof.conformance.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.fields.routes import list_backends
+from kubeproof.conformance.manifests.settings import Settings
+from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
@@ -93,6 +96,18 @@ def find_unaffected(old: Sequence[Manifest], new: Sequence[Manifest], namespace:
     if all(get_mapping(value, "spec").get("replicas") == 0 for value in remaining):
         return set()  # Nothing would be left to explore.
     return {each.ref for each in rest}
+
+
+def may_omit_workloads(application: Application, settings: Settings) -> bool:
+    """Whether the rendered objects of an application are final, and show all that links their workloads."""
+    is_rendered_again = settings.command or application.chart or application.next_manifests
+    return not (is_rendered_again or settings.node_size or settings.kinds)
+
+
+def describe_omission(unaffected: Iterable[Ref]) -> str:
+    """Return the remark for some omitted objects, or "" if no workload is among them."""
+    count = sum(ref.kind in ROLLING for ref in unaffected)
+    return f"the search omits {format_count(count, 'unchanged workload')} that the change cannot affect" if count else ""
 
 
 def _find_named(objects: Sequence[tuple[Ref, Json]], changed: set[Ref]) -> set[Ref]:

@@ -19,12 +19,11 @@ from typing import NamedTuple
 import msgspec
 
 from kubeproof.conformance.manifests.accepted import LEFT_OUT, WITHDRAWN, Acceptance, advise_acceptance, format_entry
-from kubeproof.conformance.manifests.affected import find_unaffected
+from kubeproof.conformance.manifests.affected import describe_omission, find_unaffected, may_omit_workloads
 from kubeproof.conformance.manifests.changed_files import WIDEN, ChangedFiles
 from kubeproof.conformance.manifests.changing import NOT_PRUNED
 from kubeproof.conformance.manifests.chart_tests import count_differences, move_to_base
 from kubeproof.conformance.manifests.checkout_faults import explain_unchecked, find_pointers
-from kubeproof.conformance.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.discovery import Versions, discover_all, is_covered, is_excluded, name_some, select_wanted
 from kubeproof.conformance.manifests.explorer import Explorer
 from kubeproof.conformance.manifests.joints import Member, Sharing, share_invariants
@@ -253,7 +252,7 @@ class Base:
                 versions.append((application, hidden))
             elif old is None:
                 versions.append((application, None))
-            elif is_whole or not _may_omit_workloads(application, settings):
+            elif is_whole or not may_omit_workloads(application, settings):
                 versions.append((application, old.application))
             else:
                 versions.append(_omit_unaffected(new.application, old.application))
@@ -633,22 +632,15 @@ def _describe_target(application: Application) -> object:
     return application.namespace, application.deployer, application.unscaled, release
 
 
-def _may_omit_workloads(application: Application, settings: Settings) -> bool:
-    """Whether its rendered objects are final, and show all that links their workloads."""
-    is_rendered_again = settings.command or application.chart or application.next_manifests
-    return not (is_rendered_again or settings.node_size or settings.kinds)
-
-
 def _omit_unaffected(new: Application, old: Application) -> tuple[Application, Application]:
     unaffected = find_unaffected(old.manifests or (), new.manifests or (), new.namespace)
-    count = sum(ref.kind in ROLLING for ref in unaffected)
-    if not count or new.error or old.error or _describe_target(new) != _describe_target(old):
+    remark = describe_omission(unaffected)
+    if not remark or new.error or old.error or _describe_target(new) != _describe_target(old):
         return new, old
 
     def select(version: Application) -> tuple[Manifest, ...]:
         return tuple(each for each in version.manifests or () if refer_to(each, new.namespace) not in unaffected)
 
-    remark = f"the search omits {format_count(count, 'unchanged workload')} that the change cannot affect"
     return replace(new, manifests=select(new), assumptions=(remark, *new.assumptions)), replace(old, manifests=select(old))
 
 

@@ -75,6 +75,7 @@ from kubeproof.conformance.manifests.searches import (
 )
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.manifests.traffic import HAZARDS
+from kubeproof.conformance.manifests.unread_changes import narrow_search
 from kubeproof.conformance.manifests.wiring import WIRING
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
@@ -388,6 +389,8 @@ def _prepare_application(
         inputs = inputs.assess(own, former, settings.events, knows_deployed=check.knows_deployed and not inputs.base_error)
     inputs = replace(inputs, not_modelled=(*explain_unapplied(own, inputs.assessment), *inputs.not_modelled))
     inputs = check.note_apart(inputs, application)
+    if base:
+        inputs = narrow_search(inputs, application, settings)
     record_application(inputs.origins, inputs.accepted)
     check = replace(check, explorer=check.explorer.fork())
     search = Search(partial(_search, check, subject, application, old, inputs), check.explorer)
