@@ -17,9 +17,10 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.run.details.check import Incident, TimelineMark
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_event, list_causes
+from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_event, list_causes, list_losses
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import RECOVERS
 
 
 def add_incident(diagnosis: Diagnosis, incident: Incident, result: Result) -> Diagnosis:
@@ -37,14 +38,13 @@ def add_incident(diagnosis: Diagnosis, incident: Incident, result: Result) -> Di
         is_shown_finding = problem.ids and not problem.is_similar
         problems.append(_explain(problem, mark, incident) if mark and is_shown_finding else problem)
     cited = _list_cited(problems)
-    is_unchecked = [problem.sentence for problem in problems] == [NOTHING_CHECKED]
-    if state:
-        problems = [*problems, *state] if is_violated else [*state, *problems]
-    elif main and not is_violated and _is_trouble(main, incident) and (main.file, main.line) not in cited:
-        problems.append(_describe_trouble(main, incident))
-        cited = _list_cited(problems)
-    if is_unchecked and len(problems) > 1:
-        problems = _open_with_event(problems)
+    if is_violated:
+        problems += state
+    else:
+        troubles = [mark for mark in _list_troubles(main, incident, has_state=bool(state)) if (mark.file, mark.line) not in cited]
+        described = [_describe_trouble(mark, incident) for mark in troubles]
+        cited = _list_cited([*problems, *described])
+        problems = _open_with_failure([*described, *state], problems, has_only_ordinary_logs=not incident.files)
 
     events = incident.sentences
     shown = [mark for mark in events if (mark.file, mark.line) not in cited]
@@ -65,11 +65,32 @@ def add_incident(diagnosis: Diagnosis, incident: Incident, result: Result) -> Di
     return structs.replace(diagnosis, problems=tuple(problems), scope=scope, tables=(table,), notes=(note, *diagnosis.notes))
 
 
-def _open_with_event(problems: Sequence[Problem]) -> list[Problem]:
-    """Join the first warning with the lack of a verdict, which would otherwise stand above what the user is looking for."""
-    gap, first, *others = sorted(problems, key=lambda problem: problem.sentence != NOTHING_CHECKED)
-    why = (*first.why, f"{gap.sentence}: {'; '.join(gap.why)}")
-    return [structs.replace(first, heading=gap.heading, why=why, fixes=first.fixes + gap.fixes), *others]
+def _open_with_failure(
+    failures: Sequence[Problem], problems: Sequence[Problem], *, has_only_ordinary_logs: bool
+) -> list[Problem]:
+    """Return all problems. A gap would outrank the warning that the user is looking for, so the warning takes its word."""
+    if not failures:
+        return [*problems]
+    first, *others = failures
+    if [problem.sentence for problem in problems] == [NOTHING_CHECKED]:
+        [gap] = problems
+        why = (*first.why, f"{gap.sentence}: {'; '.join(gap.why)}")
+        return [structs.replace(first, heading=gap.heading, why=why, fixes=first.fixes + gap.fixes), *others]
+    # The gaps of ordinary logs are about lost or unclear lines, unless they cite a crash.
+    gaps = [problem for problem in problems if problem.heading is Heading.UNKNOWN]
+    if has_only_ordinary_logs and gaps and first.heading is Heading.WARNING and not any(RECOVERS in gap.ids for gap in gaps):
+        first = structs.replace(first, heading=Heading.UNKNOWN)
+    return [first, *others, *problems]
+
+
+def _list_troubles(main: TimelineMark | None, incident: Incident, *, has_state: bool) -> list[TimelineMark]:
+    """Return the events that get a problem besides those of the state. A process that is down says more than any error."""
+    troubles = [main] if main and not has_state and _is_trouble(main, incident) else []
+    is_down = incident.is_shut_down or list_losses(incident) or any(outage.is_open for outage in incident.outages)
+    is_explained = main is not None and (main.severity >= Severity.DOUBT or (troubles and main.severity != Severity.FAILOVER))
+    if incident.main_error and not (is_down or is_explained):
+        return [incident.main_error, *troubles]
+    return troubles
 
 
 def _list_cited(problems: Sequence[Problem]) -> Collection[tuple[str, int | None]]:
@@ -93,6 +114,8 @@ def _is_trouble(mark: TimelineMark, incident: Incident) -> bool:
 
 
 def _describe_trouble(mark: TimelineMark, incident: Incident) -> Problem:
+    if mark is incident.main_error:
+        mark = structs.replace(mark, what=mark.describe())
     sentence = f"at {datetime.fromtimestamp(mark.time, UTC):%H:%M:%S} UTC, {mark.what}"
     why = list_causes(mark, incident, has_timeouts=True)
     return Problem(Heading.WARNING, sentence, places=(Place("", mark.file, mark.line),), why=tuple(why))

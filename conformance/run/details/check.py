@@ -174,6 +174,8 @@ class Incident(Struct):
     """Its 20 worst outages: first one that continues, and then the longest."""
     is_shut_down: bool = False
     """Whether the logs end with all members of etcd, or else all API servers, shut down in order."""
+    main_error: TimelineMark | UnsetType = UNSET
+    """The error that explains most, of those that a process keeps logging or has not got over."""
 
 
 class WriteCounts(Struct):

@@ -17,7 +17,7 @@ The checks of etcd's logs allow for these cases:
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.english import format_count
@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.properties import COORD
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
 from kubeproof.conformance.systems.kubernetes.logs.incident import (
     campaigns,
+    complaints,
     coordinated,
     errors,
     faults,
@@ -38,6 +39,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident import (
     terms,
 )
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.model import build_state
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.outages import find_shutdown
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import Period
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.stores import find_stores
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.verdict import blame_splits, report_split
@@ -45,7 +47,14 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Time
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.readers.components import raft
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.damage import check_reports
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.last_words import describe_unattributed, list_unrecovered
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import shorten_error
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.last_words import (
+    UndatedCrash,
+    describe_unattributed,
+    list_unnamed_starts,
+    list_unrecovered,
+)
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import check_lease, collect_beliefs
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.lost_lines import doubt_lost_lines
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import find_clusters, name_entries
@@ -73,6 +82,9 @@ NEEDS = {
 }
 """For each Raft property, the reason that is given if it could not be checked."""
 NO_HANDOVER = "to rule out two leaders, the logs must show one process acquiring a Lease, and its former holder stopping"
+NAME_THE_FILE = (
+    "its log does not tell whether that is a part of the control plane: if so, name the file after it, or else omit it"
+)
 NO_LEADERS = "the logs have no election and no holder of a Lease"
 
 
@@ -153,15 +165,19 @@ def add_ordinary_logs(
         for entry, finding in blame_splits(outcomes.violations, state.splits)
     ]
     account.gaps += [Gap(GapKind.UNSETTLED, why, (id_,)) for id_, why in outcomes.doubts.items()]
-    unrecovered = dict(list_unrecovered(components.undated_crashes.values(), all_logs))
-    distinct = {f"{role} {crash.what}": crash for crash, role in unrecovered.items()}
-    for what, crash in distinct.items():
-        why = f"{what}; that line has no time, so the logs leave open whether it has recovered: {NO_TIMES}"
-        account.gaps.append(Gap(GapKind.UNSETTLED, why, (RECOVERS,), (crash.log.path, crash.line)))
     violated = {finding.property for finding in found.violations}
     obstacles = {id_: why for id_, why in (checker.findings.obstacles | outcomes.obstacles).items() if id_ not in violated}
     account.checked = [id_ for id_ in (*account.checked, *sorted(outcomes.checked)) if id_ not in obstacles]
     account.outside = {id_: why for id_, why in (account.outside | needs | obstacles).items() if id_ not in account.checked}
+    # The state decides `control_plane_recovers` later, with that of audit logs.
+    has_state = any(period.is_failure for period in periods) or find_shutdown(periods)
+    has_verdict = bool(account.checked or account.findings or found.events or has_state)
+    unsettled = _explain_crashes(components.undated_crashes.values(), all_logs, has_verdict=has_verdict)
+    distinct = {why: (crash.log.path, crash.line) for crash, why in unsettled.items()}
+    account.gaps[:0] = [Gap(GapKind.UNSETTLED, why, (RECOVERS,), place) for why, place in distinct.items()]
+    timeline.complaint = complaints.find_complaint(all_logs, names, of_starts, state.end, has_verdict=has_verdict)
+    if not (has_verdict or unsettled or timeline.complaint):
+        account.gaps[:0] = _cite_unplaced_error(components)
 
     reservations = [*outcomes.doubts.items(), *outcomes.obstacles.items()]
     remarks = [*found.remarks, *[why for id_, why in reservations if id_ not in violated]]
@@ -169,7 +185,7 @@ def add_ordinary_logs(
     if any(finding.property == ONE_LEADER for _, finding in outcomes.violations):
         remarks.append("only an audit log tells whether both leaders have written")
     remarks += state.remarks
-    remarks += [crash.describe() for crash in components.undated_crashes.values() if crash not in unrecovered]
+    remarks += [crash.describe() for crash in components.undated_crashes.values() if crash not in unsettled]
     if components.unattributed:
         remarks.append(describe_unattributed(components.unattributed))
     if components.skipped:
@@ -177,3 +193,30 @@ def add_ordinary_logs(
     lines = sum(entry.count for log in all_logs for entry in log.lines) + components.skipped
     contents = f"{format_count(lines, 'line')} of {join_names(sorted(log.name for log in all_logs))}" if all_logs else ""
     return CheckedTrace(found.events + lines, account, remarks=remarks, details=CheckDetails(contents=contents)), periods
+
+
+def _cite_unplaced_error(components: ComponentLogs) -> list[Gap]:
+    """Return the gap for an error that the timeline lacks, since its time or its program is unknown."""
+    if error := components.undated_error:
+        why = f'a process logs the error "{error.what}"; that line has no time: {NO_TIMES}'
+        return [Gap(GapKind.UNSETTLED, why, (RECOVERS,), (error.file or "", error.line))]
+    if printed := components.unattributed:
+        why = f'an unknown program prints "{shorten_error(printed[0].text)}"; {NAME_THE_FILE}'
+        return [Gap(GapKind.UNSETTLED, why, (RECOVERS,), (printed[0].log.path, printed[0].line))]
+    return []
+
+
+def _explain_crashes(undated: Collection[UndatedCrash], logs: Sequence[Log], *, has_verdict: bool) -> dict[UndatedCrash, str]:
+    """Return the crashes that the state lacks, and after which a component may be down, each with the reason of its gap.
+
+    An add-on's crash is none of these, unless the logs show nothing else.
+    """
+    programs = {} if has_verdict else {crash: crash.log.name for crash in undated}
+    programs |= list_unrecovered(undated, logs)
+    reasons = {
+        crash: f"{program} {crash.what}; that line has no time, so the logs leave open whether it has recovered: {NO_TIMES}"
+        for crash, program in programs.items()
+    }
+    for crash in list_unnamed_starts(undated, logs) if has_verdict else ():
+        reasons[crash] = f"{crash.log.name} {crash.what}; {NAME_THE_FILE}"
+    return reasons

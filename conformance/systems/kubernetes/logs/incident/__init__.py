@@ -8,7 +8,8 @@ it. The other modules only explain.
 
 timeline.py has the data structure. The `draw_` functions of the other modules add to it: terms.py the leaders of Raft,
 leases.py the holders of Leases, campaigns.py unstable elections, faults.py crashes and warnings, and errors.py quoted errors.
-starts.py sets apart the errors of a start that soon succeeds. repeats.py and wording.py help with the sentences.
+starts.py sets apart the errors of a start that soon succeeds, and complaints.py chooses the error that matters most. repeats.py
+and wording.py help with the sentences.
 
 A report adds more. requests.py draws the writes that a result cites, which events.py reads again, workloads.py groups, and
 diffs.py compares. failures.py groups failed requests. summary.py then says in three sentences what happened, to what, and why.

@@ -77,7 +77,7 @@ def _draw_hints(name: str, run: Sequence[Entry], timeline: Timeline) -> None:
     """Draw equal hints, with a sentence for the slowest or first. Brief applies are no incident, but may explain one."""
     slowest = max(run, key=lambda entry: entry.duration_s)
     for entry in run:
-        mark = make_mark(entry, Weight.DRAWN, f"{name} {_describe_hint(entry)}", depth=Depth.SYMPTOM)
+        mark = make_mark(entry, Weight.DRAWN, f"{name} {describe_hint(entry)}", depth=Depth.SYMPTOM)
         if entry is slowest:
             is_brief = entry.hint in (APPLIES_SLOWLY, QUERIES_SLOWLY) and 0 < entry.duration_s < STALL_S
             mark = mark._replace(weight=Weight.HINT, severity=Severity.NONE if is_brief else Severity.WARNING)
@@ -110,7 +110,8 @@ def _describe_failure(entry: Entry, *, is_temporary: bool) -> str:
     return f"{entry.hint}{where}: {entry.other.strip()}"
 
 
-def _describe_hint(entry: Entry) -> str:
+def describe_hint(entry: Entry) -> str:
+    """Return a verb phrase with the longest duration of some equal hints, and their number."""
     details = []
     if duration := re.sub(r"\d+\.\d+", lambda number: f"{float(number[0]):.1f}", entry.other):
         details.append(f"up to {duration}" if entry.count > 1 else duration)

@@ -70,7 +70,7 @@ def find_main_event(incident: Incident) -> TimelineMark | None:
         return mark_start(periods[0])
     if changes := [mark for mark in marks if mark.severity >= Severity.FAILOVER]:
         return max(changes, key=lambda mark: (mark.severity, mark.duration_s))
-    return max(marks, key=lambda mark: mark.depth, default=None)
+    return max(marks, key=lambda mark: mark.depth, default=incident.main_error or None)
 
 
 def list_losses(incident: Incident) -> list[StatePeriod]:

@@ -13,6 +13,8 @@ from enum import IntEnum
 from math import isfinite
 from typing import NamedTuple
 
+from msgspec import UNSET
+
 from kubeproof.conformance.run.details.check import Incident, TimelineBand, TimelineLane, TimelineMark
 from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_time_span
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
@@ -115,6 +117,8 @@ class Timeline:
         self._vacancies: set[str] = set()
         self.failovers: dict[str, list[float]] = defaultdict(list)
         """The times of the changes of leader, by their subject."""
+        self.complaint: Mark | None = None
+        """The error that matters most, if the state has no failure (complaints.py)."""
 
     def add(self, lane: str, item: Mark | Band) -> None:
         """Add a mark or a band to a lane, unless its date is implausible."""
@@ -144,7 +148,8 @@ class Timeline:
             bands = sorted(item._replace(end=min(item.end, max(last, item.begin))) for item in items if isinstance(item, Band))
             kept = [mark for mark in lane_marks[:-MAX_PER_LANE] if mark.place in places] + lane_marks[-MAX_PER_LANE:]
             lanes.append(TimelineLane(name, [*map(_export_band, bands[-MAX_PER_LANE:])], [*map(_export_mark, kept)]))
-        return Incident(lanes, [*map(_export_mark, chosen)], len(with_sentence) - len(chosen), [*files])
+        complaint = _export_mark(self.complaint) if self.complaint else UNSET
+        return Incident(lanes, [*map(_export_mark, chosen)], len(with_sentence) - len(chosen), [*files], main_error=complaint)
 
 
 def _fold(marks: list[Mark]) -> list[Mark]:

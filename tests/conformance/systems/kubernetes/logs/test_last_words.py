@@ -18,7 +18,7 @@ LEASE = "kube-system/kube-scheduler"
         (f'{HEADER} controllermanager.go:9] "Error building controller context" err="bad luck"', "at 07:08:09"),
         (f'{HEADER} run.go:72] "command failed" err="bad luck"', "at 07:08:09"),
         (f"{HEADER} cache.go:9] working\n{STACK}panic: bad luck", "at 07:08:09"),
-        (f"panic: bad luck\n{STACK}", "at an unknown time"),
+        (f"panic: bad luck\n{STACK}", "that line has no time"),
     ],
     ids=["manager", "command", "after a stack", "without a time"],
 )

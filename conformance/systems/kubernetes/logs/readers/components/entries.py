@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.durations import parse_duration
@@ -17,6 +18,13 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.times impo
 
 SIMULTANEOUS_S = 1.0
 """Events within this time, such as broken connections, are taken to have one cause."""
+
+
+class Ending(NamedTuple):
+    """An error without a header that follows the last line of a logger. Its process may have printed it, or the user's tool."""
+
+    line: int
+    error: str
 
 
 @dataclass(slots=True, eq=False)
@@ -40,6 +48,7 @@ class Log:
     """Some times with a zone, also of lines that are no entries."""
     possible_successors: list[Log] = field(default_factory=list, repr=False)
     """The later logs with other names, of which it is open whether they are of the same replica."""
+    ending: Ending | None = None
 
 
 @dataclass(slots=True, eq=False)
@@ -73,6 +82,8 @@ class Entry:
     """How much later the last of the equal lines is."""
     error: str = ""
     """The error that the line states."""
+    warning: str = ""
+    """The message of a line that is not marked as an error, but whose words tell of a failure."""
     longest_after_s: float = 0.0
     """How much later the equal line with the longest duration is. `longest_line` is its number, unless it is this one."""
     longest_line: int = 0

@@ -63,7 +63,8 @@ KNOWN_ERRORS = (
     *_list_errors(Depth.ROOT, "cannot listen", "bind: address already in use", "bind: cannot assign requested address"),
     *_list_errors(Depth.ROOT, _CERTIFICATE, "x509: "),
     KnownError(Depth.ROOT, _CERTIFICATE, "tls: ", "(?:remote error: )?tls: (?:bad|expired|unknown) certificate(?: authority)?"),
-    *_list_errors(Depth.ROOT, _UNAUTHENTICATED, "invalid bearer token"),
+    *_list_errors(Depth.ROOT, _UNAUTHENTICATED, "invalid bearer token", "Node password rejected"),
+    *_list_errors(Depth.ROOT, "cannot join etcd", "not a member of the etcd cluster"),
     # It is normal that a terminating namespace rejects new content.
     KnownError(Depth.ROOT, "gets Forbidden", " is forbidden: ", f"{_OBJECT}is forbidden: (?!unable to create new).{{1,400}}"),
     KnownError(Depth.ROOT, "is blocked by a webhook", "failed calling webhook", "failed calling webhook.{1,600}"),

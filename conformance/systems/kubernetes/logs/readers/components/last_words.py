@@ -13,25 +13,38 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import shorten_error
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Ending, Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import classify_error, shorten_error
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headers import Message, read_line
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import ETCD
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import PRINTED, Kind, MessageMatch, Pattern
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.names import name_log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import ETCD, OF_FAILURE
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import (
+    FAILS_TO_START,
+    PRINTED,
+    Kind,
+    MessageMatch,
+    Pattern,
+)
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.names import is_anonymous, name_log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.replicas import compare_names, find_exit
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles import OF_KUBERNETES, find_roles
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import Time
 
 LONGEST_USAGE = 1 << 18
 """A failed start prints fewer bytes, even with the help for all flags."""
+FIRST_LINES = 10
+"""Only a few notes precede the error of a failed start."""
+LONGEST_START_S = 60.0
+"""A process that crashes later than this has started."""
 _PRINTED = re.compile(PRINTED)
 _OF_A_CONTAINER = re.compile(r"((?:\[pod/\S{1,512}\] )?\d{4}-\d\d-\d\dT[\d:.]{12,18}(?:Z|[+-][\d:]{5}))(?: std\w{3} [FP])? ?(.*)")
 _LOGGED = re.compile(r"\S{0,12} ?(?:\S{10}[T ])?\d\d:\d\d:\d\d|[{\t]|time=|AUDIT: id=|Trace\[")
 """The start of a logger's line, or of one that continues a long message."""
+_DATED = re.compile(r"^.{0,64}?\d\d:\d\d:\d\d[.,Z ]")
 _NO_ERROR = re.compile(r"\s|$|Flag --\S+ has been deprecated|.*:$")
 _OF_GO = re.compile(r"[a-z]+ [^{}\n]{1,1000}: [^{}\n]{1,1000}")
 """Go's errors start in lower case, and end with their cause. Those of kubectl and of a shell start otherwise."""
+_OF_FLAGS = re.compile(r"\bflags?\b|(?<![\w-])--[a-z]")
+"""A program parses its flags only while it starts."""
 _USAGE = re.compile(rf"Usage:\s(?s:.{{0,1200}}?)  ({'|'.join([ETCD, *sorted(OF_KUBERNETES)])}) \[flags\]".encode())
 
 
@@ -49,6 +62,25 @@ class LastWords(NamedTuple):
         """Whether the process has printed it. Other text without a time may be an error of the tool that has saved the log."""
         return self.time is not None or _PRINTED.match(self.text) is not None
 
+    @property
+    def is_unnamed_start(self) -> bool:
+        """Whether it may be the failed start of a component that its file does not name. An application prints "Error:", too."""
+        if self.line > FIRST_LINES or not self.is_unattributed:
+            return False
+        if _PRINTED.match(self.text):
+            return is_anonymous(self.log) or bool(_OF_FLAGS.search(self.text))
+        return is_anonymous(self.log) and bool(OF_FAILURE.search(self.text) or classify_error(self.text))
+
+    @property
+    def is_unattributed(self) -> bool:
+        """Whether it is all that is known of its log, whose name is that of no component."""
+        return all(entry.line == self.line for entry in self.log.entries) and not find_roles(name_log(self.log), ())
+
+    @property
+    def is_whole_output(self) -> bool:
+        """Whether an unknown program has started with this error."""
+        return self.line == 1 and self.is_unattributed and _PRINTED.match(self.text) is not None
+
     def is_exit(self, roles: Collection[str]) -> bool:
         """Whether a component has printed it, and has logged nothing afterwards. "Error:" is from etcdctl, and not from etcd."""
         if OF_KUBERNETES.isdisjoint(roles) and (ETCD not in roles or self.text.startswith("Error: ")):
@@ -64,6 +96,7 @@ class UndatedCrash(NamedTuple):
     line: int
     what: str
     is_certain: bool = True
+    is_start: bool = False
 
     def describe(self) -> str:
         """Return its sentence."""
@@ -97,6 +130,14 @@ def find_plain_output(text: bytes) -> tuple[int, Message] | None:
     return number, _make_message(stamp, error)
 
 
+def find_ending(text: bytes) -> Ending | None:
+    """Return the error without a header with which a text ends, if any. It may also be the last line of a long message."""
+    *earlier, last = text.decode(errors="replace").rstrip().removesuffix("```").rstrip().split("\n")
+    if _LOGGED.match(last) or _DATED.search(last) or not (_OF_GO.fullmatch(last) or classify_error(last)):
+        return None
+    return Ending(len(earlier) + 1, shorten_error(last.lstrip("}. ")))
+
+
 def _make_message(stamp: str, error: str) -> Message:
     found = MessageMatch(Pattern(Kind.PRINTS, "", ""), {"other": error}, error, 0, len(error))
     return read_line(stamp)[0]._replace(found=found)
@@ -128,8 +169,7 @@ def select_exits(printed: Iterable[LastWords], logs: Iterable[Log]) -> list[Last
 
 def list_unattributed(printed: Iterable[LastWords]) -> list[LastWords]:
     """Return the errors that are all which their logs have, and would be failed starts if those were of components."""
-    errors = (words for words in printed if _PRINTED.match(words.text) and not find_roles(name_log(words.log), ()))
-    return [words for words in errors if all(entry.line == words.line for entry in words.log.entries)]
+    return [words for words in printed if _PRINTED.match(words.text) and words.is_unattributed]
 
 
 def describe_unattributed(errors: Sequence[LastWords]) -> str:
@@ -138,6 +178,21 @@ def describe_unattributed(errors: Sequence[LastWords]) -> str:
     also = f" (likewise in {join_names(name_log(words.log) for words in others)})" if others else ""
     what = f'{first.log.path}:{first.line}: an unknown program prints "{shorten_error(first.text)}"{also}'
     return f"{what}; if that is a component, name the file after it, so that this counts as a failed start"
+
+
+def list_unnamed_starts(crashes: Iterable[UndatedCrash], logs: Sequence[Log]) -> Iterator[UndatedCrash]:
+    """Yield the failed starts that no later process makes up for, and of which nothing tells the component."""
+    starts = [crash for crash in crashes if crash.is_start and not any(line.line > crash.line for line in crash.log.lines)]
+    for log in logs:
+        last = log.lines[-1]
+        has_started = bool(log.successes) or last.time - log.lines[0].time > LONGEST_START_S
+        if last.kind is Kind.CRASHES and (last.hint == FAILS_TO_START or (is_anonymous(log) and not has_started)):
+            starts.append(UndatedCrash(log, last.line, f'{last.hint}: "{last.error}"'))
+    for crash in starts:
+        log = crash.log
+        namesakes = [other for other in logs if other is not log and not any(compare_names(log.name, other.name))]
+        if not (find_roles(log.name, log.lines) or log.program in OF_KUBERNETES | {ETCD}) and all(map(find_exit, namesakes)):
+            yield crash
 
 
 def list_unrecovered(crashes: Collection[UndatedCrash], logs: Sequence[Log]) -> Iterator[tuple[UndatedCrash, str]]:

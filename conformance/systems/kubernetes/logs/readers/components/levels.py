@@ -24,11 +24,15 @@ _HEADERS = (
     # headers.py has appended the fields of JSON to the message. Kubernetes' JSON has a verbosity unless it is an error.
     (ETCD, rf"^{_MESSAGE} level=(?P<level>\w+) .{{0,128}}?caller=(?P<other>{_ETCD_PACKAGE}/\w{{1,64}}\.go:\d+)"),
     (KUBERNETES, rf"^{_MESSAGE} ts=[\d.]{{13,24}} (?:logger=\S+ )?caller=(?P<other>\S+\.go:\d+)(?:.*? (?P<level>v)=\d)?"),
-    # Most other users of logrus add fields. The second form is that for a terminal.
+    # Most other users of logrus add fields. The next two forms are for a terminal, and the last for a journal.
     (KUBERNETES, OF_K3S + r'(?P<level>\w{4,7}) msg=(?P<text>"(?:[^"\\]|\\.){1,4000}")$'),
     (KUBERNETES, rf"(?P<level>INFO|WARN|ERRO)\[\d{{4}}-[\dTZ:.+-]{{15,30}}\] {_TEXT}"),
+    (KUBERNETES, rf"^(?P<level>ERRO)\[\d{{4}}\] {_TEXT}"),
+    (KUBERNETES, r'(?:k3s|rke2)[\w-]{0,16}\[\d{1,10}\]: time="\S{20,40} level=(?P<level>\w{4,7}) msg=(?P<text>".{1,4000})'),
 )
 _COMPILED = [(program, re.compile(expression)) for program, expression in _HEADERS]
+OF_FAILURE = re.compile(r"\b(?i:failed|unable to|cannot|could not|rejected|refused|error|unhealthy|not (?:healthy|ready))\b")
+"""etcd logs many failures as warnings, and k3s and the kubelet even as information."""
 _ERROR_LEVELS = ("E", "error", "ERRO", None)
 # The groups are a line's minute and its place in the code. Each expression starts with a literal, which makes the search fast.
 _MARKED = (
@@ -36,7 +40,7 @@ _MARKED = (
     re.compile(rb" E \| (?<=(\d\d:\d\d):\d\d\.\d{6} E \| )([^\d\n]{1,40})"),
     re.compile(rb'"error\\?", ?\\?"ts\\?":(.{17}).{0,128}?caller\\?":([^,\n]{1,255})'),
     re.compile(rb"level=error msg=()([^\d\n]{1,80})"),
-    re.compile(rb"ERRO\[(.{16})\S{1,24} ([^\d\n]{1,80})"),
+    re.compile(rb"ERRO\[(?=(.{16}))\S{5,40} ([^\d\n]{1,80})"),
     re.compile(rb"\terror\t()(\S{1,255})"),
     re.compile(rb'"ts":(\d{8})[\d.]{5,16},(?:"logger":"[^"\n]{1,64}",)?"caller":"([^"\n]{1,255})"(?!.{0,2000}"v":)'),
 )
@@ -44,7 +48,7 @@ _MARKED = (
 
 def match_header(text: str) -> MessageMatch | None:
     """Return a line of a known logger as a message whose hint is the program, and whose `other` is its place in the code."""
-    if not any(map(text.__contains__, (".go:", " | ", " msg=", "[2"))):
+    if not any(map(text.__contains__, (".go:", " | ", " msg=", "[2", "ERRO["))):
         return None
     for program, header in _COMPILED:
         if found := header.search(text):

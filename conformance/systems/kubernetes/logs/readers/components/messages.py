@@ -114,7 +114,7 @@ def _quote(kind: Kind, keyword: str, expression: str = "", hint: str = "") -> Pa
 def _match_error(known: KnownError) -> Pattern:
     """Return the pattern of a line with an error. Any program has timeouts, so those need the header of a component's logger."""
     is_common = known.depth < Depth.ROOT
-    header = rf"(?=.{{0,4096}}?(?:\.go:\d|\d [EWNI] \| |raft: |{OF_K3S}|(?:WARN|ERRO)\[2))" if is_common else ""
+    header = rf"(?=.{{0,4096}}?(?:\.go:\d|\d [EWNI] \| |raft: |etcd\[\d|{OF_K3S}|(?:WARN|ERRO)\[2))" if is_common else ""
     return Pattern(Kind.ERROR, known.keyword, f"^{header}(?=.{{0,4096}}?(?:{known.expression}))", known.meaning)
 
 
@@ -176,6 +176,7 @@ SCHEDULER = "kube-scheduler"
 FAILS_TO_START = "fails to start"
 NO_LEADER = "reports that there is no leader"
 IS_REMOVED = "reports that a member was removed from the cluster"
+REPAIRS_LOG = "repairs its write-ahead log, whose last write was incomplete"
 APPLIES_SLOWLY = "applies a request slowly"
 SYNCS_SLOWLY = "syncs its disk slowly"
 QUERIES_SLOWLY = "waits for a slow SQL query of its datastore"
@@ -325,7 +326,7 @@ PATTERNS = (
     _pattern(Kind.HINT, "eartbeat timeout ", r"eartbeat timeout (?:from \S{1,255} )?reached", "misses its leader's heartbeats"),
     _pattern(Kind.HINT, "no leader", "serving /health false; no leader|etcdserver: no leader|no leader at term", NO_LEADER),
     _pattern(Kind.HINT, "No cluster leader", "", NO_LEADER),
-    _pattern(Kind.HINT, "repaired WAL", "", "repairs its write-ahead log, whose last write was incomplete"),
+    _pattern(Kind.HINT, "repaired WAL", "", REPAIRS_LOG),
     _pattern(Kind.HINT, "permanently removed from the cluster", "", IS_REMOVED),
     _pattern(Kind.SOME_LEASE, "uccessfully ", "uccessfully (?:acquired|renewed) lease"),
     _pattern(Kind.SOME_LEASE, "ailed to renew lease", "ailed to renew lease(?!:)"),  # With a colon, it is a lease of Vault.

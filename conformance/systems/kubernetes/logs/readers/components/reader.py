@@ -17,6 +17,7 @@ from itertools import chain, islice, takewhile
 from pathlib import PurePath
 from typing import NamedTuple
 
+from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import is_regular_file, read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -30,13 +31,14 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.last_words
     LONGEST_USAGE,
     LastWords,
     UndatedCrash,
+    find_ending,
     find_plain_output,
     find_usage,
     list_unattributed,
     quote_printed,
     select_exits,
 )
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import ETCD, match_header
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import ETCD, OF_FAILURE, match_header
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import (
     FAILS_TO_START,
     FAILURES,
@@ -123,6 +125,8 @@ class ComponentLogs:
         """The last crash without a time in each log."""
         self.unattributed: list[LastWords] = []
         """The printed errors of unknown programs."""
+        self.undated_error: Evidence | None = None
+        """The last error of a known logger that has no time."""
         self._last_words: dict[tuple[Log, str], LastWords] = {}
         self._logs: dict[tuple[str, str, str], Log] = {}
         self._files: dict[str, _File] = {}
@@ -141,11 +145,13 @@ class ComponentLogs:
         plain = None if self._files[path].has_exit else find_plain_output(text)
         if plain and (plain[1].time or path not in self.paths):
             self._add(path, *plain)
-        if self._files[path].has_exit and (program := find_usage(text)):
-            logs = [log for log in self._logs.values() if log.path == path]
-            if len(logs) == 1:
-                logs[0].program = program
-                self.paths.add(path)
+        logs = [log for log in self._logs.values() if log.path == path]
+        if self._files[path].has_exit and len(logs) == 1 and (program := find_usage(text)):
+            logs[0].program = program
+            self.paths.add(path)
+        latest = max((log for log in logs if log.entries), key=lambda log: log.entries[-1].line, default=None)
+        if latest and (ending := find_ending(text)) and ending.line > self._files[path].dated_line:
+            latest.ending = ending
 
     def recognizes(self, block: bytes) -> bool:
         """Read some lines up to the first that is known, and return whether there is one."""
@@ -205,6 +211,9 @@ class ComponentLogs:
         if found and found.pattern.kind in FAILURES:
             self._files[path].has_exit = True
             _note_program(self._open_log(path, origin), found)
+        if found and time is None and (error := _quote_undated(found)):
+            self.paths.add(path)
+            self.undated_error = Evidence(path, line, error)
         if found and found.pattern.kind in (Kind.ERROR, Kind.READY, *_SIGNS_OF_LIFE) and time is None:
             return  # Any text may quote these.
         if found:
@@ -212,9 +221,11 @@ class ComponentLogs:
         if found and (time is None or found.pattern.kind in _UNCLEAR):
             self.skipped += 1
             self.unplaced.setdefault(found.pattern.kind, Unplaced(path, line, time is not None))
-            if found.pattern.kind is Kind.CRASHES:
+            if found.pattern.kind in FAILURES:
+                hint = found.pattern.hint
                 words = quote_error(found.text, len(found.text)) or shorten_error(_read_other(found))
-                self._add_undated(self._open_log(path, origin), line, f'{found.pattern.hint}: "{words}"')
+                crash = UndatedCrash(self._open_log(path, origin), line, f'{hint}: "{words}"', is_start=hint == FAILS_TO_START)
+                self._add_undated(crash)
         elif time is not None:
             log = self._open_log(path, origin)
             if time.has_zone and time.ahead_s is not None and (not log.zones or log.zones[-1].ahead_s != time.ahead_s):
@@ -226,9 +237,9 @@ class ComponentLogs:
         key = path, origin.file, origin.name
         return self._logs.get(key) or self._logs.setdefault(key, Log(path, origin))
 
-    def _add_undated(self, log: Log, line: int, what: str, *, is_certain: bool = True) -> None:
-        log.name = name_log(log)
-        self.undated_crashes[log] = UndatedCrash(log, line, what, is_certain)
+    def _add_undated(self, crash: UndatedCrash) -> None:
+        crash.log.name = name_log(crash.log)
+        self.undated_crashes[crash.log] = crash
 
     def _keep_last_words(self, words: LastWords) -> None:
         """Keep a printed error. In a pasted text, one that does not follow the log immediately may be that of a command."""
@@ -236,7 +247,8 @@ class ComponentLogs:
         file = self._files[log.path]
         if words.time is None and file.dated and words.line > file.dated_line + 1:
             return
-        if (log, words.pid) not in self._last_words and words.is_exit(find_roles(name_log(log), ())):
+        is_new = (log, words.pid) not in self._last_words
+        if is_new and (words.is_exit(find_roles(name_log(log), ())) or words.is_unnamed_start or words.is_whole_output):
             self.paths.add(log.path)
         file.has_exit = True
         self._last_words[log, words.pid] = words._replace(time=words.time or file.dated)
@@ -244,6 +256,7 @@ class ComponentLogs:
     def _add_last_words(self) -> None:
         """Add the printed errors of components as crashes."""
         exits = select_exits(self._last_words.values(), self._logs.values())
+        exits += [words for words in self._last_words.values() if words not in exits and words.is_unnamed_start]
         self.unattributed = list_unattributed(words for words in self._last_words.values() if words not in exits)
         for words in exits:
             log, line, text, time, pid = words
@@ -254,7 +267,7 @@ class ComponentLogs:
             if time is None:
                 self.skipped += 1
                 what = hint if words.is_certain else "may have failed to start"
-                self._add_undated(log, line, f'{what}: "{error}"', is_certain=words.is_certain)
+                self._add_undated(UndatedCrash(log, line, f'{what}: "{error}"', words.is_certain, is_start=not logged))
             else:
                 crash = Entry(log, line, Kind.CRASHES, *time, logged.pid if logged else pid, "", None, error, hint, error=error)
                 insort(log.entries, crash, key=lambda entry: entry.line)
@@ -321,6 +334,12 @@ def _make_entry(log: Log, line: int, found: MessageMatch, time: Time, pid: str) 
         entry.error = quote_known_error(found.text)
     elif pattern.kind is Kind.COMPLAINS:
         entry.error = _quote_complaint(found)
+    elif (
+        pattern.kind is Kind.ALIVE
+        and OF_FAILURE.search(groups["text"] or "")
+        and OF_FAILURE.search(said := _quote_complaint(found))
+    ):
+        entry.warning = said
     if groups.get("last_term"):
         entry.last = tuple(int(digits) for name in ("last_term", "last_index") if (digits := groups.get(name)))
         entry.offered = tuple(int(digits) for name in ("offered_term", "offered_index") if (digits := groups.get(name)))
@@ -328,11 +347,19 @@ def _make_entry(log: Log, line: int, found: MessageMatch, time: Time, pid: str) 
     return entry
 
 
+def _quote_undated(found: MessageMatch) -> str:
+    """Return the error of a line that a known program has logged, or ""."""
+    if found.pattern.kind in _WITH_ERROR:
+        return quote_error(found.text, found.end)
+    header = match_header(found.text) if found.pattern.kind in (Kind.ERROR, Kind.COMPLAINS) else None
+    return _quote_complaint(header) if header and header.pattern.kind is Kind.COMPLAINS else ""
+
+
 def _quote_complaint(found: MessageMatch) -> str:
     """Return the message of an unknown error with its field `err`. Its other fields may be confidential."""
     text = found.text[found.at : found.end]
     structured = _STRUCTURED.match(text)
-    message = shorten_error(structured[1] if structured else _FIELDS.split(text, maxsplit=1)[0])
+    message = shorten_error(structured[1].replace('\\"', '"') if structured else _FIELDS.split(text, maxsplit=1)[0])
     error = quote_error(found.text, len(found.text))
     return message if error in message else shorten_error(f"{message}: {error}")
 

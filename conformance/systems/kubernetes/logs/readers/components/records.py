@@ -16,7 +16,7 @@ from kubeproof.conformance.run.ndjson import count_newlines
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.documents import Document, Record
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.fields import Fields, decode_object, find_layout, flatten
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headings import Heading, begins_with_heading, find_headings
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import find_marked_errors
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import OF_FAILURE, find_marked_errors
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import find_keywords, has_keyword
 
 Blocks = Iterable[tuple[int, bytes]]
@@ -28,6 +28,9 @@ LONGEST_ENTRY = 1000
 """No record of journalctl or gcloud has more lines."""
 LONGEST_STACK = 200
 """Go prints at most 100 frames of a stack, each in two lines."""
+
+LAST_LINES = 20
+"""A failure below the level of an error is only looked for in so many lines at the end."""
 
 _TIME = re.compile(rb'\d:\d\d:\d\d|"ts": ?\d')
 _OPENS_JSON = re.compile(rb'(?:\[ ?)?[\[{]|\[? ?\{ ?"[^"]{1,64}": ?[\[{]{1,2}|\[ ?\{ ?"[^{}]{1,1024},')
@@ -77,7 +80,7 @@ def _split_lines(blocks: Blocks) -> Iterator[tuple[int, str]]:
 def read_lines(blocks: Blocks, *, has_headings: bool) -> Iterator[Record | tuple[int, Heading]]:
     """Yield the lines with keywords or errors, and a few others for their times."""
     for number, block in blocks:
-        line_starts = find_keywords(block) | find_marked_errors(block) | _find_ends(block)
+        line_starts = find_keywords(block) | find_marked_errors(block) | _find_ends(block) | {*_find_last_warnings(block)}
         for start in [*line_starts]:
             if block.startswith(_OF_THE_RUNTIME, start):  # Go prints no time, so the last one before it counts.
                 line_starts.add(_find_dated_line(block, start))
@@ -100,6 +103,16 @@ def _find_ends(block: bytes) -> set[int]:
     if first is None:
         return set()
     return {block.rfind(b"\n", 0, first.start()) + 1, _find_dated_line(block, len(block))} - {len(block)}
+
+
+def _find_last_warnings(block: bytes) -> Iterator[int]:
+    """Yield where those of the last lines start whose words tell of a failure."""
+    end = len(block)
+    for _ in range(LAST_LINES):
+        start = block.rfind(b"\n", 0, max(0, end - 1)) + 1
+        if _TIME.search(block, start, end) and OF_FAILURE.search(block[start:end].decode(errors="replace")):
+            yield start
+        end = start
 
 
 def _find_dated_line(block: bytes, position: int) -> int:
