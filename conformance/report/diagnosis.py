@@ -115,7 +115,9 @@ class Diagnosis(Struct, frozen=True, omit_defaults=True):
     patch: tuple[str, ...] = ()
     """The lines of a file that fixes the problems, in a language whose comments start with `#`. A command has one language."""
     heading: Heading = Heading.HOLDS
-    """The first word if there is no problem."""
+    """The first word if there is no problem, or if a pass has an `opening`."""
+    opening: tuple[str, ...] = ()
+    """The lines of `passed` or `scope` with which a pass starts, even above warnings, since less was checked than was asked."""
 
 
 def make_table(rows: Iterable[Iterable[str]], title: str = "", *, heads: int = 1, right: Iterable[int] = ()) -> Table:
@@ -126,7 +128,7 @@ def make_table(rows: Iterable[Iterable[str]], title: str = "", *, heads: int = 1
 def merge(diagnoses: Sequence[Diagnosis]) -> Diagnosis:
     """Return one diagnosis for several, in which each fact stands once, and the worst problem first."""
     problems = _keep_once(each.problems for each in diagnoses)
-    headings = {each.heading for each in diagnoses}
+    headings = {each.heading for each in diagnoses if each.opening} or {each.heading for each in diagnoses}
     return Diagnosis(
         problems=tuple(sorted(problems, key=lambda problem: problem.heading.rank)),
         tables=tuple(table for table in _keep_once(each.tables for each in diagnoses) if table.rows[table.heads :]),
@@ -136,6 +138,7 @@ def merge(diagnoses: Sequence[Diagnosis]) -> Diagnosis:
         counts=_keep_once(each.counts for each in diagnoses),
         patch=tuple(line for patch in dict.fromkeys(each.patch for each in diagnoses) for line in patch),
         heading=headings.pop() if len(headings) == 1 else Heading.HOLDS,
+        opening=_keep_once(each.opening for each in diagnoses),
     )
 
 

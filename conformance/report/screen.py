@@ -41,17 +41,21 @@ def format_screen(
     That line names what is omitted, after `-v` if the front end `offers_verbose`.
     """
     problems = [problem for problem in diagnosis.problems if is_verbose or not problem.is_similar]
-    passed = _shorten(diagnosis.passed, is_verbose=is_verbose)
+    opening = () if has_failed else diagnosis.opening
+    passed = _shorten([text for text in diagnosis.passed if text not in opening], is_verbose=is_verbose)
+    scope = _shorten([text for text in diagnosis.scope if text not in opening], is_verbose=is_verbose)
     blocks = [format_problem(problem, is_verbose=is_verbose) for problem in problems if is_verbose or not problem.is_common]
     if not is_verbose and (common := [problem for problem in problems if problem.is_common]):
         blocks.append(format_problem(_join_common(common)))
-    if passed and not problems and not has_failed:
+    if opening:
+        blocks.insert(0, _put_after(f"{format_heading(diagnosis.heading)}  ", opening))
+    elif passed and not problems and not has_failed:
         blocks.append(_put_after(f"{format_heading(diagnosis.heading)}  ", passed))
         passed = []
     blocks += map(format_table, diagnosis.tables)
     if is_verbose:
         blocks += map(_format_note, diagnosis.notes)
-    ending = [*_label("ok:", passed), *_label("scope:", _shorten(diagnosis.scope, is_verbose=is_verbose))]
+    ending = [*_label("ok:", passed), *_label("scope:", scope)]
     last = format_last_line(diagnosis, has_failed=has_failed, time=time)
     if not is_verbose and (omitted := _list_omitted(diagnosis)):
         label = "-v" if offers_verbose else "Omitted"

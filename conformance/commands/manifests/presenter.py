@@ -75,7 +75,11 @@ class ManifestsPresenter(Presenter[Details]):
         ]
         found = problems.add_warnings(found, find_warnings(results))
         comparison = tuple(text.state_comparison(results))
-        is_only_compared = not found and all(isinstance(result.details, BaseDetails) for result in results)
+        bases = [result.details for result in results if isinstance(result.details, BaseDetails)]
+        is_only_compared = not found and len(bases) == len(results)
+        is_partial = any(base.applications_checked < base.applications_changed for base in bases)
+        # Without a changed application, a changed invariant of a whole cluster may still have results.
+        is_skipped = (is_partial or len(bases) == len(results)) and not any(base.applications_checked for base in bases)
         return Diagnosis(
             problems=tuple(found),
             passed=comparison if is_only_compared else tuple(text.list_passed(results, is_named=is_named, is_brief=bool(found))),
@@ -83,7 +87,8 @@ class ManifestsPresenter(Presenter[Details]):
             notes=(note_other_patches(causes), *text.list_notes(results)),
             counts=tuple(text.list_counts(results)),
             patch=format_best_patches(causes),
-            heading=Heading.SKIPPED if is_only_compared else Heading.HOLDS,
+            heading=Heading.SKIPPED if is_skipped else Heading.HOLDS,
+            opening=(*comparison, *text.state_unchecked_changes(results)) if is_partial or is_skipped else (),
         )
 
     def describe_obstacles(self, results: Sequence[Result], *, is_named: bool) -> list[Problem]:

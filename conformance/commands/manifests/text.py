@@ -81,8 +81,9 @@ def state_comparison(results: Sequence[Result]) -> Iterator[str]:
     for result in results:
         if not isinstance(details := result.details, BaseDetails):
             continue
-        if details.applications_changed:
-            yield f"{details.applications_checked} of {format_count(details.applications_changed, 'changed application')} checked"
+        if changed := details.applications_changed:
+            only = "only " if 0 < details.applications_checked < changed else ""
+            yield f"{only}{details.applications_checked} of {format_count(changed, 'changed application')} checked"
         else:
             yield "no changed application to check"
         yield result.message
@@ -103,7 +104,7 @@ def _state_repairs(repairs: Repairs) -> str:
 def list_scope(results: Sequence[Result], *, is_brief: bool) -> Iterator[str]:
     """Yield what the verdicts do not cover. If it `is_brief`, as below a violation, it omits what cannot explain one."""
     changes = _list_unchecked_changes(results)
-    yield from _keep_first("not checked: ", changes, CHANGES_MAX)
+    yield from state_unchecked_changes(results)
     yield from _keep_first("accepted: ", _collect(results, _list_accepted))
     if is_brief:
         yield from _keep_first("not checked: ", _collect([*filter(None, results)], _name_unchecked))
@@ -122,6 +123,11 @@ def list_scope(results: Sequence[Result], *, is_brief: bool) -> Iterator[str]:
     for details in (result.details for result in results):
         if isinstance(details, ManifestsDetails | BaseDetails):
             yield from (f"the list of hosts was enforced {ENFORCEMENTS[each]}" for each in details.hosts_enforced_by or ())
+
+
+def state_unchecked_changes(results: Sequence[Result]) -> list[str]:
+    """Return what has changed since the base and was not checked, with the reasons."""
+    return _keep_first("not checked: ", _list_unchecked_changes(results), CHANGES_MAX)
 
 
 def _list_ranges(event: ManifestsDetails) -> list[str]:

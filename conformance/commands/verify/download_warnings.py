@@ -16,8 +16,9 @@ def warn_of_downloads(results: Sequence[Result], downloads: Downloads, tell: Cal
     """Add the warnings to the last result that can have some, or else `tell` them."""
     texts = downloads.list_warnings()
     hosts = downloads.hosts
-    # Each application names the first host that it lacks. Those who list no host on purpose are not reminded in every run.
-    if len(hosts.unlisted) > 1 and any(map(_has_omission, results)):
+    # Each application names the hosts that it lacks, which is all that a pull request needs to know.
+    # Those who list no host on purpose are not reminded in every run.
+    if len(hosts.unlisted) > 1 and not hosts.is_of_base and any(result.verdict is Verdict.UNKNOWN for result in results):
         texts.insert(0, f"several hosts are not listed; to download from all of them, {hosts.advise(hosts.unlisted)}")
     for details in (result.details for result in reversed(results)):
         if isinstance(details, ManifestsDetails):
@@ -29,7 +30,3 @@ def warn_of_downloads(results: Sequence[Result], downloads: Downloads, tell: Cal
             return
     for text in texts:
         tell(text)
-
-
-def _has_omission(result: Result) -> bool:
-    return result.verdict is Verdict.UNKNOWN or (isinstance(result.details, BaseDetails) and bool(result.details.not_modelled))

@@ -143,6 +143,24 @@ def test_what_neither_side_renders_is_counted_and_named_but_does_not_hold():
     assert [check(["left_out"])[0], check(["left_out"], ["left_out"])[0]] == [2, 0]
 
 
+def test_a_pass_opens_with_what_it_has_skipped_and_names_only_the_hosts_of_the_change():
+    def deploy(name, version):
+        application = make_application(name, chart=name, repoURL=f"https://{name}.test", targetRevision=version)
+        return {f"argo/{name}.yaml": application}
+
+    local = {"argo/web.yaml": make_application("web"), "web/web.yaml": yaml.safe_dump(web())}
+    commit(deploy("changed", "1.0.0") | deploy("same", "1.0.0") | deploy("removed", "1.0.0") | local)
+    write(deploy("changed", "1.1.0"))
+    Path("argo/removed.yaml").unlink()
+    text = CliRunner().invoke(cli, ["verify", "--base", "HEAD"]).stdout
+    assert text.startswith("SKIPPED  0 of 1 changed application checked")
+    assert "WARNING  the change removes" in text
+    assert ("add changed.test to download_from" in text, "same.test" in text) == (True, False)
+    write({"web/web.yaml": yaml.safe_dump(web("2"))})
+    text = CliRunner().invoke(cli, ["verify", "--base", "HEAD"]).stdout
+    assert text.startswith("HOLDS  only 1 of 2 changed applications checked")
+
+
 def test_no_property_of_a_changed_custom_owner_holds():
     propose([web(), CACHE], [web("2"), change(CACHE, replicas=1)])
     code, [result, comparison] = invoke("verify --base HEAD")

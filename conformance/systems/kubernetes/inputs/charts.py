@@ -107,10 +107,14 @@ class ChartStore:
         try:
             return self.downloads.fetch_chart(wanted.repository, wanted.name, wanted.version, limits)
         except Forbidden as error:
-            advice = f"run `{self._format_command(wanted, file)}` first{self.downloads.advise(error)}"
-            raise Unavailable(file, line, f"{wanted.title} is not on this machine", advice=advice) from None
+            raise self.report_missing(wanted, file, line, error) from error
         except DownloadError as error:
             raise report_failed_download(file, line, wanted.title, error) from None
+
+    def report_missing(self, wanted: ChartName, file: str, line: int | None, *refusals: Forbidden) -> Unavailable:
+        """Return the error for a chart that may not be downloaded. Its advice names the hosts of all `refusals`."""
+        advice = f"run `{self._format_command(wanted, file)}` first{self.downloads.advise(*refusals)}"
+        return Unavailable(file, line, f"{wanted.title} is not on this machine", advice=advice)
 
     def _format_command(self, wanted: ChartName, file: str) -> str:
         if Path(file).name == CHART and Path.cwd() == self._working_tree:  # That command knows nothing of another commit.
@@ -195,11 +199,17 @@ def _find_missing(folder: Path, store: ChartStore, limits: Limits) -> list[Path]
     """Return the dependencies that a chart lacks. It asks for all before it fails, so that one run finds all missing hosts."""
     found = []
     errors = []
+    refusals: dict[ChartName, Forbidden] = {}
     for wanted in list_missing(folder):
         try:
             found.append(_find_local(folder, wanted) or store.find(wanted, limits, str(folder / CHART)).path)
         except Unavailable as error:
-            errors.append(error)
+            if isinstance(error.__cause__, Forbidden):
+                refusals[wanted] = error.__cause__
+            else:
+                errors.append(error)
+    if refusals:
+        errors.append(store.report_missing(next(iter(refusals)), str(folder / CHART), None, *refusals.values()))
     if errors:
         raise next((error for error in errors if isinstance(error, Incomplete)), errors[0])
     return found

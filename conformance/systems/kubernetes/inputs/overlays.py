@@ -106,9 +106,9 @@ class Overlay:
         return Unavailable(*location, explain_remote(url), advice=ADVICE + self._advise(url))
 
     def _advise(self, key: str | Path) -> str:
-        """Return the end of an advice, with the setting that would download a URL or a chart."""
-        error = self.remote.errors.get(key)
-        return self._downloads.advise(error) if isinstance(error, Forbidden) else ""
+        """Return the end of an advice, with the setting that would download a URL or a chart, and all other remote parts."""
+        refusals = {other: error for other, error in self.remote.errors.items() if isinstance(error, Forbidden) and error.host}
+        return self._downloads.advise(*refusals.values()) if key in refusals else ""
 
     def write_mirror(self, scratch: Path) -> Path:
         """Return the folder to build. If anything is edited, that is in a mirror below `scratch`."""

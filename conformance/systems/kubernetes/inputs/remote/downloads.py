@@ -74,9 +74,10 @@ class Downloads:
         address = parse_address(url)
         return address is not None and self.hosts.has(address)
 
-    def advise(self, error: Forbidden) -> str:
-        """Return the end of an advice, with the setting that would allow a download."""
-        return f", or {self.hosts.advise([error.host])}" if error.host else ""
+    def advise(self, *errors: Forbidden) -> str:
+        """Return the end of an advice, with the setting that would allow some downloads."""
+        hosts = {error.host for error in errors if error.host}
+        return f", or {self.hosts.advise(hosts)}" if hosts else ""
 
     def list_warnings(self) -> list[str]:
         """Return what was published again under its version, and what the cache has stood in for."""

@@ -68,7 +68,7 @@ class Hosts:
 
     def __init__(self, listed: Sequence[str], *, is_of_base: bool = False) -> None:
         self.listed = [*map(str.lower, listed)]
-        self._is_of_base = is_of_base
+        self.is_of_base = is_of_base
         self.unlisted: set[str] = set()
         """The hosts that inputs or servers have named, and that the list lacks."""
         self.silent: set[str] = set()
@@ -107,7 +107,7 @@ class Hosts:
 
     def advise(self, hosts: Iterable[str]) -> str:
         """Return the setting that would allow downloads from some hosts."""
-        return f"add {', '.join(sorted(hosts))} to download_from {'of the base' if self._is_of_base else 'for verify'}"
+        return f"add {', '.join(sorted(hosts))} to download_from {'of the base' if self.is_of_base else 'for verify'}"
 
 
 class Transfer:

@@ -262,7 +262,8 @@ def test_one_run_names_all_missing_hosts_and_a_redirect_to_one_does_not_pass(ser
     write(make_release("1.9.0", server.url) | {"top/values.yaml": "a: 1"})
     code, results = invoke("verify --base HEAD")
     assert (code, other.requests) == (2, [])
-    assert results[-1]["warnings"][0]["what"].endswith(f"add a.test, b.test, {other.host} to download_from of the base")
+    for hosts in "a.test, b.test", other.host:
+        assert f"add {hosts} to download_from of the base" in str(results)
 
 
 @pytest.mark.parametrize("options", ["", "--base HEAD"])
