@@ -252,7 +252,7 @@ def check_condition(value: object, what: str) -> Formula:
 
 
 def _require_different(left: Formula, right: Formula) -> None:
-    """Raise LanguageError if both sides of a comparison are the same. Its result is then fixed, and a proof omits what was meant."""
+    """Raise LanguageError if both sides of a comparison are the same. A proof would then omit what the user has meant."""
     # Two objects may have one name, so equal texts are not enough.
     if describe(left) == describe(right) and find_variables(left) == find_variables(right):
         raise LanguageError(
