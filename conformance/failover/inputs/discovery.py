@@ -1,7 +1,7 @@
 """Gives each file and document of the input to its reader, and accounts for those that have none.
 
 Kinds are recognised by content, since most of these files are called config.yaml. What no reader takes is a workload, is named as
-having no effect, or is a gap.
+having no effect, or is a gap. Of the files in a folder, only those that folders.py chooses are read together.
 """
 
 from __future__ import annotations
@@ -23,17 +23,18 @@ from kubeproof.conformance.failover.inputs.readers import (
     installers,
     k3s,
     keepalived,
+    keywords,
     kube_vip,
     kubeadm,
     members,
     talos,
 )
 from kubeproof.conformance.failover.inputs.readers.facts import Facts, name_program
-from kubeproof.conformance.failover.inputs.readers.texts import Field, Text, reject
+from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
 from kubeproof.conformance.failover.inputs.records import ETCD, KUBE_PROXY, SERVING, Source
 from kubeproof.conformance.run.invisible import REPLACE_IT, find_undecodable, has_no_break_space
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
+from kubeproof.conformance.run.ndjson import SeveralFiles, read_text
 from kubeproof.conformance.run.outputs import is_output, walk_input_folders
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
@@ -44,8 +45,13 @@ from kubeproof.conformance.systems.kubernetes.inputs.versions import is_custom
 
 OBJECT = re.compile(r'^(?:- )?(?:apiVersion|kind|machine|cluster):|"apiVersion"', re.MULTILINE)
 """A file with this is YAML, although it may hold a haproxy.cfg."""
-NO_CONFIGURATION = re.compile(r"\.(md|log|crt|key|pem|pub|csr|png|svg)$|(logs\.txt|LICENSE|README)$")
+NO_CONFIGURATION = re.compile(
+    r"\.(md|log|crt|key|pem|pub|csr|png|svg|jpe?g|gif|ico|pdf|woff2?|ttf|jar|rpm|deb|iso)$|(logs\.txt|LICENSE|README)$"
+)
 """The files of a folder that are not even opened."""
+LARGE_BYTES = 1 << 20
+COMPRESSED = (".gz", ".bz2", ".xz", ".zst")
+FIRST_WORD = re.compile(r"^[ \t]*([^\s#!][^\s{]*)", re.MULTILINE)
 NO_OBJECT = re.compile(r"v1alpha1$|(kubeadm|audit|\w+\.config)\.k8s\.io/")
 """The documents of Talos and the configurations of components have kinds, but no API server takes them."""
 EMBEDDED = {"kubeadm-config": "ClusterConfiguration", "kubelet-config": "kubelet"}
@@ -78,14 +84,26 @@ def open_texts(path: str, limits: Limits) -> Iterator[Text]:
     if not files:
         raise InvalidInput(path, None, "expected the files of a control plane, got an empty folder")
     for file in files:
-        is_special = os.path.exists(file) and not os.path.isfile(file)
-        yield Text(file, "") if is_special or NO_CONFIGURATION.search(file) else open_text(file, limits)
+        content = ""
+        if os.path.isfile(file) and not NO_CONFIGURATION.search(file) and not _is_program(file):
+            with suppress(SeveralFiles):  # An archive, such as a chart.
+                content = read_text(file, limits).decode(errors="surrogateescape")
+        yield Text(file, content, folder=path)
+
+
+def _is_program(file: str) -> bool:
+    """Whether a file is large and binary, as a program or an image is. A dump may be in UTF-16, or compressed."""
+    if os.path.getsize(file) < LARGE_BYTES or file.endswith(COMPRESSED):
+        return False
+    with suppress(OSError), open(file, "rb") as stream:
+        return b"\0\0\0\0" in stream.read(4096)
+    return False
 
 
 def parse_documents(text: Text, limits: Limits) -> list[Document]:
     """Parse YAML or JSON. Raises InvalidInput."""
     if line := find_undecodable(text.content):
-        raise reject(text.locate(line), "expected text in UTF-8, got other bytes")
+        raise InvalidInput(text.file, text.locate(line).line, "expected text in UTF-8, got other bytes")
     try:
         return [*read_documents(Printed(text.file, text.content.encode(errors="replace")), limits)]
     except InvalidInput as error:
@@ -99,14 +117,22 @@ def is_balancer_file(text: Text) -> bool:
     return bool(haproxy.PROXY.search(text.content) or keepalived.SIGN.search(text.content))
 
 
-def discover(texts: Sequence[Text], limits: Limits) -> Facts:
-    """Read the files of one cluster. Raises InvalidInput."""
-    discovery = _Discovery(limits)
+def discover(texts: Sequence[Text], limits: Limits, others: Sequence[Text] = ()) -> Facts:
+    """Read the files of one cluster. They may refer to `others`, which no reader takes. Raises InvalidInput."""
+    discovery = _Discovery(Facts(), limits)
     for text in texts:
         discovery.read(text)
+    discovery.read_patches([*texts, *others])
     while discovery.facts.embedded:
         discovery.read(discovery.facts.embedded.pop(0), is_embedded=True)
-    return discovery.finish()
+    return discovery.finish(others)
+
+
+def read_alone(facts: Facts, text: Text, limits: Limits) -> None:
+    """Note what one file says without any other. Raises InvalidInput, and then leaves what was read until then."""
+    discovery = _Discovery(facts, limits)
+    discovery.read(text)
+    keepalived.read_all(facts, discovery.of_keepalived, {})
 
 
 def list_misplaced(paths: Sequence[str], workloads: Iterable[Manifest], facts: Facts, limits: Limits) -> Iterator[str]:
@@ -156,14 +182,14 @@ def _list_embedded(document: Field) -> list[Text]:
 class _Discovery:
     """Reads one file after the other, and keeps those that must be read together."""
 
-    def __init__(self, limits: Limits) -> None:
-        self.facts = Facts()
+    def __init__(self, facts: Facts, limits: Limits) -> None:
+        self.facts = facts
         self._limits = limits
         self._decoder = Decoder(("nodes", "pods"), is_strict=False)
         self._nodes: list[Field] = []
         self._pods: list[Field] = []
         self._of_cluster_api: list[Field] = []
-        self._of_keepalived: list[Text] = []
+        self.of_keepalived: list[Text] = []
         self._unknown: dict[Source, Text] = {}
         self._without_effect: dict[str, Source] = {}
 
@@ -178,7 +204,7 @@ class _Discovery:
         except InvalidInput:
             if self._read_template(text, is_embedded):
                 return
-            if not is_embedded and (has_objects or text.file.endswith(SUFFIXES)):
+            if not (is_embedded or (text.folder and text.is_template)) and (has_objects or text.file.endswith(SUFFIXES)):
                 raise
             self._unknown[text.locate()] = text
             return
@@ -187,16 +213,35 @@ class _Discovery:
         for document in documents:
             self._read_document(Field(*document, text), is_embedded)
 
-    def finish(self) -> Facts:
+    def read_patches(self, given: Sequence[Text]) -> None:
+        """Read the patches that talconfig.yaml lists. One that was not given is opened only if it lies in or below its folder."""
+        facts = self.facts
+        known = {os.path.realpath(text.file): text for text in given} if facts.patches else {}
+        for patch in [*facts.patches]:
+            path = os.path.realpath(patch.path)
+            is_beside = Path(path).is_relative_to(os.path.realpath(os.path.dirname(patch.source.file)))
+            if path not in known and is_beside and os.path.isfile(path):
+                known[path] = open_text(patch.path, self._limits)
+                facts.included.append(known[path])
+                self.read(known[path])
+            if path not in known:
+                facts.add_gap("patches", f"the file that {patch.source} names (add it, or give the generated configurations)")
+            elif patch.is_for_one_node:
+                talos.check_single_node(facts, known[path].content, patch.source)
+
+    def finish(self, others: Sequence[Text]) -> Facts:
         facts = self.facts
         self._drop_companions()
         dumps.read_all(facts, self._nodes, self._pods)
         cluster_api.check_references(facts, self._of_cluster_api)
         cluster_class.check_all(facts, self._of_cluster_api, self._limits)
-        keepalived.read_all(facts, self._of_keepalived, {os.path.basename(text.file): text for text in self._unknown.values()})
+        scripts = {os.path.basename(text.file).removesuffix(".j2"): text for text in (*others, *self._unknown.values())}
+        keepalived.read_all(facts, self.of_keepalived, scripts)
         for source, text in self._unknown.items():
             if text not in facts.scripts:
                 facts.unrecognised.append(source)
+                if text.folder:  # It was chosen for its signs of a control plane.
+                    facts.recognised.append(source)
                 advice = f"omit it, or write {installers.ALL_KEYS} in its place"
                 facts.add_gap(os.path.basename(source.file), f"{source}, which is of no known kind ({advice})")
         if self._without_effect:
@@ -219,8 +264,10 @@ class _Discovery:
     def _read_plain(self, text: Text) -> bool:
         if text.content.startswith("#!/"):  # A script may write such a file, and do anything else.
             return False
+        if text.folder and not _starts_as_balancer(text):  # So may a playbook, or a script without that line.
+            return members.read(self.facts, text)
         if is_keepalived := bool(keepalived.SIGN.search(text.content)):
-            self._of_keepalived.append(text)
+            self.of_keepalived.append(text)
         return haproxy.read(self.facts, text) or is_keepalived or members.read(self.facts, text)
 
     def _read_template(self, text: Text, is_embedded: bool) -> bool:
@@ -254,7 +301,7 @@ class _Discovery:
         ):
             facts.recognised.append(document.source)
         elif not is_embedded and (key := next(filter(has_no_break_space, document.list_keys()), None)):
-            raise reject(document.get(key).source, REPLACE_IT)
+            raise InvalidInput(document.within.file, document.get(key).source.line, REPLACE_IT)
         else:
             self._unknown[document.source] = document.within
 
@@ -307,6 +354,13 @@ class _Discovery:
                         manifest.name, f"the {manifest} at {document.source}, which may run a part of the control plane"
                     )
         return installers.read_object(facts, document, is_custom=is_custom(manifest))
+
+
+def _starts_as_balancer(text: Text) -> bool:
+    if not is_balancer_file(text):
+        return False
+    first = FIRST_WORD.search(text.mask().content)
+    return bool(first and (first[1] in keywords.SECTIONS | keywords.TOP_LEVEL | keywords.INCLUDES or first[1][0] in "$.@"))
 
 
 def _has_objects(document: Field) -> bool:

@@ -14,6 +14,7 @@ from fractions import Fraction
 from functools import cache
 from math import isfinite
 
+from kubeproof.conformance.failover.inputs.gates import is_decisive_gate
 from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, RETRY_AFTER, WATCH_GRACE
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import (
@@ -62,7 +63,6 @@ HARMLESS = {
     "authorization-mode": r"((Node|RBAC|AlwaysAllow),?)+",
     "enable-admission-plugins": r"((NodeRestriction|PodSecurity|AlwaysPullImages|NamespaceLifecycle|LimitRanger|ServiceAccount"
     r"|Default\w+|ResourceQuota|Priority|\w+AdmissionWebhook),?)+",
-    "feature-gates": r"((RotateKubeletServerCertificate|InitialCorruptCheck)=\w+,?)*",
     "endpoint-reconciler-type": "lease",
     "runtime-config": r"([\w./]+=true,?)*",
     "request-timeout": "60s|1m|1m0s",
@@ -91,6 +91,8 @@ Flags = Mapping[str, Setting]
 
 def is_decisive(name: str, text: str) -> bool:
     """Whether a flag with this value could change a failover."""
+    if name == GATES_FLAG:
+        return any(map(is_decisive_gate, filter(None, text.replace(" ", "").split(","))))
     if name in HARMLESS and re.fullmatch(HARMLESS[name], text):
         return False
     return not any(re.fullmatch(pattern, name) for pattern in IRRELEVANT.values())

@@ -15,7 +15,6 @@ from msgspec import structs
 from kubeproof.conformance.failover.inputs.clients import CLIENTS
 from kubeproof.conformance.failover.inputs.description import Description
 from kubeproof.conformance.failover.inputs.discovery import (
-    discover,
     is_balancer_file,
     list_misplaced,
     open_text,
@@ -24,6 +23,7 @@ from kubeproof.conformance.failover.inputs.discovery import (
 )
 from kubeproof.conformance.failover.inputs.failures import KINDS, Kind, Maintenance, is_usual, read_kind, read_scripted
 from kubeproof.conformance.failover.inputs.flags import ADVERTISE_ADDRESS, EVICTION_TIMEOUT
+from kubeproof.conformance.failover.inputs.folders import read_files
 from kubeproof.conformance.failover.inputs.layout import build_plane, list_unmodelled
 from kubeproof.conformance.failover.inputs.lines import Lines, find_source
 from kubeproof.conformance.failover.inputs.merging.long_form import build_long_form
@@ -72,6 +72,10 @@ from kubeproof.impl.apiserver.schema.strict import find_repeated_keys
 
 KEYS = {field.encode_name for field in structs.fields(Description)}
 TELLING_KEY = re.compile(r'^[{ ]?"?(zones|machines|failures|stories|procedures|require|workloads|from)"?:', re.MULTILINE)
+TOP_KEY = re.compile(r'^(?:\{|\{?[ ]{1,2}(?="))?"?([\w-]+)"?:', re.MULTILINE)
+OWN_KEY = re.compile(
+    r'(?<![\w/.-])(control-plane"?: *\d|runs"?:)|^\W{0,3}(failures|stories|procedures|require|from)"?:', re.MULTILINE
+)
 OF_MACHINES = ("machine", "silent-machine", "worker", "zone", "partition")
 """The kinds of failures in which all processes of a machine fail together."""
 
@@ -133,9 +137,23 @@ def open_files(paths: Sequence[str], limits: Limits, *, name: str) -> Files:
         _require_files(written)
         for path in given.sources:
             texts += open_texts(os.path.join(os.path.dirname(written.origin.file), path), limits)
-        return Files(written, given, discover(texts, limits), [written.within, *texts])
+        texts = _drop_repeated(texts, written.within)
+        facts = read_files(texts, limits, has_description=description is not None)
+        return Files(written, given, facts, [written.within, *texts, *facts.included])
     except InvalidKey as error:
         raise written.origin.make_error(error.describe(), *error.keys) from None
+
+
+def _drop_repeated(texts: Sequence[Text], description: Text) -> list[Text]:
+    """A folder may have the description that names it, or a file that is also named by itself."""
+    seen = {os.path.realpath(text.file) for text in (description, *texts) if text is description or not text.folder}
+    kept = []
+    for text in texts:
+        path = os.path.realpath(text.file)
+        if not text.folder or path not in seen:
+            kept.append(text)
+        seen.add(path)
+    return kept
 
 
 def _require_files(description: Field) -> None:
@@ -182,6 +200,8 @@ def _may_be_description(path: str) -> bool:
 
 def _find_description(text: Text, limits: Limits) -> Field | None:
     """Return the content of a file if it is a description, even with mistakes. Raises InvalidInput."""
+    if text.folder and not _may_be_ours(text):
+        return None
     is_telling = bool(TELLING_KEY.search(text.content))
     if not is_telling and "apiVersion" in text.content:
         return None
@@ -203,6 +223,15 @@ def _find_description(text: Text, limits: Limits) -> Field | None:
     for line, key in find_repeated_keys(first.origin.text):
         raise InvalidInput(first.origin.file, first.origin.first_line + line - 1, f"expected the key {key} only once")
     return first
+
+
+def _may_be_ours(text: Text) -> bool:
+    """Whether a file of a folder may be a description. Vagrant or a chart may have `machines` or `zones`, too."""
+    keys = {*TOP_KEY.findall(text.content)}
+    if not keys & KEYS or 2 * len(keys & KEYS) < len(keys):
+        return False
+    is_on_top = os.path.samefile(os.path.dirname(text.file), text.folder)
+    return bool(OWN_KEY.search(text.content)) or (is_on_top and keys <= KEYS - {"zones", "machines"})
 
 
 def _has_balanced_candidates(plane: Plane) -> bool:
@@ -318,6 +347,8 @@ def _read(tree: Tree, opened: Files, files: Sequence[Loaded], limits: Limits) ->
         long_form=_detach(tree, facts, paths, needs_objects=bool(profiles or omitted or invariants or any(webhooks))),
         maintenance=_read_maintenance(given, tree, plane),
         unread_sources=tuple(source for name, _, source in located if source and name in ignorable),
+        facts=facts,
+        scope=tuple(facts.scope),
         lines=lines,
     )
     return replace(spec, accepted=read_accepted(given, spec))

@@ -12,7 +12,7 @@ from kubeproof.conformance.failover.inputs.faults import Schedule, list_steps
 from kubeproof.conformance.failover.inputs.growth import add_machines
 from kubeproof.conformance.failover.inputs.lines import Lines
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, SERVICE_WRITES, Plane
-from kubeproof.conformance.failover.inputs.readers.facts import Tree
+from kubeproof.conformance.failover.inputs.readers.facts import Facts, IgnoredScript, Tree
 from kubeproof.conformance.failover.inputs.records import Source
 from kubeproof.conformance.failover.inputs.workloads import Profile, Workloads
 from kubeproof.conformance.run.configuration import reject_key
@@ -68,12 +68,21 @@ class ClusterSpec:
     """The lines of the flags among `unmodelled`."""
     forbidden: frozenset[str] = frozenset()
     """The hazards of the table that fail the check."""
+    facts: Facts = field(default_factory=Facts, compare=False, repr=False)
+    """What the files said before they were merged, for advice only."""
+    scope: tuple[str, ...] = ()
+    """What the first screen must say about how the files were read."""
     lines: Lines = field(kw_only=True, compare=False, repr=False)
 
     def add_machines(self, schedule: Schedule) -> ClusterSpec:
         """Return the cluster with the machines that a schedule creates."""
         plane = add_machines(self.plane, list_steps(schedule))
         return self if plane is self.plane else replace(self, plane=plane)
+
+    def list_ignored_scripts(self) -> list[IgnoredScript]:
+        """Return the scripts of keepalived that have no effect, unless another one moves the address."""
+        vrrp = self.plane.endpoint.vrrp
+        return self.facts.ignored_scripts if vrrp and vrrp.process_s == inf else []
 
     def list_untried(self) -> list[str]:
         """Return the kinds of the default that the key `failures` leaves out."""

@@ -11,6 +11,7 @@ from pathlib import Path
 from msgspec import structs
 
 from kubeproof.conformance.failover.inputs.description import Description
+from kubeproof.conformance.failover.inputs.folders import RENDERED
 from kubeproof.conformance.failover.inputs.layout import build_plane, list_unmodelled
 from kubeproof.conformance.failover.inputs.lines import Lines
 from kubeproof.conformance.failover.inputs.nodes import list_unplaced_labels, note_unknown_zones, replace_nodes
@@ -43,9 +44,6 @@ from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS
 from kubeproof.impl.release import Release
-
-RENDERED = ("Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization")
-"""A folder with one of these is no folder of a control plane's files."""
 
 
 @dataclass
@@ -123,6 +121,7 @@ def read_cluster(
         for name in plane.operators:
             cluster.operators[name] = structs.replace(lines.locate_key("operators", name, "election"), what=f"operator {name}")
         cluster.assumptions += [f"{name} makes no difference" for name in given.ignore]
+        cluster.assumptions += files.facts.scope
         named = [os.path.join(os.path.dirname(origin.file), path) for path in given.workloads]
         # A file that is named twice would define each of its objects twice.
         known = {*map(os.path.realpath, paths)}

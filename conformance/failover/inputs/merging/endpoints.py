@@ -33,7 +33,7 @@ def choose_endpoint(inventory: Inventory, facts: Facts, stated: Tree | None) -> 
         if not (facts.routers if name == "keepalived" else facts.balancers):
             facts.add_gap(ENDPOINT, f"the configuration of {name} at {source} (add its file, or write `endpoint`)")
     if found:
-        _compare_addresses(inventory, facts)
+        _compare_addresses(inventory, facts, is_single=single is not None)
         return found
     if len(inventory.list_running(API_SERVER)) == 1:
         return {"kind": Value("single", ASSUMED)}
@@ -86,12 +86,15 @@ def _find_single(inventory: Inventory, facts: Facts) -> Tree | None:
     return None
 
 
-def _compare_addresses(inventory: Inventory, facts: Facts) -> None:
+def _compare_addresses(inventory: Inventory, facts: Facts, *, is_single: bool) -> None:
     virtual = _list_virtual(facts)
     for host, source in facts.api_addresses:
-        if not is_name(host) or host in virtual or inventory.find(host):
+        machine = inventory.find(host)
+        if not is_name(host) or host in virtual or (machine and (is_single or not virtual)):
             continue
-        if virtual and all(map(is_ip, (host, *virtual))):
+        if machine:
+            facts.add_gap(ENDPOINT, f"the endpoint {host} at {source}, which is one machine and not the virtual address")
+        elif virtual and all(map(is_ip, (host, *virtual))):
             facts.add_gap(ENDPOINT, f"the endpoint {host} at {source}, which is not the virtual address {virtual[0]}")
         else:
             facts.assumptions.append(f"{host} at {source} is the address of that endpoint")

@@ -217,7 +217,10 @@ class Inventory:
             listed = "server of the balancer" if backends else "member of etcd"
             # The gap `zones` says that not even the members are known, also in a stored description.
             name = "roles" if voters else "zones"
-            facts.add_gap(name, f"the machines, of which each {listed} is taken as a control-plane node ({ADVICE})")
+            if not voters and _is_redundant(facts, backends):
+                facts.scope.append(f"the table assumes that each {listed} is a control-plane node; otherwise write `machines`")
+            else:
+                facts.add_gap(name, f"the machines, of which each {listed} is taken as a control-plane node ({ADVICE})")
         elif facts.sqlite and not facts.has_local_etcd:
             self._add_counted("cp", {"": Value(1, facts.sqlite)}, {*SERVING, KUBELET})
             facts.add_gap("zones", f"the number of servers, which is taken as 1, with SQLite in place of etcd ({ADVICE})")
@@ -250,3 +253,11 @@ class Inventory:
             is_usual = machine.runs in ({KUBELET}, {ETCD, *SERVING, KUBELET})
             if not is_usual and not any(own.runs == machine.runs for own in self.machines.values()):
                 facts.add_gap("roles", f"the machines on which {machine.source} disables components (write `machines`)")
+
+
+def _is_redundant(facts: Facts, backends: Sequence[Machine]) -> bool:
+    """Whether a balancer's files suffice. With two servers it matters where etcd runs, and without VRRP where HAProxy does."""
+    hosts = {address for backend in backends for address in backend.addresses} - {LOCALHOST}
+    has_standby = bool(facts.routers) or all(balancer.keys["kind"].content == "local" for balancer in facts.balancers)
+    is_sure = not facts.sqlite and not any(balancer.is_guessed for balancer in facts.balancers)
+    return len(hosts) >= 3 and has_standby and is_sure

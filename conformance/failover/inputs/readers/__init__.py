@@ -7,6 +7,8 @@
     members                                        etcdctl's member list
     haproxy  keepalived  kube_vip                  the endpoint
     clients                                        kubeconfigs, and the addresses of workloads
+    scripts                                        the lines of other files that may change a setting
+    provisioning                                   the commands that install a control plane
     installers                                     what is recognised, but not read
 
 These files contain tokens and keys. So a reader copies only the values that it understands, and no message quotes any other.

@@ -118,6 +118,16 @@ class Provider:
     lease: str = ""
     can_share_machine: bool = True
     """False for a balancer that needs the port of the API server."""
+    is_guessed: bool = False
+    """Whether only a vague name, such as `masters`, suggests that its servers are API servers."""
+
+
+class PatchFile(NamedTuple):
+    """A file that talconfig.yaml lists as a patch."""
+
+    path: str
+    source: Source
+    is_for_one_node: bool
 
 
 class ClientAddress(NamedTuple):
@@ -136,6 +146,15 @@ class Announcer(NamedTuple):
     election: Tree
     is_on_control_plane: bool
     node: str
+
+
+class IgnoredScript(NamedTuple):
+    """A script of keepalived that never moves the address, because of its weight."""
+
+    weight: Source
+    reason: str
+    keys: Tree
+    """The keys of `endpoint` that it would give without that weight."""
 
 
 @dataclass
@@ -159,6 +178,8 @@ class Facts:
     has_local_etcd: bool = False
     sqlite: Source | None = None
     """A file of k3s that names no datastore, and so allows only one server."""
+    founder: str | None = None
+    """The named server of k3s that starts a new cluster."""
     flag_sets: list[FlagSet] = field(default_factory=list)
     api_addresses: list[Setting] = field(default_factory=list)
     """The hosts that clients are told to use. An empty one is the first control-plane node."""
@@ -179,16 +200,22 @@ class Facts:
     """The versions that processes run, by machine and component. An empty name stands for all machines."""
     embedded: list[Text] = field(default_factory=list)
     """The files inside other files that are still to be read."""
+    patches: list[PatchFile] = field(default_factory=list)
+    included: list[Text] = field(default_factory=list)
+    """The files that were read only because another names them."""
     recognised: list[Source] = field(default_factory=list)
     """The documents that are about a control plane."""
     unrecognised: list[Source] = field(default_factory=list)
     scripts: list[Text] = field(default_factory=list)
     """The files that keepalived runs."""
+    ignored_scripts: list[IgnoredScript] = field(default_factory=list)
     gates: list[tuple[str, Setting]] = field(default_factory=list)
     """The flag `feature-gates` of each process that has one, with its component. It is among the gaps, too."""
     gaps: dict[str, dict[str, Source | None]] = field(default_factory=dict)
     """What prevents `holds`, by the names under which users can ignore it."""
     assumptions: list[str] = field(default_factory=list)
+    scope: list[str] = field(default_factory=list)
+    """What the first screen must say about how the files were read."""
 
     def add_gap(self, name: str, text: str, source: Source | None = None) -> None:
         """Note something that was not understood."""

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import pairwise
 
@@ -18,7 +18,8 @@ from kubeproof.conformance.failover.inputs.readers.texts import LOOP, Text, has_
 from kubeproof.conformance.failover.inputs.records import Setting, Source
 from kubeproof.conformance.run.names import is_misspelling
 
-PROXY = re.compile(r"^[ \t]*(frontend|backend|listen)[ \t]+[^\s=:][^;\n]*$", re.MULTILINE)
+PROXY = re.compile(r"^[ \t]*(frontend|backend|listen)[ \t]+[^\s=:](?![^#\n]*\s\{(?:\s|\}|$))[^;\n]*$", re.MULTILINE)
+"""The heading of a proxy. One of Terraform or Varnish opens a brace, and a line of nginx ends with a semicolon."""
 MANUAL = Source("doc/configuration.txt", default_of="HAProxy")
 UNITS = {"us": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600, "d": 86400}
 API_PORT = "6443"
@@ -92,6 +93,8 @@ def read(facts: Facts, text: Text) -> bool:
     backends = _pair_backends(_parse(facts, text))
     ranks = [_rank(backend, frontends) for backend, frontends in backends]
     best = max(ranks, default=0)
+    if not best and text.folder and all(server.port.isdecimal() for own, _ in backends for server in _list_servers(own)):
+        return False  # It balances an application.
     if not best:
         advice = "none has the port 6443 or a name such as kube-apiserver; write `endpoint`"
         facts.add_gap("haproxy", f"which backend of HAProxy at {text.locate()} has the API servers ({advice})")
@@ -100,7 +103,7 @@ def read(facts: Facts, text: Text) -> bool:
     used: dict[Source, _Section] = {}  # Many backends may share a frontend.
     for (backend, frontends), rank in zip(backends, ranks, strict=True):
         if rank == best:
-            facts.balancers.append(_read_backend(facts, backend, frontends))
+            facts.balancers.append(replace(_read_backend(facts, backend, frontends), is_guessed=rank == 1))
             used |= {section.source: section for section in (backend, *frontends)}
         else:
             others.append(backend.name)

@@ -30,16 +30,21 @@ INSTALLERS = (
     Installer(
         "Kubespray",
         "`zones` and `etcd` for the inventory, `node-endpoint: local`, `flags` for kube_kubeadm_*_extra_args",
-        line=r"\s*\[?(kube[-_](control_plane|master|version|network_plugin|apiserver_|controller_|kubeadm_)|loadbalancer_apis)",
+        line=r" *\[?(kube[-_](control_plane|master[]:]|network_plugin|apiserver_|controller_|kubeadm_)|loadbalancer_apis)",
     ),
     Installer("k0s", "`zones` for the hosts, `etcd` for storage, `endpoint`, `flags` for extraArgs", r".*k0sproject\.io/Cluster"),
     Installer(
         "RKE",
         "`zones` for nodes, `node-endpoint: local`, `flags` for services",
-        line=r"\s+(kube-api:|kube-controller:|- controlplane|role: *\[.*controlplane)",
+        line=r" +(kube-api:|kube-controller:|- controlplane *$|role: *\[.*controlplane)",
     ),
     Installer("Rancher", "`zones` for machinePools, `distribution`, `flags`", r"(provisioning|management)\.cattle\.io/Cluster$"),
-    Installer("OpenShift", ALL_KEYS, r"(operator|hypershift)\.openshift\.io/(Kube|Etcd|Hosted)", r"baseDomain:"),
+    Installer(
+        "OpenShift",
+        ALL_KEYS,
+        r"(operator|hypershift)\.openshift\.io/(Kube|Etcd|Hosted)",
+        r"apiVersion: v1\n(?:.*\n){0,9}baseDomain:",
+    ),
     Installer("kind", "`zones` for nodes, `flags` for kubeadmConfigPatches", r"kind\.(x-k8s|sigs\.k8s)\.io/"),
     Installer("k3d", "`zones` for servers and agents, `distribution: k3s`, `flags` for extraArgs", r"k3d\.io/"),
     Installer("KubeOne", ALL_KEYS, r"kubeone\."),
@@ -50,8 +55,16 @@ INSTALLERS = (
     Installer("Cluster API", ALL_KEYS, r"controlplane\.cluster\.x-k8s\.io/"),
     Installer("kubeadm", ALL_KEYS, r"kubeadm\.k8s\.io/(?!Reset|ClusterStatus)"),
     Installer("kubectl", "`endpoint` for its server", r"v1/Config$"),
-    Installer("nginx", "`endpoint`, with `check: {path: tcp}` and `idle-timeout`", line=r"\s*upstream +\S+ *\{"),
-    Installer("etcd", "`etcd` and `flags`", line=r"ETCD_\w+=|(initial-cluster|election-timeout|listen-peer-urls):"),
+    Installer(
+        "nginx",
+        "`endpoint`, with `check: {path: tcp}` and `idle-timeout`",
+        line=r"[ \t]*upstream +(\S*(kube|k8s|k3s|rke)\S* *\{|\S+ *\{(?s:.{0,2000}):6443)",
+    ),
+    Installer(
+        "etcd",
+        "`etcd` and `flags`",
+        line=r"ETCD_(NAME|INITIAL|LISTEN|ADVERTISE|ELECTION|HEARTBEAT)\w*=|(initial-cluster|election-timeout|listen-peer-urls):",
+    ),
 )
 TELLING_NAME = re.compile(
     r"control.?plane|api.?server|controller.?manager|kube.?scheduler|etcd|kube.?vip|keepalived|^masters?$|kubernetes.?version",
@@ -65,7 +78,7 @@ LABELS = {"metadata", "status", "labels", "matchLabels", "selector", "nodeSelect
 def read_text(facts: Facts, text: Text) -> bool:
     """Note a file without objects if it is that of a known tool."""
     for installer in INSTALLERS:
-        if installer.line and any(re.match(installer.line, line) for line in text.lines):
+        if installer.line and re.search(f"^(?:{installer.line})", text.content, re.MULTILINE):
             _add_gap(facts, installer, text.locate())
             return True
     return False

@@ -10,7 +10,7 @@ import re
 from itertools import pairwise
 
 from kubeproof.conformance.failover.inputs.readers import registration, shapes
-from kubeproof.conformance.failover.inputs.readers.addresses import parse_host, parse_hosts
+from kubeproof.conformance.failover.inputs.readers.addresses import is_name, parse_host, parse_hosts
 from kubeproof.conformance.failover.inputs.readers.facts import Extent, Facts, Machine, Value, convert_variables
 from kubeproof.conformance.failover.inputs.readers.shapes import SCALAR, SWITCH, Shape
 from kubeproof.conformance.failover.inputs.readers.texts import Field
@@ -48,14 +48,16 @@ SHAPE: Shape = {
 
 def read(facts: Facts, document: Field) -> bool:
     """Read a document if it is such a file."""
-    keys = [key.removesuffix("+") for key in document.list_keys()]
+    foreign = [key for key in document.list_keys() if FOREIGN_KEY.search(key) or document.get(key).list_keys()]
+    keys = [key.removesuffix("+") for key in document.list_keys() if key not in foreign or "-" in key]
     is_server = any(map(SERVER_KEY.fullmatch, keys))
-    is_agent = any(map(AGENT_KEY.fullmatch, keys)) or document.get("server").text.startswith("https://")
+    is_agent = any(map(AGENT_KEY.fullmatch, keys)) or ("server" in keys and document.get("server").text.startswith("https://"))
     if "kind" in keys or not (is_server or is_agent):
         return False
-    for key in document.list_keys():
-        if FOREIGN_KEY.search(key) or document.get(key).list_keys():
-            facts.add_gap("options", f"the key at {document.get(key).source}, which is no option of k3s or RKE2")
+    if document.within.folder and not _is_unmistakable(document, keys, foreign):
+        return False
+    for key in foreign:
+        facts.add_gap("options", f"the key at {document.get(key).source}, which is no option of k3s or RKE2")
     shapes.check(facts, document, SHAPE)
     distribution = _find_distribution(document)
     if distribution:
@@ -70,6 +72,8 @@ def read(facts: Facts, document: Field) -> bool:
     if is_server:
         machine.runs |= {ETCD, *SERVING}
     is_clustered = document.get("cluster-init").text not in ("", "false") or bool(document.get("server"))
+    if is_clustered and not document.get("server"):
+        facts.founder = next(filter(is_name, (*machine.addresses, machine.name)), None)
     # Any other file may be one of several in config.yaml.d.
     extent = Extent.WHOLE if is_server and is_clustered else Extent.PART
     _read_options(facts, document, machine, extent)
@@ -84,6 +88,14 @@ def read(facts: Facts, document: Field) -> bool:
             f"with only {document.source.file}, k3s has one server and SQLite; several get --cluster-init or --server elsewhere"
         )
     return True
+
+
+def _is_unmistakable(document: Field, keys: list[str], foreign: list[str]) -> bool:
+    """Whether a file that nobody named is one of these. A chart or a playbook may have a `token` or a `cni`, too."""
+    has_own_key = any("-" in key and (SERVER_KEY.fullmatch(key) or AGENT_KEY.fullmatch(key)) for key in keys)
+    has_own_name = bool(re.search(r"(k3s|rke2).*config\.yaml", document.within.file))
+    is_joining = bool(re.search(r":(6443|9345)\b", document.get("server").text)) and "token" in keys
+    return (has_own_key or has_own_name or is_joining) and 2 * len(foreign) <= len(document.list_keys())
 
 
 def read_node_arguments(facts: Facts, annotation: Field, machine: Machine) -> None:

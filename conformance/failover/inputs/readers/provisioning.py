@@ -15,7 +15,8 @@ from kubeproof.conformance.failover.inputs.records import Source
 
 SIGNS = {
     "rke2": r"get\.rke2\.io|\brke2[- ]server\b|\brke2_version\b",
-    "k3s": r"get\.k3s\.io|\bk3s server\b|\bk3sup (install|join)\b|\bk3s_(release_)?version\b|\bcontrol_plane_nodepools\b",
+    "k3s": r"get\.k3s\.io|\bk3s server\b|\bk3sup (install|join)\b|\bk3s_(release_)?version\b|\bcontrol_plane_nodepools\b"
+    r"|INSTALL_K3S_EXEC|--cluster-init\b",
     "talos": r'\btalosctl (gen config|bootstrap)\b|"talos_machine_(configuration|bootstrap)',
     "kubeadm": r"\bkubeadm['\",\s]+(init|join)\b",
     "k0s": r"\bk0s (install )?controller\b|\bk0sctl apply\b",

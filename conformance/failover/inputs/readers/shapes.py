@@ -68,7 +68,7 @@ def check(facts: Facts, field: Field, shape: Shape) -> None:
 
 def _list_problems(field: Field, shape: Shape, outer: Mapping[str, Shape], name: str) -> Iterator[tuple[str, str]]:
     """`outer` is the shape of the enclosing mapping, and `name` is what messages call the field."""
-    if not field or "$patch" in field.list_keys():  # A directive of a patch may stand for a list, too.
+    if not field or {"$patch", "$$patch"} & {*field.list_keys()}:  # A directive of a patch may stand for a list, too.
         return
     alternatives = shape if isinstance(shape, tuple) else (shape,)
     fitting = next((alternative for alternative in alternatives if _fits(field, alternative)), None)

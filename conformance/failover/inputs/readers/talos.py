@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 
 from kubeproof.conformance.failover.inputs.flags import LIVENESS
@@ -11,6 +12,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     Extent,
     Facts,
     Machine,
+    PatchFile,
     Provider,
     Value,
     add_source,
@@ -31,8 +33,10 @@ KUBE_PRISM = add_source(
 )
 """The components use it too: it is the LocalEndpoint of controllers/secrets/root.go, which their kubeconfigs have."""
 TELLING_KEY = re.compile(
-    r"type|certSANs|controlPlane|kubelet|pods|network|disks|install|files|time|sysctls|registries|features|kernel|node[A-Z]\w+"
-    r"|apiServer|controllerManager|scheduler|etcd|proxy|discovery|coreDNS|\w+Manifests|allowScheduling\w+|externalCloudProvider"
+    r"machine\.(type|certSANs|controlPlane|kubelet|pods|network|disks|install|files|time|sysctls|sysfs|registries|features|kernel"
+    r"|node[A-Z]\w+|env|udev|logging|systemDiskEncryption|seccompProfiles|baseRuntimeSpecOverrides)"
+    r"|cluster\.(controlPlane|network|apiServer|controllerManager|scheduler|etcd|proxy|discovery|coreDNS|\w+Manifests"
+    r"|allowScheduling\w+|externalCloudProvider|adminKubeconfig)"
 )
 """Other tools have the keys `machine` and `cluster` too, but not with these inside."""
 PATCH_PATH = re.compile(r"/(machine|cluster)(/[^/]+){0,20}")
@@ -76,7 +80,7 @@ TALHELPER_SHAPE: Shape = {
 def read(facts: Facts, document: Field) -> bool:
     """Read a document if it is one of Talos. Raises InvalidInput."""
     keys = {*document.list_keys()}
-    inner = [*document.get("machine").list_keys(), *document.get("cluster").list_keys()]
+    inner = [f"{outer}.{key}" for outer in ("machine", "cluster") for key in document.get(outer).list_keys()]
     kind = document.get("kind").text
     if keys <= {"version", "debug", "persist", "machine", "cluster", "sops"} and any(map(TELLING_KEY.fullmatch, inner)):
         _read_configuration(facts, document)
@@ -101,8 +105,9 @@ def read(facts: Facts, document: Field) -> bool:
         return False
     for part in document.walk():
         path = ".".join(map(str, part.keys))
-        if part.get("$patch").text == "delete" and DECISIVE_PATH.search(path):
-            facts.add_gap("patches", f"the deletion at {part.get('$patch').source} (give the patched configuration)")
+        directive = part.get("$patch") or part.get("$$patch")  # talhelper substitutes variables, so the sign is doubled.
+        if directive.text == "delete" and DECISIVE_PATH.search(path):
+            facts.add_gap("patches", f"the deletion at {directive.source} (give the patched configuration)")
     facts.keys.setdefault("distribution", Value("talos", document.source))
     facts.has_local_etcd = True
     return True
@@ -216,8 +221,9 @@ def _read_talhelper(facts: Facts, document: Field) -> None:
         group = document.get("controlPlane" if API_SERVER in machine.runs else "worker")
         registration.register(facts, machine, [*_read_node_keys(facts, group, machine), *_read_node_keys(facts, node, machine)])
         machines.append(machine)
-        if re.search("extraArgs|extraConfig", node.text):
-            facts.add_gap("patches", f"the flags of the single node at {node.source} (give the generated configurations)")
+        check_single_node(facts, node.text, node.source)
+    if other := facts.counts.get("control-plane"):
+        facts.add_gap("clusters", f"several control planes, at {other.source} and {document.source} (give one)")
     facts.configured += machines
     facts.counts["control-plane"] = Value(sum(API_SERVER in machine.runs for machine in machines), document.get("nodes").source)
     for owner in (document, document.get("controlPlane"), document.get("worker"), *nodes):
@@ -225,6 +231,13 @@ def _read_talhelper(facts: Facts, document: Field) -> None:
         read(facts, owner.get("configPatches"))
         for patch in owner.get("patches").list_items():
             if patch.text.startswith("@"):
-                facts.add_gap("patches", f"the files of {owner.get('patches').source} (give the generated configurations)")
+                path = os.path.normpath(os.path.join(os.path.dirname(document.origin.file), patch.text[1:]))
+                facts.patches.append(PatchFile(path, patch.source, is_for_one_node=owner.keys[:1] == ("nodes",)))
             else:
                 facts.embedded.append(patch.open())
+
+
+def check_single_node(facts: Facts, settings: str, source: Source) -> None:
+    """Note flags that talhelper gives to only one node, since a patch is read as if it were for all."""
+    if re.search("extraArgs|extraConfig", settings):
+        facts.add_gap("patches", f"the flags of the single node at {source} (give the generated configurations)")

@@ -48,6 +48,8 @@ class Text:
     first_line: int = 1
     is_quoted: bool = False
     """Whether its line breaks are escapes, so that all of it counts as written on its first line."""
+    folder: str = ""
+    """The folder that the user gave, if the file was found in it and not named itself."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "content", re.sub(r"\r\n?", "\n", COLOUR.sub("", self.content)))
@@ -56,6 +58,11 @@ class Text:
     def lines(self) -> list[str]:
         """Its lines."""
         return self.content.split("\n")
+
+    @property
+    def is_template(self) -> bool:
+        """Whether it has the marks of a template."""
+        return any(mark in self.content for mark in ("{{", "{%", "<%", "${", "%{", "#{"))
 
     def locate(self, line: int = 1) -> Source:
         """Return where one of its lines is written."""
@@ -182,6 +189,10 @@ def format_flag(value: object) -> str:
     return "" if value is None else str(value)
 
 
-def reject(source: Source, problem: str) -> InvalidInput:
+class InvalidSetting(InvalidInput):
+    """A reader has recognised a file, and rejects a part of it."""
+
+
+def reject(source: Source, problem: str) -> InvalidSetting:
     """Return an error at a line."""
-    return InvalidInput(source.file, source.line, problem)
+    return InvalidSetting(source.file, source.line, problem)

@@ -1,0 +1,205 @@
+"""Folders as people have them: with scripts, applications and patches beside the files of the control plane."""
+
+import json
+import tarfile
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.failover.inputs.flags import GATES_FLAG, is_decisive
+from kubeproof.conformance.failover.inputs.reading import read_spec
+from kubeproof.conformance.failover.inputs.records import ETCD
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from tests.conformance.failover.clusters import make_workload
+from tests.conformance.failover.files import K3S, SECRET, ZONES
+
+SERVERS = [f"  server m{number} 192.0.2.{number}:6443 check\n" for number in (1, 2, 3)]
+HAPROXY = "listen api\n  bind *:8443\n" + "".join(SERVERS)
+KEEPALIVED = "vrrp_instance api {\n  virtual_ipaddress {\n    192.0.2.10\n  }\n}\n"
+BALANCER = {"lb/haproxy.cfg": HAPROXY, "lb/keepalived.conf": KEEPALIVED}
+TALCONFIG = """\
+clusterName: lab
+endpoint: https://192.0.2.10:6443
+nodes:
+- {hostname: m1, ipAddress: 192.0.2.1, controlPlane: true, networkInterfaces: [{vip: {ip: 192.0.2.10}}]}
+"""
+PATCHED = f'{TALCONFIG}patches: ["@./patches/etcd.yaml"]\n'
+SLOW_ETCD = "cluster: {etcd: {extraArgs: {election-timeout: 3000}}}"
+WEB = json.dumps(make_workload())
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def read(texts, *paths):
+    for name, text in texts.items():
+        Path("repo", name).parent.mkdir(parents=True, exist_ok=True)
+        Path("repo", name).write_text(text)
+    return read_spec(paths or ["repo"], Limits())
+
+
+def list_gaps(spec):
+    return [*spec.unmodelled, *spec.unresolved, *spec.aggravations]
+
+
+UNRELATED = {
+    "install.sh": "#!/bin/sh\napt-get install haproxy\nsed -i /swap/d /etc/fstab\ncp haproxy.cfg /etc/haproxy/haproxy.cfg",
+    "remarks.sh": "# --node-monitor-grace-period=9m\necho now run kubeadm init\nmkdir -p /etc/kubernetes/manifests",
+    "backup.sh": "ETCD_BACKUP_DIR=/backup\netcdctl snapshot save $ETCD_BACKUP_DIR/db",
+    "hosts": "192.0.2.10 api",
+    "inventory.ini": "[masters]\nm1\nm2\nm3\n[workers]\nw1",
+    "all.yml": "kube_version: 1.34\ncni: calico\ntoken: abc",
+    "site.yml": "- hosts: all\n  tasks:\n  - template: {src: haproxy.cfg, dest: /etc/haproxy/haproxy.cfg}",
+    "state.tf": 'terraform {\n  backend "s3" {}\n}',
+    "default.vcl": 'backend default {\n  .host = "web";\n}',
+    "settings.yaml": "machines:\n- {name: m1, memory: 2048}",
+    "cilium/values.yaml": "cni: {exclusive: false}\nk8sServicePort: 6443",
+    "operator/values.yaml": "extraArgs: [--leader-elect-lease-duration=60s]\nbaseDomain: example.org",
+    "database/values.yaml": "cluster: {type: postgresql}",
+    "app/kustomization.yaml": "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources: [a.yaml]",
+    "app/broken.yaml": "apiVersion: v1\nkind: [",
+    "app/haproxy.cfg": "listen web\n  server a web:80",
+    "app/nginx.conf": "upstream web {\n  server web:80;\n}",
+    "app/service.yaml": "{{- if .Values.on }}\napiVersion: v1\nkind: Service\n{{- end }}",
+    "motd.j2": "{% if a %}\nhello: {{ b }}\n{% endif %}",
+}
+
+
+@pytest.mark.parametrize("name", UNRELATED)
+def test_a_file_without_a_setting_is_counted_and_ignored(name):
+    spec = read(BALANCER | {name: UNRELATED[name]})
+    assert (list_gaps(spec), spec.plane.version.distribution) == ([], "kubeadm")
+    assert "ignored 1 file without any setting of a control plane, and has read 2 files in repo/lb" in spec.scope[0]
+
+
+def test_an_archive_and_a_dangling_link_are_ignored():
+    read(BALANCER)
+    with tarfile.open("repo/chart.tgz", "w:gz") as archive:
+        archive.add("repo/lb")
+    Path("repo/result").symlink_to("nowhere")
+    assert list_gaps(read({})) == []
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "#!/bin/sh\nsed -i s/a/b/ /etc/kubernetes/manifests/*.yaml",
+        "#!/bin/sh\nsed -i 's/inter 2s/inter 9m/' \\\n  /etc/haproxy/haproxy.cfg",
+        'FILE=/etc/keepalived/keepalived.conf\nsed -i s/1/9/ "$FILE"',
+        f"set -e\ncat > a <<END\n{HAPROXY}END".replace("> a", "> haproxy.cfg"),
+        "- name: tune\n  lineinfile:\n    line: x\n    path: /etc/haproxy/haproxy.cfg",
+        f"token: {SECRET}\nleader_elect_lease_duration: 10m\nuser: me",
+        "{% if slow %}\nETCD_ELECTION_TIMEOUT={{ slow }}\n{% endif %}".replace("ETCD_", "etcd_"),
+        "[all]\n[etcd]\nm1",
+        "#!/bin/sh\nkubeadm init --upload-certs",
+        "#!/bin/sh\nkubeadm init --config elsewhere.yaml",
+        "#!/bin/sh\nkubeadm init --control-plane-endpoint 192.0.2.1:6443",
+        "API=192.0.2.77\nkubeadm init --control-plane-endpoint=$API:6443",
+        "#!/bin/sh\ncurl https://get.k3s.io | sh -",
+        "#!/bin/sh\nk3s server --cluster-init --kube-scheduler-arg=leader-elect=false",
+        "#!/bin/sh\nk0s install controller",
+        "#!/bin/sh\nsystemctl disable keepalived",
+    ],
+)
+def test_a_script_that_may_change_a_setting_is_a_gap_at_its_line(text):
+    [gap] = list_gaps(read(BALANCER | {"tools/tune": text}))
+    assert "repo/tools/tune:2" in gap
+    assert SECRET not in gap
+
+
+def test_a_script_tells_the_endpoint_and_the_distribution():
+    assert list_gaps(read(BALANCER | {"a.sh": "kubeadm init \\\n --control-plane-endpoint 192.0.2.10:8443"})) == []
+    spec = read({"a.sh": "curl https://get.k3s.io | sh -s - server --cluster-init"})
+    assert (list_gaps(spec), spec.plane.version.distribution) == ([], "k3s")
+
+
+@pytest.mark.parametrize(
+    "text", ["apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\netcd: [", HAPROXY.replace("check", "check fall x")]
+)
+def test_a_damaged_file_of_the_control_plane_is_not_ignored(text):
+    with pytest.raises(InvalidInput, match="repo/lb/own"):
+        read(BALANCER | {"lb/own": text})
+
+
+@pytest.mark.parametrize(
+    "texts",
+    [
+        {"lb/haproxy.cfg": HAPROXY},
+        BALANCER | {"lb/haproxy.cfg": HAPROXY.replace(SERVERS[0], "")},
+        BALANCER | {"lb/haproxy.cfg": HAPROXY.replace("api", "masters").replace("6443", "6379")},
+    ],
+    ids=["one balancer", "two servers", "a guessed backend"],
+)
+def test_the_servers_of_a_balancer_are_a_gap_if_it_matters_what_they_run(texts):
+    assert "zones" in read(texts).ignorable
+
+
+@pytest.mark.parametrize("path", ["repo", "repo/talconfig.yaml"])
+def test_the_patches_beside_talconfig_are_read(path):
+    spec = read({"talconfig.yaml": PATCHED, "patches/etcd.yaml": SLOW_ETCD}, path)
+    assert (list_gaps(spec), spec.plane.get("m1", ETCD).timers.etcd_election) == ([], 3)
+
+
+@pytest.mark.parametrize(
+    ("text", "gap"),
+    [
+        (PATCHED.replace("etcd.yaml", "lost.yaml"), "talconfig.yaml:5 names"),
+        (TALCONFIG, "patches/etcd.yaml:1"),
+        (TALCONFIG.replace("m1,", 'm1, patches: ["@patches/etcd.yaml"],'), "the single node"),
+    ],
+    ids=["missing", "not listed", "for one node"],
+)
+def test_a_patch_that_may_not_apply_to_all_nodes_is_a_gap(text, gap):
+    assert gap in " ".join(list_gaps(read({"talconfig.yaml": text, "patches/etcd.yaml": SLOW_ETCD})))
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [
+        (TALCONFIG, TALCONFIG),
+        (KEEPALIVED, KEEPALIVED.replace(".10", ".20")),
+        (f"{K3S}node-name: a", f"{K3S}node-name: b"),
+    ],
+    ids=["talos", "keepalived", "k3s"],
+)
+def test_several_clusters_are_named_and_not_mixed(first, second):
+    with pytest.raises(InvalidInput, match="repo/live/own and repo/test/own belong to different ones"):
+        read({"live/own": first, "test/own": second})
+
+
+def test_a_folder_without_a_control_plane_is_refused():
+    with pytest.raises(InvalidInput, match="got 19 files without any"):
+        read(UNRELATED)
+
+
+@pytest.mark.parametrize(("name", "count"), [("lb/web.yaml", 1), ("apps/web.yaml", 0)])
+def test_only_the_workloads_beside_the_control_plane_are_timed(name, count):
+    spec = read(BALANCER | {name: WEB, "plane.yaml": f"{ZONES}from: [.]"}, "repo/plane.yaml")
+    assert (len(spec.profiles), any("were not checked" in text for text in spec.scope)) == (count, not count)
+
+
+def test_a_webhook_counts_wherever_it_lies():
+    rule = {"operations": ["*"], "apiGroups": ["*"], "apiVersions": ["*"], "resources": ["*"]}
+    hook = {"name": "all.example.org", "rules": [rule], "clientConfig": {"service": {"name": "a", "namespace": "b"}}}
+    header = {"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration"}
+    spec = read(BALANCER | {"apps/hook.json": json.dumps(header | {"metadata": {"name": "a"}, "webhooks": [hook]})})
+    assert "webhooks" in spec.ignorable
+
+
+@pytest.mark.parametrize(
+    ("gates", "is_gap"),
+    [
+        ("ImageVolume=true, kube:UserNamespacesSupport=true,EphemeralContainers=true", False),
+        ("GracefulNodeShutdown=true", False),
+        ("GracefulNodeShutdown=false", True),
+        ("ImageVolume=true,ControllerManagerReleaseLeaderElectionLockOnExit=true", True),
+        ("SeparateTaintEvictionController=false", True),
+        ("AllAlpha=true", True),
+        ("ImageVolumes=true", True),
+    ],
+)
+def test_a_feature_gate_is_a_gap_only_if_it_could_change_a_failover(gates, is_gap):
+    assert is_decisive(GATES_FLAG, gates) == is_gap
