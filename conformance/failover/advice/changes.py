@@ -314,11 +314,18 @@ def _keep_connections(spec: ClusterSpec) -> Changed:
     return _change_endpoint(spec, "let the endpoint keep the connections to a server that drains", closes_connections=False)
 
 
+def describe_readiness_check(spec: ClusterSpec) -> str:
+    """Return how to let the endpoint check /readyz. If its files have such a check already, that only has to be repaired."""
+    providers = spec.facts.balancers or spec.facts.routers
+    repairs = [own.check_repair for own in providers if own.keys["kind"].content == spec.plane.endpoint.kind]
+    return next(filter(None, repairs), "let the endpoint check /readyz")
+
+
 def _check_readiness(spec: ClusterSpec) -> Changed:
     if spec.plane.endpoint.kind == "vip" and spec.list_ignored_scripts():  # No check of that script has an effect yet.
         return None
     return _change_endpoint(
-        spec, "let the endpoint check /readyz", has_check=True, checks_port=True, checks_readiness=True, notices_shutdown=True
+        spec, describe_readiness_check(spec), has_check=True, checks_port=True, checks_readiness=True, notices_shutdown=True
     )
 
 

@@ -6,6 +6,7 @@ import json
 from collections.abc import Iterator
 
 from kubeproof.conformance.failover.advice.caveats import name_some
+from kubeproof.conformance.failover.advice.changes import describe_readiness_check
 from kubeproof.conformance.failover.inputs.flags import EVICTION_TIMEOUT, GATES_FLAG, LEASE_FLAGS, find_shared_leases, is_electing
 from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, Health
 from kubeproof.conformance.failover.inputs.spec import LEADER, ClusterSpec
@@ -121,7 +122,7 @@ def list_slips(spec: ClusterSpec) -> Iterator[Concern]:
     if not endpoint.balancing.has_check:
         reason = "it keeps sending clients to an API server that has failed"
         place = lines.locate_endpoint("check", "path")
-        yield Concern("the endpoint has no health check", [reason], [place], "let the endpoint check /readyz")
+        yield Concern("the endpoint has no health check", [reason], [place], describe_readiness_check(spec))
     if managers := [process for process in plane.list_processes(CONTROLLER_MANAGER) if EVICTION_TIMEOUT in process.flags]:
         yield Concern(
             f"{EVICTION_TIMEOUT} has no effect",

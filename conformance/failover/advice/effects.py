@@ -8,6 +8,7 @@ from math import inf
 
 from msgspec import structs
 
+from kubeproof.conformance.failover.advice.changes import describe_readiness_check
 from kubeproof.conformance.failover.advice.serving import REACTIONS_S, describe_watchdog, stop_impaired
 from kubeproof.conformance.failover.advice.worsening import find_longer_outage
 from kubeproof.conformance.failover.bounds.bounds import Bounds
@@ -53,7 +54,7 @@ def _list_crash_loops(spec: ClusterSpec, writes: OutageBound) -> Iterator[Concer
                 "new connections to the API fail again and again",
                 [f"at each restart, the API server on {host} opens its port while it waits for etcd, so the endpoint uses it"],
                 [spec.lines.locate_endpoint("check", "path")],
-                "let the endpoint check /readyz",
+                describe_readiness_check(spec),
                 is_effect=True,
                 hazard=STUCK_CLIENTS,
             )

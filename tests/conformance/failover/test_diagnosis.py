@@ -259,3 +259,24 @@ def test_a_script_that_keepalived_ignores_is_not_asked_for_again(tmp_path, has_b
     assert fix.what.startswith("remove the weight")
     assert fix.what.endswith("with the priority 255, ignores scripts with weights")
     assert (fix.is_tested, problem.places[0].quote) == (True, "  weight -2")
+
+
+@pytest.mark.parametrize(
+    ("text", "fix"),
+    [
+        (HAPROXY, "let the endpoint check /readyz"),
+        (
+            files.HAPROXY.replace("httpchk", "httpchk\n  option ssl-hello-chk"),
+            "remove the option at lb.conf:16, since it replaces",
+        ),
+        (files.HAPROXY.replace("default-server check ", "default-server "), "add `check` to each server, since"),
+        (files.KEEPALIVED.replace("-sfk", "-sk"), "give curl in keepalived's script the option --fail, since"),
+    ],
+    ids=["absent", "replaced", "unused", "never-fails"],
+)
+def test_a_check_that_has_no_effect_is_repaired_and_not_asked_for_again(tmp_path, text, fix):
+    (tmp_path / "lb.conf").write_text(text)
+    results = check(tmp_path, zones={"a": {"control-plane": 3}}, endpoint=None, **{"from": ["lb.conf"]})
+    fixes = [each.what.replace(f"{tmp_path}/", "") for problem in diagnose(results).problems for each in problem.fixes]
+    assert any(what.startswith(fix) for what in fixes)
+    assert (text is HAPROXY) == any("let the endpoint check" in what for what in fixes)

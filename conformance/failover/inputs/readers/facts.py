@@ -118,6 +118,8 @@ class Provider:
     lease: str = ""
     can_share_machine: bool = True
     """False for a balancer that needs the port of the API server."""
+    check_repair: str = ""
+    """If its file has a request for a server's health that takes no server out: what to change, and why."""
     is_guessed: bool = False
     """Whether only a vague name, such as `masters`, suggests that its servers are API servers."""
 

@@ -270,6 +270,7 @@ def _read_backend(facts: Facts, backend: _Section, frontends: list[_Section]) ->
     elif not any(LOOP.search(statement.text) for statement in backend.statements):
         provider.backends = [server.machine for server in servers]
     provider.keys["check"] = _read_check(facts, backend, servers)
+    provider.check_repair = _find_check_repair(backend, servers)
     closing = [server.options["on-marked-down"] for server in servers if {"check", "on-marked-down"} <= server.options.keys()]
     provider.keys["closes-connections"] = Value(len(closing) == len(servers), closing[0].source if closing else MANUAL)
     if idle := _read_idle_timeout(facts, backend, frontends):
@@ -321,6 +322,24 @@ def _read_path(facts: Facts, backend: _Section, options: Options) -> Value:
     if path is None or accepts_refusal or "exclude=etcd" in request.text:
         return Value("tcp", request.source)
     return Value(path[1], request.source)
+
+
+def _find_check_repair(backend: _Section, servers: list[_Server]) -> str:
+    """Return what gives `option httpchk` its effect, if the backend has that option in vain."""
+    request = backend.get("option httpchk")
+    if request is None:
+        return ""
+    repairs = []
+    if any("check" not in server.options for server in servers):
+        repairs.append("add `check` to each server, since `option httpchk` has no effect without it")
+    if (last := backend.get(*CHECKS)) and last != request:
+        repairs.append(f"remove the option at {last.source}, since it replaces the `option httpchk` before it")
+    for expected in backend.list_values("http-check expect"):
+        if re.search("40[13]", expected.text):
+            repairs.append(f"expect only 200 at {expected.source}, since a server also refuses requests while it is not ready")
+    if repairs and not any("/readyz" in line.text for line in backend.lines):
+        repairs.append("let the check request /readyz")
+    return ", and ".join(repairs)
 
 
 def _read_idle_timeout(facts: Facts, backend: _Section, frontends: list[_Section]) -> Value | None:

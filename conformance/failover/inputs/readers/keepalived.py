@@ -292,6 +292,10 @@ def _read_script(facts: Facts, script: _Block, instance: _Block, router: Provide
             facts.add_gap(TRACK_SCRIPT, f"what the script at {script.source} checks, which is taken as the port (add its file)")
     # Without --fail, curl succeeds on any response.
     health = HEALTH.search(command) if re.search(r"\s-[a-zA-Z]*f|--fail|wget|http_code|grep.* .?ok", command) else None
+    if health is None and "curl" in command and (path := HEALTH.search(command)):
+        router.check_repair = "give curl in keepalived's script the option --fail, since it otherwise succeeds on any response"
+        if path[0] != "/readyz":
+            router.check_repair += ", and let it request /readyz"
     router.keys["check"] = {
         "path": Value(health[0] if health else "tcp", script.source),
         "every": every,
