@@ -12,11 +12,11 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple, get_args
 
 from kubeproof.conformance.failover.describing import format_entry
-from kubeproof.conformance.failover.drafts.inventories import ONLY_ZONE, SERVER, WORKER, Inventory, count_machines, find_release
+from kubeproof.conformance.failover.drafts.inventories import ONLY_ZONE, SERVER, WORKER, Census, count_machines, find_release
 from kubeproof.conformance.failover.inputs.description import Distribution
 from kubeproof.conformance.failover.inputs.merging.machines import ASSUMED
 from kubeproof.conformance.failover.inputs.readers.installers import INSTALLERS
-from kubeproof.conformance.failover.inputs.readers.provisioning import list_installations
+from kubeproof.conformance.failover.inputs.readers.provisioning import SIGNS, list_installations
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.failover.inputs.unsupported import PLACEHOLDER
@@ -33,6 +33,7 @@ TIMER = re.compile(
 """The modelled flags, however an installer spells them."""
 TIMERS_NAMED_MAX = 4
 BALANCERS = "balancer (if it is redundant), {zone: a} (if it is one machine)"
+ADDRESSES = "vip (keepalived that checks /readyz), lease (kube-vip), etcd-session (Talos)"
 
 
 class Entry(NamedTuple):
@@ -50,7 +51,7 @@ class Entry(NamedTuple):
 
 def list_unread_installers(spec: ClusterSpec) -> list[str]:
     """Return the names of the installers whose files were recognised, but not read."""
-    names = {installer.name for installer in INSTALLERS} - {*OF_ENDPOINT, ETCD}
+    names = {*SIGNS, *[installer.name for installer in INSTALLERS]} - {*OF_ENDPOINT, ETCD}
     return [name for name in spec.ignorable if name in names]
 
 
@@ -65,11 +66,11 @@ def is_invented(spec: ClusterSpec) -> bool:
 def draft_description(spec: ClusterSpec, paths: Sequence[str], limits: Limits) -> list[Entry]:
     """Return the keys of a new description, or those to set in the user's own. Raises LimitReached."""
     entries = [] if spec.lines.written else [_list_sources(paths)]
-    inventory = None
+    census = None
     if is_invented(spec):
-        inventory = count_machines(spec.lines.texts.values(), limits)
-        entries += [*_identify_cluster(spec), _draft_zones(spec, inventory)]
-    entries += [*_draft_etcd(spec, inventory), *_draft_endpoint(spec)]
+        census = count_machines(spec.lines.texts.values(), limits)
+        entries += [*_identify_cluster(spec), _draft_zones(spec, census)]
+    entries += [*_draft_etcd(spec, census), *_draft_endpoint(spec)]
     if list_unread_installers(spec):
         entries += _draft_flags(spec)
     return [*entries, *_draft_ignore(spec, [entry.key for entry in entries])]
@@ -85,9 +86,9 @@ def _identify_cluster(spec: ClusterSpec) -> Iterator[Entry]:
     texts = spec.lines.texts.values()
     if "release" not in spec.lines.tree and (release := find_release(texts)):
         yield Entry("release", release.content, str(release.source))
-    installations = [own for own in list_installations(texts) if own.tool in get_args(Distribution)]
     if "distribution" in spec.lines.tree:
         return
+    installations = [own for own in list_installations(texts) if own.tool in get_args(Distribution)]
     if "k3d" in spec.ignorable:
         yield Entry("distribution", "k3s", "k3d runs it")
     elif len(installations) == 1:
@@ -96,24 +97,24 @@ def _identify_cluster(spec: ClusterSpec) -> Iterator[Entry]:
         yield Entry("distribution", PLACEHOLDER, " or ".join(own.tool for own in installations))
 
 
-def _draft_zones(spec: ClusterSpec, inventory: Inventory | None) -> Entry:
+def _draft_zones(spec: ClusterSpec, census: Census | None) -> Entry:
     backends = max((balancer.backends for balancer in spec.facts.balancers), key=len, default=[])
-    if inventory is None and backends:
+    if census is None and backends:
         counts = {SERVER: len(backends), WORKER: PLACEHOLDER}
         return Entry(ZONES, {ONLY_ZONE: counts}, f"one control-plane node for each server from {backends[0].source} on")
-    if inventory is None:
+    if census is None:
         return Entry(ZONES, {ONLY_ZONE: {SERVER: PLACEHOLDER, WORKER: PLACEHOLDER}}, "the numbers of nodes, for each zone")
-    if PLACEHOLDER in inventory.zones:
-        return Entry(ZONES, inventory.zones, f"{inventory.source}; divide these among your zones")
-    return Entry(ZONES, inventory.zones, str(inventory.source))
+    if PLACEHOLDER in census.zones:
+        return Entry(ZONES, census.zones, f"{census.source}; divide these among your zones")
+    return Entry(ZONES, census.zones, str(census.source))
 
 
-def _draft_etcd(spec: ClusterSpec, inventory: Inventory | None) -> Iterator[Entry]:
+def _draft_etcd(spec: ClusterSpec, census: Census | None) -> Iterator[Entry]:
     facts = spec.facts
     if spec.lines.written.get(ETCD):
         return
-    if inventory and inventory.etcd:
-        yield Entry(ETCD, inventory.etcd, str(inventory.source))
+    if census and census.etcd:
+        yield Entry(ETCD, census.etcd, str(census.source))
         return
     is_shown = facts.has_local_etcd or facts.members or any("etcd-servers" in own.flags for own in facts.flag_sets)
     if ETCD in spec.ignorable or (is_invented(spec) and not is_shown):
@@ -127,7 +128,7 @@ def _draft_endpoint(spec: ClusterSpec) -> Iterator[Entry]:
     is_gap = not {ENDPOINT, *OF_ENDPOINT}.isdisjoint(spec.ignorable)
     is_assumed = spec.lines.tree[ENDPOINT]["kind"].source == ASSUMED
     if is_gap or (is_assumed and is_invented(spec)):
-        yield Entry(ENDPOINT, PLACEHOLDER, f"{BALANCERS}, vip (keepalived), lease (kube-vip), dns, local or single")
+        yield Entry(ENDPOINT, PLACEHOLDER, f"{BALANCERS}, {ADDRESSES}, dns, local or single")
     elif endpoint.kind == "balancer" and not endpoint.is_hosted and is_invented(spec):
         yield Entry(ENDPOINT, PLACEHOLDER, BALANCERS)
 

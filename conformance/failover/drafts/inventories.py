@@ -50,7 +50,7 @@ class Pool(NamedTuple):
     zone: str = ""
 
 
-class Inventory(NamedTuple):
+class Census(NamedTuple):
     """The values of the keys `zones` and `etcd`. The latter is None if the file does not tell where etcd runs."""
 
     zones: dict[str, dict[str, int]]
@@ -58,7 +58,7 @@ class Inventory(NamedTuple):
     source: Source
 
 
-def count_machines(texts: Iterable[Text], limits: Limits) -> Inventory | None:
+def count_machines(texts: Iterable[Text], limits: Limits) -> Census | None:
     """Return the machines of a cluster, unless no file lists them or the files disagree. Raises LimitReached."""
     inventories = [inventory for text in texts if (inventory := _summarize(_list_pools(text, limits), text))]
     if not inventories:
@@ -76,9 +76,9 @@ def find_release(texts: Iterable[Text]) -> Value | None:
     return Value(*releases.popitem()) if len(releases) == 1 else None
 
 
-def _summarize(pools: Sequence[Pool], text: Text) -> Inventory | None:
+def _summarize(pools: Sequence[Pool], text: Text) -> Census | None:
     servers = [pool for pool in pools if SERVER in pool.roles and pool.count]
-    if not servers or any(pool.count is None for pool in pools):
+    if not servers or any(pool.count is None for pool in pools) or text.list_statements():
         return None
     unnamed = PLACEHOLDER if NAMES_ZONES.search(text.content) else ONLY_ZONE
     stacked = [pool for pool in servers if ETCD in pool.roles]
@@ -97,7 +97,7 @@ def _summarize(pools: Sequence[Pool], text: Text) -> Inventory | None:
         etcd = {"external": dict(external)}
     elif stacked == servers and not OTHER_STORE.search(text.content):
         etcd = "stacked"
-    return Inventory({zone: dict(sorted(counts.items())) for zone, counts in zones.items()}, etcd, Source(text.file))
+    return Census({zone: dict(sorted(counts.items())) for zone, counts in zones.items()}, etcd, Source(text.file))
 
 
 def _list_pools(text: Text, limits: Limits) -> list[Pool]:

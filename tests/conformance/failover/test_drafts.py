@@ -109,9 +109,9 @@ def test_inventories_that_disagree_give_no_number():
     assert draft(KUBESPRAY, KUBESPRAY.replace("m2\n", ""))["zones"] == OPEN
 
 
-def test_the_release_and_the_distribution_of_a_playbook_are_filled_in():
-    keys = draft("k3s_version: v1.33.2+k3s1\nansible_user: me\n", "[master]\nm1\nm2\n")
-    assert (keys["release"], keys["distribution"], keys["zones"]) == ('"1.33"', "k3s", "{a: {control-plane: 2}}")
+def test_the_release_and_the_distribution_of_a_script_are_filled_in():
+    keys = draft("kubernetes_version: v1.33.2\n", "#!/bin/sh\ntalosctl bootstrap\n", "[master]\nm1\nm2\n")
+    assert (keys["release"], keys["distribution"], keys["zones"]) == ('"1.33"', "talos", "{a: {control-plane: 2}}")
 
 
 def test_a_command_in_a_comment_installs_nothing():

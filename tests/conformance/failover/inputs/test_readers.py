@@ -460,9 +460,8 @@ def test_a_file_alone_is_recognised_and_described(name):
 @pytest.mark.parametrize("name", files.ALL)
 def test_no_output_has_a_secret(name):
     options = ["--seeds=0", "--json", "--report=page", "--junit=junit", "--sarif=sarif"]
-    result = CliRunner().invoke(
-        cli, ["failover", *write("failures: [machine]", files.ALL[name]), *options], catch_exceptions=False
-    )
+    paths = write("failures: [machine]\nignore: [zones]", files.ALL[name])
+    result = CliRunner().invoke(cli, ["failover", *paths, *options], catch_exceptions=False)
     page, *others = (Path(name).read_text() for name in ("page", "junit", "sarif"))
     assert '<div class="plane">' in page
     assert SECRET not in "".join([result.output, page, *others])
