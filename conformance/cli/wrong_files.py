@@ -172,6 +172,8 @@ def find_misfits(context: click.Context, is_wanted: Callable[[str], bool], surpl
             continue
         if context.params.get("spec") and kind in (STEPS, CUSTOM_LOG, *WORDS_OF_LOGS):
             continue
+        if reader == "failover" and kind is TRACE and os.path.isdir(path) and not _has_mostly_logs(path):
+            continue  # A repository may have a file that looks like a log.
         if reader in kind.readers_with_others and len(inputs) > 1:
             continue
         if _searches_failover(context, inputs) and (
@@ -179,6 +181,11 @@ def find_misfits(context: click.Context, is_wanted: Callable[[str], bool], surpl
         ):
             continue
         yield Misfit(path, kind, reader)
+
+
+def _has_mostly_logs(folder: str) -> bool:
+    names = [name for _, _, names in os.walk(folder) for name in names]
+    return 2 * sum(bool(re.search(r"\.(log|ndjson|jsonl|txt)\b", name)) for name in names) >= len(names)
 
 
 def _searches_failover(context: click.Context, inputs: Sequence[tuple[str, str]]) -> bool:

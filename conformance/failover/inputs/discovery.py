@@ -49,6 +49,8 @@ NO_CONFIGURATION = re.compile(
     r"\.(md|log|crt|key|pem|pub|csr|png|svg|jpe?g|gif|ico|pdf|woff2?|ttf|jar|rpm|deb|iso)$|(logs\.txt|LICENSE|README)$"
 )
 """The files of a folder that are not even opened."""
+HIDDEN = re.compile(r"\.(?!env)")
+"""A script may take its settings from .env."""
 LARGE_BYTES = 1 << 20
 COMPRESSED = (".gz", ".bz2", ".xz", ".zst")
 FIRST_WORD = re.compile(r"^[ \t]*([^\s#!][^\s{]*)", re.MULTILINE)
@@ -79,7 +81,7 @@ def open_texts(path: str, limits: Limits) -> Iterator[Text]:
     files = []
     for folder, inner, names in walk_input_folders(path, onerror=fail):
         inner[:] = sorted(name for name in inner if not name.startswith("."))
-        files += [os.path.join(folder, name) for name in sorted(names) if not name.startswith(".")]
+        files += [os.path.join(folder, name) for name in sorted(names) if not HIDDEN.match(name)]
     files = [file for file in files if NO_CONFIGURATION.search(file) or not is_output(Path(file))]
     if not files:
         raise InvalidInput(path, None, "expected the files of a control plane, got an empty folder")
@@ -240,8 +242,6 @@ class _Discovery:
         for source, text in self._unknown.items():
             if text not in facts.scripts:
                 facts.unrecognised.append(source)
-                if text.folder:  # It was chosen for its signs of a control plane.
-                    facts.recognised.append(source)
                 advice = f"omit it, or write {installers.ALL_KEYS} in its place"
                 facts.add_gap(os.path.basename(source.file), f"{source}, which is of no known kind ({advice})")
         if self._without_effect:

@@ -14,14 +14,17 @@ from itertools import combinations
 from pathlib import PurePath
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.inputs.discovery import OBJECT, discover, read_alone
+from kubeproof.conformance.failover.inputs.discovery import OBJECT, discover, open_text, read_alone
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, is_ip, is_name
 from kubeproof.conformance.failover.inputs.readers.facts import Facts
+from kubeproof.conformance.failover.inputs.readers.provisioning import list_installations
 from kubeproof.conformance.failover.inputs.readers.scripts import Script, read_installations
 from kubeproof.conformance.failover.inputs.readers.texts import InvalidSetting, Text
+from kubeproof.conformance.failover.inputs.records import Source
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 
 RENDERED = ("Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization")
@@ -31,7 +34,7 @@ CODE = re.compile(r"\.(go|py|rb|[jt]sx?|rs|java|tf|tfvars|hcl|(ba|z)?sh|ps1|nix|
 API_VERSION = re.compile(r'^(?:- )?apiVersion:|"apiVersion"', re.MULTILINE)
 SIGN = re.compile(
     r'^[ -]*"?kind"?: *"?(Node(List)?|(Cluster|Init|Join|Kubelet|KubeScheduler)Configuration|KubeadmControlPlane)\b'
-    r"|^(cluster-init|tls-san|talosVersion:.*\n(.*\n){0,40}nodes):|^(machine|cluster):\n +(type|features|network|apiServer|etcd):"
+    r"|^(cluster-init|tls-san|talosVersion):|^(machine|cluster):\n +(type|features|network|apiServer|etcd):"
     r"|^ *- (/usr/local/bin/)?kube-(apiserver|controller-manager|scheduler)$",
     re.MULTILINE,
 )
@@ -55,6 +58,8 @@ class File(NamedTuple):
     text: Text
     role: Role
     facts: Facts
+    is_readable: bool = True
+    """False if it is broken, or must be rendered first."""
 
     @property
     def folder(self) -> str:
@@ -64,27 +69,26 @@ class File(NamedTuple):
 
 def read_files(texts: Sequence[Text], limits: Limits, *, has_description: bool) -> Facts:
     """Read the files that were named, and what matters of those that were found in folders. Raises InvalidInput."""
-    named = [text for text in texts if not text.folder]
-    if len(named) == len(texts):
-        return discover(texts, limits)
     files = _drop_unused_patches([_assess(text, limits) for text in texts if text.folder])
+    if not files:
+        return discover(texts, limits)
     plane = [file for file in files if file.role is Role.PLANE]
     _require_one_cluster(plane)
-    rendered = {file.folder for file in files if os.path.basename(file.text.file) in RENDERED}
-    manifests = [file for file in files if file.role is Role.MANIFESTS]
-    timed = _choose_workloads(manifests, plane, rendered, has_description=has_description)
-    untimed = {file.text.file: file for file in manifests if file.text.file not in timed}
-    with_webhooks = {name for name, file in untimed.items() if any(_is_webhook(own.value["kind"]) for own in file.facts.objects)}
+    setups = _list_setups(files, limits)
+    # A folder with other files too was not collected for kubeproof.
+    mixed = setups & {file.text.folder for file in files if file.role is Role.OTHER and file.text.content}
+    timed = _choose_workloads(files, setups, mixed, has_description=has_description)
+    untimed = {file.text.file: file for file in files if file.role is Role.MANIFESTS and file.text.file not in timed}
+    with_webhooks = {name for name, file in untimed.items() if any(map(_is_webhook, file.facts.objects))}
     chosen = {file.text.file for file in plane} | timed | with_webhooks
     read = [text for text in texts if not text.folder or text.file in chosen]
     others = [file for file in files if file.text.file not in chosen]
     facts = discover(read, limits, [file.text for file in others])
-    facts.objects = [own for own in facts.objects if own.origin.file not in untimed or _is_webhook(own.value["kind"])]
+    facts.objects = [own for own in facts.objects if own.origin.file not in untimed or _is_webhook(own)]
+    facts.has_stray_workloads = any(file.text.folder in mixed for file in files if file.text.file in timed) and not facts.nodes
     ignored = _read_scripts(facts, others, read, limits)
-    if not (facts.recognised or facts.nodes or named or has_description) and (untimed or not timed):
-        count = format_count(len(files), "file")
-        advice = "describe yours as in `kubeproof help failover.md`, and list charts and kustomizations under `workloads`"
-        raise InvalidInput(texts[0].folder, None, f"expected the files of a control plane, got {count} without any: {advice}")
+    if not (setups or has_description or len(files) < len(texts)) and (untimed or not timed):
+        facts.recognised += _find_instructions(texts, limits)
     facts.scope += _describe_selection(plane, ignored, [*untimed.values()])
     if ignored:
         facts.assumptions.append(f"these files have no setting of a control plane: {_name_some(ignored)}")
@@ -97,19 +101,40 @@ def _assess(text: Text, limits: Limits) -> File:
     facts = Facts()
     if CODE.search(text.file) or text.content.startswith("#!/"):
         return File(text, Role.OTHER, facts)
-    is_broken = False
     try:
         read_alone(facts, text, limits)
     except InvalidSetting:
         return File(text, Role.PLANE, facts)
     except InvalidInput:
-        is_broken = True
-    is_unread = is_broken or (text.is_template and not facts.objects)
-    if facts.recognised or facts.nodes or (is_unread and SIGN.search(text.content)):
+        if SIGN.search(text.content):
+            return File(text, Role.PLANE, facts)
+        return File(text, Role.MANIFESTS if API_VERSION.search(text.content) else Role.OTHER, facts, is_readable=False)
+    if facts.recognised or facts.nodes:
         return File(text, Role.PLANE, facts)
-    if facts.objects or (is_unread and API_VERSION.search(text.content)):
-        return File(text, Role.MANIFESTS, facts)
+    if facts.objects:
+        return File(text, Role.MANIFESTS, facts, is_readable=not (facts.gaps or text.file.endswith(TEMPLATES)))
+    if text.is_template and API_VERSION.search(text.content):
+        return File(text, Role.MANIFESTS, facts, is_readable=False)
     return File(text, Role.OTHER, facts)
+
+
+def _list_setups(files: Sequence[File], limits: Limits) -> set[str]:
+    """Return the given folders that set up a control plane, if only with a script. Any other has only workloads."""
+    setups = {file.text.folder for file in files if file.role is Role.PLANE}
+    for file in files:
+        if file.role is Role.OTHER and file.text.folder not in setups and not _read_scripts(Facts(), [file], (), limits):
+            setups.add(file.text.folder)
+    return setups
+
+
+def _find_instructions(texts: Sequence[Text], limits: Limits) -> list[Source]:
+    """Return the lines at which a README installs a control plane that no other file shows. Raises InvalidInput without any."""
+    pages = [open_text(text.file, limits) for text in texts if text.file.endswith(".md") and os.path.isfile(text.file)]
+    if installations := list_installations(pages):
+        return [installation.source for installation in installations]
+    count = format_count(len(texts), "file")
+    advice = "describe yours as in `kubeproof help failover.md`, and list charts and kustomizations under `workloads`"
+    raise InvalidInput(texts[0].folder, None, f"expected the files of a control plane, got {count} without any: {advice}")
 
 
 def _drop_unused_patches(files: list[File]) -> list[File]:
@@ -161,30 +186,30 @@ def _identify(file: File) -> dict[str, object]:
     return {aspect: value for aspect, value in aspects.items() if value is not None}
 
 
-def _choose_workloads(manifests: list[File], plane: list[File], rendered: set[str], *, has_description: bool) -> set[str]:
+def _choose_workloads(files: Sequence[File], setups: set[str], mixed: set[str], *, has_description: bool) -> set[str]:
     """Return the files whose objects are timed. Those elsewhere in a repository may be examples, or for another cluster."""
-    with_plane = {file.text.folder for file in plane}
+    plane = [file for file in files if file.role is Role.PLANE]
+    rendered = {PurePath(file.folder) for file in files if os.path.basename(file.text.file) in RENDERED}
     with_dump = {file.text.folder for file in plane if file.facts.nodes}
     # A balancer names no workers, on which pods could run.
     knows_machines = has_description or any(file.facts.counts or file.facts.configured for file in plane)
-    parents = {*map(PurePath, rendered)}
     beside = {file.folder for file in plane} if knows_machines else set()
 
     def is_timed(file: File) -> bool:
         root = file.text.folder
-        if root not in with_plane and PurePath(root) in parents:
+        if root not in setups and PurePath(root) in rendered:
             return True  # The user has given an application, and is told to render it.
-        if file.text.file.endswith(TEMPLATES) or (file.text.is_template and not file.facts.objects):
+        if not rendered.isdisjoint(PurePath(file.text.file).parents):
             return False
-        if not parents.isdisjoint(PurePath(file.text.file).parents):
+        if not file.is_readable and (file.text.is_template or root in mixed):
             return False
-        return root not in with_plane or root in with_dump or file.folder in beside
+        return root not in setups or root in with_dump or file.folder in beside
 
-    return {file.text.file for file in manifests if is_timed(file)}
+    return {file.text.file for file in files if file.role is Role.MANIFESTS and is_timed(file)}
 
 
-def _is_webhook(kind: str) -> bool:
-    return kind.endswith("WebhookConfiguration")
+def _is_webhook(manifest: Manifest) -> bool:
+    return str(manifest.value["kind"]).endswith("WebhookConfiguration")
 
 
 def _read_scripts(facts: Facts, files: Sequence[File], read: Sequence[Text], limits: Limits) -> list[str]:
@@ -195,7 +220,7 @@ def _read_scripts(facts: Facts, files: Sequence[File], read: Sequence[Text], lim
         text = file.text
         is_values = bool(VALUES.search(text.file)) and not OBJECT.search(text.content)
         is_application = file.role is Role.MANIFESTS or is_values
-        if suspicion := Script(text, is_application=is_application).read(facts, read):
+        if suspicion := Script(text, read, is_application=is_application).read(facts):
             facts.add_gap(
                 os.path.basename(text.file), f"the line at {suspicion.source}, which {suspicion.reason}", suspicion.source
             )
@@ -215,10 +240,14 @@ def _describe_selection(plane: Sequence[File], ignored: Sequence[str], untimed: 
         if plane:
             folders = _name_some(_list_outermost([file.folder or "." for file in plane]))
             sentences[0] += f", and has read {format_count(len(plane), 'file')} in {folders}"
-    if names := [file.text.file for file in untimed if any(has_pods(own.value) for own in file.facts.objects)]:
+    if names := [file.text.file for file in untimed if _may_have_pods(file)]:
         which = names[0] if len(names) == 1 else f"{names[0]} and {format_count(len(names) - 1, 'other file')}"
         sentences.append(f"the workloads in {which} were not checked; to check them, list them under `workloads`")
     return sentences
+
+
+def _may_have_pods(file: File) -> bool:
+    return any(has_pods(own.value) for own in file.facts.objects) or (not file.is_readable and "containers:" in file.text.content)
 
 
 def _list_outermost(folders: Sequence[str]) -> list[str]:

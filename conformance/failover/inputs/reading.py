@@ -306,6 +306,10 @@ def _read(tree: Tree, opened: Files, files: Sequence[Loaded], limits: Limits) ->
     except NoWorkload:
         if given.workloads:
             raise
+    except InvalidInput as error:
+        if given.workloads or not facts.has_stray_workloads:
+            raise
+        facts.scope.append(f"the workloads beside the control plane were not checked, because of {error}")
     else:
         objects = inputs.objects if facts.nodes else replace_nodes(inputs.objects, given, plane)
         minor = plane.version.choice.unmodelled_minor

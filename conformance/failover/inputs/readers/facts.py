@@ -166,6 +166,8 @@ class Facts:
     nodes: list[Json] = field(default_factory=list)
     objects: list[Manifest] = field(default_factory=list)
     """All that belongs into the cluster: not the configurations, and not the files of static pods."""
+    has_stray_workloads: bool = False
+    """Whether some of `objects` only happen to lie in a folder with the control plane, so that a mistake in them is no error."""
     running: dict[str, Machine] = field(default_factory=dict)
     """The machines of a dump."""
     configured: list[Machine] = field(default_factory=list)

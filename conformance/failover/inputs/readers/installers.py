@@ -58,7 +58,7 @@ INSTALLERS = (
     Installer(
         "nginx",
         "`endpoint`, with `check: {path: tcp}` and `idle-timeout`",
-        line=r"[ \t]*upstream +(\S*(kube|k8s|k3s|rke)\S* *\{|\S+ *\{(?s:.{0,2000}):6443)",
+        line=r"[ \t]*upstream +(\S{0,80}(kube|k8s|k3s|rke)\S{0,80} *\{|\S+ *\{(?s:.{0,2000}):6443)",
     ),
     Installer(
         "etcd",
@@ -71,6 +71,8 @@ TELLING_NAME = re.compile(
     re.IGNORECASE,
 )
 """A kind or a key with which a custom object could describe a control plane."""
+TELLING_KIND = re.compile(r"Cluster$|ControlPlane|(?<!Encryption)Config(uration)?$")
+"""In a repository, only such a kind counts, since many applications have an `etcd` or an `APIServer` of their own."""
 DEPLOYERS = ("HelmChart", "HelmChartConfig", "HelmRelease", "Application")
 LABELS = {"metadata", "status", "labels", "matchLabels", "selector", "nodeSelector"}
 
@@ -94,7 +96,7 @@ def read_object(facts: Facts, document: Field, *, is_custom: bool) -> bool:
             return True
     if kind in DEPLOYERS:
         is_telling = bool(re.search("kube-vip(?!-cloud)", document.text))
-    elif is_custom:
+    elif is_custom and (not document.within.folder or TELLING_KIND.search(kind)):
         keys = [key for inner in document.walk() if LABELS.isdisjoint(inner.keys) for key in inner.list_keys()]
         is_telling = any(map(TELLING_NAME.search, [kind, *keys])) or bool(re.fullmatch("Kube(let|Cluster)Config", kind))
     else:

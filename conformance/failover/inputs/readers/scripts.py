@@ -20,13 +20,18 @@ from kubeproof.conformance.failover.inputs.readers.provisioning import list_inst
 from kubeproof.conformance.failover.inputs.readers.texts import Text
 from kubeproof.conformance.failover.inputs.records import ETCD, Setting, Source
 
-REMARK = re.compile(r"(?m)^[ \t]*(?:#|//|-? *(?:name|msg|desc|description) *[:=] |(?:echo|printf) (?!.*(?:[>|]|\$\(|&&|;))).*")
+REMARK = re.compile(
+    r"(?m)^[ \t]*(?:#|//|(?:- *)?(?:name|msg|desc|description) *[:=] \S+ \S|(?:echo|printf) (?!.*(?:[>|]|\$\(|&&|;))).*"
+)
 """A line that only talks: a comment, the name of a task, or a message."""
+COPY = re.compile(r"(?m)^[ \t]*(?:sudo )?(?:s?cp|dest:) [^\n\r;&|]*$")
+"""To put a file that was read into its place changes nothing."""
 COMPONENT = r"(?:api-?server|controller(?:-?manager)?|scheduler|etcd)"
 OWN_FILE = (
     r"(?:haproxy\.cfg|keepalived\.conf|rancher/(?:k3s|rke2)/config|kube-?(?:vip|adm)[\w.-]{0,40}\.(?:ya?ml|conf)|talconfig)"
 )
 EDITOR = r"\b(?:g?sed|perl|yq)\b[^|;\n]{0,400}? (?:-[a-z]{0,3}i|--in-?place)\b"
+CHANGES_FILE = "may change a file of the control plane"
 SETTINGS = {
     "may set a flag of the control plane": (
         r"node-?monitor-?(?:grace|period)|unreachable-?toleration|node-eviction-rate|unhealthy-zone-threshold|large-cluster-size"
@@ -40,13 +45,10 @@ SETTINGS = {
     ),
     "may write a configuration of the control plane": (
         r"kubeadm\.k8s\.io/|kubeschedulerconfiguration|controlplane\.cluster\.x-k8s|(?:kops\.k8s|k0sproject)\.io/v1"
+        r"|^ *- (?:/usr/local/bin/)?kube-(?:apiserver|controller-manager|scheduler)\s+- --"
         r"|(?:provisioning|management)\.cattle\.io/v\d\s+kind: cluster\s"
     ),
-    "may change a file of the control plane": (
-        r"(?<!mkdir -p /etc)(?<!podpath: /etc)(?<!path=/etc)/kubernetes/manifests|/agent/pod-manifests"
-        rf"|(?:{EDITOR}|>|\btee\b|\bpatch\b|\b(?:curl|wget)\b)[^\n]{{0,400}}{OWN_FILE}"
-        rf"|(?:lineinfile|blockinfile|replace):(?:(?!\n *- ).|\n(?! *- )){{0,600}}?{OWN_FILE}"
-    ),
+    CHANGES_FILE: (r"(?<!mkdir -p /etc)(?<!podpath: /etc)(?<!path=/etc)/kubernetes/manifests|/agent/pod-manifests/"),
 }
 """What only a control plane has, by what the line may do."""
 SHARED_SETTINGS = {
@@ -60,14 +62,22 @@ SHARED_SETTINGS = {
         r"|etcdctl[^\n]{0,400} member (?:add|remove)"
         r"|resource \"(?:rancher2-cluster(?:-v2)?|aws-eks-cluster|google-container-cluster|\w+-kubernetes-cluster)\""
     ),
+    "may be a configuration of the control plane": (
+        r"^(?:cluster-init|tls-san):|^(?:machine|cluster):\s+(?:type: (?:controlplane|init)|features|network|apiserver|etcd)\b"
+        r"|^clustername:(?s:.{0,4000}?)controlplane: "
+    ),
     "may change the endpoint": (
         r"systemctl (?:disable|mask)[^\n]{0,40}(?:keepalived|haproxy)|^[ \t]*(?:default-server|advert-int|option httpchk)\s"
     ),
 }
 """What an application may have too, such as the election of its operator. It does not count in manifests and Helm values."""
 TALOS_PATCH = re.compile(r"(?:--config-patch[a-z-]*|talosctl[^\n]{0,200} (?:--patch(?:-file)?|-p))[ =]+[\"']?([^\s\"']+)")
-OTHER_FILE = re.compile(rf"{EDITOR}[^\n]{{0,400}} \"?(?:\$[\w{{}}]+|\{{\}})\"?(?:\s|$)")
-"""An edit of a file that a variable or `find` names."""
+EDIT = re.compile(
+    rf"(?:{EDITOR}|>|\b(?:tee|patch|curl|wget)\b)[^\n]{{0,400}}{OWN_FILE}"
+    rf"|(?:lineinfile|blockinfile|replace):(?:.|\n(?! *- )){{0,600}}?{OWN_FILE}"
+    rf"|{EDITOR}[^\n]{{0,400}} \"?(?:\$[\w{{}}]+|\{{\}})\"?(?:\s|$)"
+)
+"""A command or a task of Ansible that writes such a file, or one that a variable or `find` names."""
 KUBEADM_INIT = re.compile(r"kubeadm[\"', ]+init\b(?! phase)")
 KUBEADM_CHANGE = re.compile(r"--(?:experimental-)?patches\b|--skip-phases[ =]\S*(?:etcd|control-plane)|--feature-gates")
 STARTS_ETCD = re.compile(r"cluster-init(?![=:] ?false)|K3S_CLUSTER_INIT|k3sup[\s\S]{0,400}--cluster\s")
@@ -100,25 +110,31 @@ def read_installations(facts: Facts, texts: Sequence[Text]) -> None:
 
 
 class Script:
-    """A file that no reader takes. `is_application` says that it has manifests or Helm values."""
+    """A file that no reader takes. `read` has those that one took. `is_application` says that it has manifests or Helm values."""
 
-    def __init__(self, text: Text, *, is_application: bool) -> None:
+    def __init__(self, text: Text, read: Sequence[Text], *, is_application: bool) -> None:
+        self._read = read
         self._text = text
         self._is_application = is_application
         # A continued line is joined with a carriage return, which no Text has, so that it still counts as a line.
         self._code = REMARK.sub("", text.content).replace("\\\n", " \r")
+        self._code = COPY.sub(lambda line: "" if any(map(self._was_read, line[0].split())) else line[0], self._code)
         self._words = self._code.lower().replace("_", "-")
 
-    def read(self, facts: Facts, read: Sequence[Text]) -> Suspicion | None:
-        """Note the addresses in its commands, and return its first suspicious line. `read` has the files that readers took."""
+    def read(self, facts: Facts) -> Suspicion | None:
+        """Note the addresses in its commands, and return its first suspicious line."""
         suspicions = [*self._search(SETTINGS)]
         if not self._is_application:
             suspicions += self._search(SHARED_SETTINGS)
-            suspicions += self._read_kubeadm(facts, read)
-            suspicions += self._read_talosctl(facts, read)
-            if re.search(OWN_FILE, self._words) and (edit := OTHER_FILE.search(self._words)):
-                suspicions.append(Suspicion(self._locate(edit), "may change a file of the control plane"))
+            suspicions += self._read_kubeadm(facts)
+            suspicions += self._read_talosctl(facts)
+        if re.search(OWN_FILE, self._words) and (edit := EDIT.search(self._words)):
+            suspicions.append(Suspicion(self._locate(edit), CHANGES_FILE))
         return min(suspicions, key=lambda suspicion: suspicion.source, default=None)
+
+    def _was_read(self, path: str) -> bool:
+        name = os.path.basename(path.strip("@\"'"))
+        return any(name == os.path.basename(text.file).removesuffix(".j2") for text in self._read)
 
     def _locate(self, found: re.Match[str]) -> Source:
         before = found.string[: found.start()]
@@ -129,7 +145,7 @@ class Script:
             if found := re.search(pattern, self._words, re.MULTILINE):
                 yield Suspicion(self._locate(found), reason)
 
-    def _read_kubeadm(self, facts: Facts, read: Sequence[Text]) -> Iterator[Suspicion]:
+    def _read_kubeadm(self, facts: Facts) -> Iterator[Suspicion]:
         command = KUBEADM_INIT.search(self._words)
         if command is None:
             return
@@ -139,17 +155,16 @@ class Script:
         for address in addresses:
             self._read_address(facts, address)
         if "--config" in self._words:
-            if not any("kubeadm.k8s.io/" in text.content for text in read):
+            if not any("kubeadm.k8s.io/" in text.content for text in self._read):
                 yield Suspicion(self._locate(command), "gives kubeadm a configuration that is in no file that was read")
         elif not addresses and (facts.balancers or facts.routers or facts.elected):
             yield Suspicion(self._locate(command), "runs `kubeadm init` without --control-plane-endpoint")
 
-    def _read_talosctl(self, facts: Facts, read: Sequence[Text]) -> Iterator[Suspicion]:
+    def _read_talosctl(self, facts: Facts) -> Iterator[Suspicion]:
         if "talosctl" not in self._words:
             return
-        names = {os.path.basename(text.file) for text in read}
         for patch in TALOS_PATCH.finditer(self._code):
-            if os.path.basename(patch[1].removeprefix("@")) not in names:
+            if not self._was_read(patch[1]):
                 yield Suspicion(self._locate(patch), "gives Talos a patch that is in no file that was read")
         for address in re.finditer(rf"gen config\s[^\n]{{0,400}}?https://{VALUE}", self._code):
             self._read_address(facts, address)

@@ -48,6 +48,8 @@ def list_gaps(spec):
 UNRELATED = {
     "install.sh": "#!/bin/sh\napt-get install haproxy\nsed -i /swap/d /etc/fstab\ncp haproxy.cfg /etc/haproxy/haproxy.cfg",
     "remarks.sh": "# --node-monitor-grace-period=9m\necho now run kubeadm init\nmkdir -p /etc/kubernetes/manifests",
+    "copy.sh": "sudo cp keepalived.conf /etc/kubernetes/manifests/",
+    "calico.yaml": "apiVersion: operator.tigera.io/v1\nkind: APIServer\nmetadata: {name: default}",
     "backup.sh": "ETCD_BACKUP_DIR=/backup\netcdctl snapshot save $ETCD_BACKUP_DIR/db",
     "hosts": "192.0.2.10 api",
     "inventory.ini": "[masters]\nm1\nm2\nm3\n[workers]\nw1",
@@ -93,6 +95,7 @@ def test_an_archive_and_a_dangling_link_are_ignored():
         "- name: tune\n  lineinfile:\n    line: x\n    path: /etc/haproxy/haproxy.cfg",
         f"token: {SECRET}\nleader_elect_lease_duration: 10m\nuser: me",
         "{% if slow %}\nETCD_ELECTION_TIMEOUT={{ slow }}\n{% endif %}".replace("ETCD_", "etcd_"),
+        "arguments:\n- name: node-monitor-grace-period\n  value: 9m",
         "[all]\n[etcd]\nm1",
         "#!/bin/sh\nkubeadm init --upload-certs",
         "#!/bin/sh\nkubeadm init --config elsewhere.yaml",
@@ -171,8 +174,16 @@ def test_several_clusters_are_named_and_not_mixed(first, second):
 
 
 def test_a_folder_without_a_control_plane_is_refused():
-    with pytest.raises(InvalidInput, match="got 19 files without any"):
-        read(UNRELATED)
+    with pytest.raises(InvalidInput, match="got 20 files without any"):
+        read({name: text for name, text in UNRELATED.items() if name != "copy.sh"})
+    assert "zones" in read({"README.md": "Run `kubeadm init`."}).ignorable
+
+
+@pytest.mark.parametrize("text", [WEB.replace("apps/v1", "apps/v1beta9"), "apiVersion: v1\nkind: Pod\ncontainers: ["])
+def test_a_mistake_in_a_workload_is_an_error_only_in_a_folder_that_was_collected_for_kubeproof(text):
+    with pytest.raises(InvalidInput, match=r"web\.yaml"):
+        read({"talconfig.yaml": TALCONFIG, "web.yaml": text})
+    assert any("were not checked" in sentence for sentence in read({"Makefile": "all:"}).scope)
 
 
 @pytest.mark.parametrize(("name", "count"), [("lb/web.yaml", 1), ("apps/web.yaml", 0)])
