@@ -3,8 +3,8 @@
 When several files describe the same thing, they are combined by these rules:
 
 - Machines come from the first of these that is given: `machines`, a dump, `zones`, or the installer's files. If there is none,
-  the result is `UNKNOWN`, and shows a guess: one node for each server of the balancer or each member of etcd, or else three
-  nodes. A file of k3s without a datastore stands for one node.
+  three or more servers of a redundant balancer are the nodes. Anything else is a guess and a gap: one node for each server or
+  each member of etcd, or else three nodes. A file of k3s without a datastore stands for one node.
 - Addresses are not part of `zones`. So its first machine gets the first address in the balancer's list, its second machine the
   second, and so on.
 - Flags in a description override those in other files, and a patch overrides its base. Different nodes may have different
