@@ -13,10 +13,8 @@ from functools import cache
 from itertools import groupby
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.english import format_count, join_with_and, number_sentences, pluralize  # noqa: F401
-from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application  # noqa: F401
+from kubeproof.conformance.run.english import join_with_and, pluralize
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values, conceal
-from kubeproof.conformance.systems.kubernetes.objects.unschedulable import shorten_scheduler_message  # noqa: F401
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import Object, collection_of
 
