@@ -145,13 +145,15 @@ class ComponentLogs:
         plain = None if self._files[path].has_exit else find_plain_output(text)
         if plain and (plain[1].time or path not in self.paths):
             self._add(path, *plain)
-        logs = [log for log in self._logs.values() if log.path == path]
-        if self._files[path].has_exit and len(logs) == 1 and (program := find_usage(text)):
-            logs[0].program = program
-            self.paths.add(path)
-        latest = max((log for log in logs if log.entries), key=lambda log: log.entries[-1].line, default=None)
-        if latest and (ending := find_ending(text)) and ending.line > self._files[path].dated_line:
-            latest.ending = ending
+        if self._files[path].has_exit and (program := find_usage(text)):
+            logs = [log for log in self._logs.values() if log.path == path]
+            if len(logs) == 1:
+                logs[0].program = program
+                self.paths.add(path)
+        if path in self.paths and (ending := find_ending(text)) and ending.line > self._files[path].dated_line:
+            logs = [log for log in self._logs.values() if log.path == path and log.entries]
+            if logs:
+                max(logs, key=lambda log: log.entries[-1].line).ending = ending
 
     def recognizes(self, block: bytes) -> bool:
         """Read some lines up to the first that is known, and return whether there is one."""
