@@ -14,7 +14,7 @@ from itertools import combinations
 from pathlib import PurePath
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.inputs.discovery import OBJECT, discover, open_text, read_alone
+from kubeproof.conformance.failover.inputs.discovery import OBJECT, discover, open_text, parse_documents, read_alone
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, is_ip, is_name
 from kubeproof.conformance.failover.inputs.readers.facts import Facts
 from kubeproof.conformance.failover.inputs.readers.provisioning import list_installations
@@ -25,7 +25,6 @@ from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
-from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 
 RENDERED = ("Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization")
 """The manifests in and below a folder with such a file are not what a cluster gets."""
@@ -39,7 +38,18 @@ SIGN = re.compile(
     re.MULTILINE,
 )
 """A file that cannot be parsed belongs to the control plane if it has such a line."""
+KIND = re.compile(r"\nkind: *[\"']?(\w*)")
+TELLING_KIND = re.compile(
+    r"|Node|Pod|ClusterClass|Shoot|\w*(List|Cluster|Config|Configuration|ControlPlane\w*)|(Machine|Kube)\w+"
+)
+TELLING_WORDS = (
+    *("kube-apiserver", "kube-controller", "kube-scheduler", "kube-proxy", "kubelet", "etcd", "kubernetes/manifests", "6443"),
+    *("kube-vip", "vip_", "cp_enable", "vrrp", "keepalived", "haproxy.cfg", "\nmachine:", "\ncluster:"),
+    *("kubeadm", "rancher/k3s", "rancher/rke2", "talconfig", "kops.", "kops/", "k3d.io", "kubeone", "kubekey"),
+)
+"""A manifest that a reader takes, or that may change a setting, has one of these words or such a kind."""
 TEMPLATES = (".j2", ".jinja", ".tpl", ".tmpl", ".tftpl", ".erb", ".template")
+WORKLOAD = re.compile(r'containers"?:|kind: (HelmRelease|Application)\b')
 VALUES = re.compile(r"values[^/]*\.ya?ml$")
 NAMED_MAX = 5
 
@@ -58,8 +68,8 @@ class File(NamedTuple):
     text: Text
     role: Role
     facts: Facts
-    is_readable: bool = True
-    """False if it is broken, or must be rendered first."""
+    is_ordinary: bool = False
+    """Whether it surely has no setting of a control plane. To save time, it is then neither parsed nor searched."""
 
     @property
     def folder(self) -> str:
@@ -77,7 +87,7 @@ def read_files(texts: Sequence[Text], limits: Limits, *, has_description: bool) 
     setups = _list_setups(files, limits)
     # A folder with other files too was not collected for kubeproof.
     mixed = setups & {file.text.folder for file in files if file.role is Role.OTHER and file.text.content}
-    timed = _choose_workloads(files, setups, mixed, has_description=has_description)
+    timed = _choose_workloads(files, setups, mixed, limits, has_description=has_description)
     untimed = {file.text.file: file for file in files if file.role is Role.MANIFESTS and file.text.file not in timed}
     with_webhooks = {name for name, file in untimed.items() if any(map(_is_webhook, file.facts.objects))}
     chosen = {file.text.file for file in plane} | timed | with_webhooks
@@ -101,6 +111,10 @@ def _assess(text: Text, limits: Limits) -> File:
     facts = Facts()
     if CODE.search(text.file) or text.content.startswith("#!/"):
         return File(text, Role.OTHER, facts)
+    if '"gridPos"' in text.content and '"apiVersion"' not in text.content and text.file.endswith(".json"):  # Grafana's dashboard
+        return File(text, Role.OTHER, facts, is_ordinary=True)
+    if _is_ordinary(text):
+        return File(text, Role.MANIFESTS, facts, is_ordinary=True)
     try:
         read_alone(facts, text, limits)
     except InvalidSetting:
@@ -108,14 +122,27 @@ def _assess(text: Text, limits: Limits) -> File:
     except InvalidInput:
         if SIGN.search(text.content):
             return File(text, Role.PLANE, facts)
-        return File(text, Role.MANIFESTS if API_VERSION.search(text.content) else Role.OTHER, facts, is_readable=False)
+        return File(text, Role.MANIFESTS if API_VERSION.search(text.content) else Role.OTHER, facts)
     if facts.recognised or facts.nodes:
         return File(text, Role.PLANE, facts)
-    if facts.objects:
-        return File(text, Role.MANIFESTS, facts, is_readable=not (facts.gaps or text.file.endswith(TEMPLATES)))
-    if text.is_template and API_VERSION.search(text.content):
-        return File(text, Role.MANIFESTS, facts, is_readable=False)
-    return File(text, Role.OTHER, facts)
+    has_objects = facts.objects or (text.is_template and API_VERSION.search(text.content))
+    return File(text, Role.MANIFESTS if has_objects else Role.OTHER, facts)
+
+
+def _is_ordinary(text: Text) -> bool:
+    kinds = KIND.findall(f"\n{text.content}")
+    if not kinds or len(kinds) != f"\n{text.content}".count("\napiVersion:") or any(map(TELLING_KIND.fullmatch, kinds)):
+        return False
+    content = text.content.lower()
+    return not any(word in content for word in TELLING_WORDS)
+
+
+def _is_parsable(text: Text, limits: Limits) -> bool:
+    try:
+        parse_documents(text, limits)
+    except InvalidInput:
+        return False
+    return not text.file.endswith(TEMPLATES)
 
 
 def _list_setups(files: Sequence[File], limits: Limits) -> set[str]:
@@ -186,7 +213,9 @@ def _identify(file: File) -> dict[str, object]:
     return {aspect: value for aspect, value in aspects.items() if value is not None}
 
 
-def _choose_workloads(files: Sequence[File], setups: set[str], mixed: set[str], *, has_description: bool) -> set[str]:
+def _choose_workloads(
+    files: Sequence[File], setups: set[str], mixed: set[str], limits: Limits, *, has_description: bool
+) -> set[str]:
     """Return the files whose objects are timed. Those elsewhere in a repository may be examples, or for another cluster."""
     plane = [file for file in files if file.role is Role.PLANE]
     rendered = {PurePath(file.folder) for file in files if os.path.basename(file.text.file) in RENDERED}
@@ -201,9 +230,9 @@ def _choose_workloads(files: Sequence[File], setups: set[str], mixed: set[str], 
             return True  # The user has given an application, and is told to render it.
         if not rendered.isdisjoint(PurePath(file.text.file).parents):
             return False
-        if not file.is_readable and (file.text.is_template or root in mixed):
+        if root in setups and root not in with_dump and file.folder not in beside:
             return False
-        return root not in setups or root in with_dump or file.folder in beside
+        return not (file.text.is_template or root in mixed) or _is_parsable(file.text, limits)
 
     return {file.text.file for file in files if file.role is Role.MANIFESTS and is_timed(file)}
 
@@ -216,6 +245,8 @@ def _read_scripts(facts: Facts, files: Sequence[File], read: Sequence[Text], lim
     """Note each file that may change a setting, and return the others."""
     scripts = []
     for file in files:
+        if file.is_ordinary:
+            continue
         limits.check()
         text = file.text
         is_values = bool(VALUES.search(text.file)) and not OBJECT.search(text.content)
@@ -240,14 +271,10 @@ def _describe_selection(plane: Sequence[File], ignored: Sequence[str], untimed: 
         if plane:
             folders = _name_some(_list_outermost([file.folder or "." for file in plane]))
             sentences[0] += f", and has read {format_count(len(plane), 'file')} in {folders}"
-    if names := [file.text.file for file in untimed if _may_have_pods(file)]:
+    if names := [file.text.file for file in untimed if WORKLOAD.search(file.text.content)]:
         which = names[0] if len(names) == 1 else f"{names[0]} and {format_count(len(names) - 1, 'other file')}"
         sentences.append(f"the workloads in {which} were not checked; to check them, list them under `workloads`")
     return sentences
-
-
-def _may_have_pods(file: File) -> bool:
-    return any(has_pods(own.value) for own in file.facts.objects) or (not file.is_readable and "containers:" in file.text.content)
 
 
 def _list_outermost(folders: Sequence[str]) -> list[str]:

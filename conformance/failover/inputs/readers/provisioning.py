@@ -28,7 +28,8 @@ SIGNS = {
     "kube-apiserver": r"ExecStart=\S*kube-apiserver\b",
 }
 """The commands, variables and resources with which each tool is run."""
-SIGN = re.compile("|".join(SIGNS.values()))
+SIGN = re.compile("|".join(SIGNS.values()).replace(r"\b", ""))
+"""Finds the files that may have one. Without word boundaries, that is several times as fast."""
 
 
 class Installation(NamedTuple):
