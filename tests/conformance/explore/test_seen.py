@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
+from math import exp, factorial
 from typing import Any
 
 import numpy as np
@@ -11,7 +12,7 @@ import pytest
 from kubeproof.conformance.explore import seen
 from kubeproof.conformance.explore.compiled.compiling import compiled, loop
 from kubeproof.conformance.explore.compiled.seen import add, find_or_add, is_in_line
-from kubeproof.conformance.explore.compiled.tables import SHORT_LINE, Fingerprints, Words
+from kubeproof.conformance.explore.compiled.tables import LINE, SHORT_LINE, Fingerprints, Words
 from kubeproof.conformance.explore.seen import LINES_MIN, VisitedStates
 
 
@@ -50,21 +51,33 @@ def test_what_was_added_is_known_after_growing(monkeypatch: pytest.MonkeyPatch) 
     assert np.count_nonzero(known.table.words) == len(everything)
 
 
+def predict_overflow(mean: float) -> float:
+    """Return the share of fingerprints that find their line full, if a line gets `mean` of them on average.
+
+    Fingerprints are random, so the number in a line has a Poisson distribution. A line stores at most SHORT_LINE of them.
+    """
+    counts = range(SHORT_LINE + 1, 10 * SHORT_LINE)
+    excess = sum((count - SHORT_LINE) * exp(-mean) * mean**count / factorial(count) for count in counts)
+    return excess / mean
+
+
 def test_what_was_added_is_known_after_fingerprints_are_shortened(monkeypatch: pytest.MonkeyPatch) -> None:
-    """They are all in the last lines of the table, which become as full as any may be."""
+    """They all fall into the last hundredth of the lines, which thus get the load of a full table in a hundredth of the time."""
     monkeypatch.setattr(seen, "SHORT_FROM", 2 * seen.SLOTS_MIN)
-    known, part = VisitedStates(), 100
+    known = VisitedStates()
+    part = 100
     some = fingerprints(LINES_MIN * SHORT_LINE // part, least=2**64 - 2**64 // part)
     few = some[:5000]
     assert add_all(known.table, few) == len(few)
-    for full in (0.114, 0.044):
+    for _ in range(2):  # The first growth shortens the fingerprints, and the second copies shortened ones.
         known.reserve(known.capacity + 1)
         assert add_all(known.table, few) == 0
         add_all(known.table, some)
         assert add_all(known.table, some) == 0
-        rest = np.count_nonzero(known.table.words)
-        assert rest / len(some) == pytest.approx(full, abs=0.003)
-        assert known_at_once(known.table, some) == len(some) - rest
+        overflow = np.count_nonzero(known.table.words)
+        used_lines = len(known.table.lines) / LINE / part
+        assert overflow / len(some) == pytest.approx(predict_overflow(len(some) / used_lines), rel=0.02)
+        assert known_at_once(known.table, some) == len(some) - overflow
         assert known_at_once(known.table, fingerprints(len(some), seed=2, least=int(some.min()))) == 0
 
 
@@ -79,14 +92,21 @@ def test_lines_tell_apart_what_differs_in_one_bit(monkeypatch: pytest.MonkeyPatc
 
 def test_a_large_table_takes_little_memory_for_each_state() -> None:
     """It is largest for each state in the moment in which it has just grown."""
-    known, slots, states = VisitedStates(), seen.LARGE, seen.LARGE * seen.LOAD_MAX_LARGE
+    whole_bytes = 8 / 0.9  # A state takes a word, and nine of ten words may be used.
+    short_bytes = (64 + 8 * 1.55) / 12  # Twelve states share a cache line, and 1.55 words for its overflow.
+    rounding = 1.001  # A table has whole lines, and some further words at its end.
+    known = VisitedStates()
+    slots = seen.LARGE
+    states = seen.LARGE * seen.LOAD_MAX_LARGE
     while states < 10**9:
+        # A table of whole fingerprints grows by a half, and one of shortened fingerprints by a quarter.
+        grown_bytes = 1.5 * whole_bytes if slots < seen.SHORT_FROM else 1.25 * short_bytes
         slots = seen.choose_next_size(slots)
         known._allocate(slots)
         size = sum(each.nbytes for each in known.table)
-        assert size / states < (13.4 if states < 2 * 10**8 else 8.1)
+        assert size / states < grown_bytes * rounding
         states = known.capacity
-    assert size / states < 6.4
+    assert size / states < short_bytes * rounding
 
 
 def test_numbers_move_along() -> None:
