@@ -15,8 +15,9 @@ from pathlib import PurePath
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.inputs.discovery import OBJECT, discover, open_text, parse_documents, read_alone
+from kubeproof.conformance.failover.inputs.flags import is_decisive
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, is_ip, is_name
-from kubeproof.conformance.failover.inputs.readers.facts import Facts
+from kubeproof.conformance.failover.inputs.readers.facts import Facts, Value
 from kubeproof.conformance.failover.inputs.readers.provisioning import list_installations
 from kubeproof.conformance.failover.inputs.readers.scripts import Script, read_installations
 from kubeproof.conformance.failover.inputs.readers.texts import InvalidSetting, Text
@@ -173,7 +174,17 @@ def _drop_unused_patches(files: list[File]) -> list[File]:
         is_patch = _is_talos(file) and not (file.facts.counts or file.facts.configured)
         return is_patch and os.path.realpath(file.text.file) not in listed
 
-    return [file._replace(role=Role.OTHER) if owners and is_unused(file) else file for file in files]
+    return [
+        file._replace(role=Role.OTHER, is_ordinary=not _could_matter(file.facts)) if owners and is_unused(file) else file
+        for file in files
+    ]
+
+
+def _could_matter(patch: Facts) -> bool:
+    """Whether a patch would change a failover, if it were applied by hand."""
+    has_flags = any(is_decisive(name, flag.text) for own in patch.flag_sets for name, flag in own.flags.items())
+    lacks_prism = isinstance(patch.keys.get("node-endpoint"), Value)
+    return bool(has_flags or lacks_prism or patch.elected or patch.api_addresses or patch.gaps)
 
 
 def _is_talos(file: File) -> bool:

@@ -40,7 +40,10 @@ TELLING_KEY = re.compile(
 )
 """Other tools have the keys `machine` and `cluster` too, but not with these inside."""
 PATCH_PATH = re.compile(r"/(machine|cluster)(/[^/]+){0,20}")
-DECISIVE_PATH = re.compile(r"kubePrism|interfaces|extraArgs|extraConfig|nodeTaints|(^|features|network|kubelet|etcd|apiServer)$")
+DECISIVE_PATH = re.compile(
+    r"kubePrism|interfaces|extraArgs|extraConfig|nodeTaints|controlPlane|scheduler|allowScheduling|\benv\b|\bpods\b|zone"
+    r"|(^|machine|cluster|type|features|network|kubelet|etcd|apiServer|controllerManager|nodeLabels)$"
+)
 """A patch that deletes such a part, or a whole document, could change a failover."""
 _COMPONENT: dict[str, Shape] = {"image": SCALAR, "enabled": SWITCH, "env": ENTRIES, "extraArgs": ENTRIES}
 _SCHEDULER: Shape = _COMPONENT | {"config": kubeadm.SCHEDULER_SHAPE}
@@ -202,7 +205,7 @@ def _read_operation(facts: Facts, operation: Field) -> None:
     if operation.get("op").text in ("add", "replace") and PATCH_PATH.fullmatch(path):
         value = nest(path.split("/")[1:], operation.get("value").value)
         _read_configuration(facts, operation.rewrite(value))
-    elif "admissionControl" not in path:
+    elif DECISIVE_PATH.search(path) or (operation.get("op").text != "remove" and "admissionControl" not in path):
         facts.add_gap("patches", f"the operation at {operation.source} (give the patched configuration)")
 
 

@@ -146,6 +146,13 @@ def test_the_patches_beside_talconfig_are_read(path):
     assert (list_gaps(spec), spec.plane.get("m1", ETCD).timers.etcd_election) == ([], 3)
 
 
+def test_a_patch_that_cannot_matter_is_no_gap():
+    removal = "- {op: remove, path: /machine/nodeLabels/example.org~1role}"
+    unlisted = "machine:\n  network: {nameservers: [192.0.2.53]}"
+    assert list_gaps(read({"talconfig.yaml": PATCHED, "patches/etcd.yaml": removal, "patches/dns.yaml": unlisted})) == []
+    assert list_gaps(read({"patches/etcd.yaml": removal.replace("nodeLabels", "network/interfaces")}))
+
+
 @pytest.mark.parametrize(
     ("text", "gap"),
     [
