@@ -199,10 +199,10 @@ def _cite_unplaced_error(components: ComponentLogs) -> list[Gap]:
     """Return the gap for an error that the timeline lacks, since its time or its program is unknown."""
     if error := components.undated_error:
         why = f'a process logs the error "{error.what}"; that line has no time: {NO_TIMES}'
-        return [Gap(GapKind.UNSETTLED, why, (RECOVERS,), (error.file or "", error.line))]
+        return [Gap(GapKind.UNSETTLED, why, (), (error.file or "", error.line))]
     if printed := components.unattributed:
         why = f'an unknown program prints "{shorten_error(printed[0].text)}"; {NAME_THE_FILE}'
-        return [Gap(GapKind.UNSETTLED, why, (RECOVERS,), (printed[0].log.path, printed[0].line))]
+        return [Gap(GapKind.UNSETTLED, why, (), (printed[0].log.path, printed[0].line))]
     return []
 
 

@@ -352,7 +352,8 @@ def _make_entry(log: Log, line: int, found: MessageMatch, time: Time, pid: str) 
 def _quote_undated(found: MessageMatch) -> str:
     """Return the error of a line that a known program has logged, or ""."""
     if found.pattern.kind in _WITH_ERROR:
-        return quote_error(found.text, found.end)
+        error = quote_error(found.text, found.end)
+        return error and shorten_error(f"{found.text[found.text.rfind(' ', 0, found.at) + 1 : found.end]}: {error}")
     header = match_header(found.text) if found.pattern.kind in (Kind.ERROR, Kind.COMPLAINS) else None
     return _quote_complaint(header) if header and header.pattern.kind is Kind.COMPLAINS else ""
 
