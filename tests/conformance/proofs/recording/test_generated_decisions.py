@@ -46,7 +46,7 @@ CAREFUL = {
     "F": [
         "(a.token == a.wanted)",
         "(a.token != 'x')",
-        "(a.wanted == $V)",
+        "(a.wanted == $C)",
         "($F | $F)",
         "functools.reduce(operator.and_, [$F, $F])",
     ],
