@@ -59,8 +59,8 @@ def _has_other_effects(inputs: Inputs) -> bool:
         return True
     if assessment.former is not None or assessment.written.new != assessment.written.old:
         return True
-    # These are gaps only in some events or properties, so they would be lost with the search.
-    if any(owner.events and owner.ref not in inputs.inherited for owner in inputs.left_out):
+    # Unexplored pods and new risks leave gaps in some events and properties, which would be lost with the search.
+    if any(owner.ref not in inputs.inherited for owner in inputs.left_out):
         return True
     new_risks = [risk for risk in inputs.risks if risk.key not in inputs.inherited]
     return any(risk.effect in (Effect.FACT, Effect.GAP) or risk.accepted_as in inputs.forbidden for risk in new_risks)
