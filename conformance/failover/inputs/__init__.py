@@ -1,7 +1,7 @@
 """Reads the user's files into a `ClusterSpec`: a control plane, its workloads, the failures to try, and the limits.
 
     reading  description  discovery  readers/   the user's files
-    folders                                     which files of a folder matter
+    folders  roles                              which files of a folder matter
     merging/  flags  gates  versions            what these say together
     layout  expansion  records  plane  spec     one record for each process
     clients                                     the address of each client

@@ -9,19 +9,16 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Sequence
-from enum import Enum, auto
 from itertools import combinations
 from pathlib import PurePath
-from typing import NamedTuple
 
-from kubeproof.conformance.failover.inputs.discovery import OBJECT, discover, open_text, parse_documents, read_alone
-from kubeproof.conformance.failover.inputs.flags import is_decisive
-from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, is_ip, is_name
-from kubeproof.conformance.failover.inputs.readers.facts import Facts, Value
+from kubeproof.conformance.failover.inputs.discovery import OBJECT, discover, open_text
+from kubeproof.conformance.failover.inputs.readers.facts import Facts
 from kubeproof.conformance.failover.inputs.readers.provisioning import list_installations
 from kubeproof.conformance.failover.inputs.readers.scripts import Script, read_installations
-from kubeproof.conformance.failover.inputs.readers.texts import InvalidSetting, Text
+from kubeproof.conformance.failover.inputs.readers.texts import Text
 from kubeproof.conformance.failover.inputs.records import Source
+from kubeproof.conformance.failover.inputs.roles import File, Role, assess, drop_unused_patches, identify, is_parsable
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -29,58 +26,14 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 
 RENDERED = ("Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization")
 """The manifests in and below a folder with such a file are not what a cluster gets."""
-CODE = re.compile(r"\.(go|py|rb|[jt]sx?|rs|java|tf|tfvars|hcl|(ba|z)?sh|ps1|nix|html|css|lock|sum)$|(Vagrant|Make|Docker)file$")
-"""A program may contain the text of a configuration, and do anything with it."""
-API_VERSION = re.compile(r'^(?:- )?apiVersion:|"apiVersion"', re.MULTILINE)
-SIGN = re.compile(
-    r'^[ -]*"?kind"?: *"?(Node(List)?|(Cluster|Init|Join|Kubelet|KubeScheduler)Configuration|KubeadmControlPlane)\b'
-    r"|^(cluster-init|tls-san|talosVersion):|^(machine|cluster):\n +(type|features|network|apiServer|etcd):"
-    r"|^ *- (/usr/local/bin/)?kube-(apiserver|controller-manager|scheduler)$",
-    re.MULTILINE,
-)
-"""A file that cannot be parsed belongs to the control plane if it has such a line."""
-KIND = re.compile(r"\nkind: *[\"']?(\w*)")
-TELLING_KIND = re.compile(
-    r"|Node|Pod|ClusterClass|Shoot|\w*(List|Cluster|Config|Configuration|ControlPlane\w*)|(Machine|Kube)\w+"
-)
-TELLING_WORDS = (
-    *("kube-apiserver", "kube-controller", "kube-scheduler", "kube-proxy", "kubelet", "etcd", "kubernetes/manifests", "6443"),
-    *("kube-vip", "vip_", "cp_enable", "vrrp", "keepalived", "haproxy.cfg", "\nmachine:", "\ncluster:"),
-    *("kubeadm", "rancher/k3s", "rancher/rke2", "talconfig", "kops.", "kops/", "k3d.io", "kubeone", "kubekey"),
-)
-"""A manifest that a reader takes, or that may change a setting, has one of these words or such a kind."""
-TEMPLATES = (".j2", ".jinja", ".tpl", ".tmpl", ".tftpl", ".erb", ".template")
 WORKLOAD = re.compile(r'containers"?:|kind: (HelmRelease|Application)\b')
 VALUES = re.compile(r"values[^/]*\.ya?ml$")
 NAMED_MAX = 5
 
 
-class Role(Enum):
-    """What a file of a folder is to the control plane."""
-
-    PLANE = auto()
-    MANIFESTS = auto()
-    OTHER = auto()
-
-
-class File(NamedTuple):
-    """A file of a folder, with what it says by itself."""
-
-    text: Text
-    role: Role
-    facts: Facts
-    is_ordinary: bool = False
-    """Whether it surely has no setting of a control plane. To save time, it is then neither parsed nor searched."""
-
-    @property
-    def folder(self) -> str:
-        """The folder in which it lies."""
-        return os.path.dirname(self.text.file)
-
-
 def read_files(texts: Sequence[Text], limits: Limits, *, has_description: bool) -> Facts:
     """Read the files that were named, and what matters of those that were found in folders. Raises InvalidInput."""
-    files = _drop_unused_patches([_assess(text, limits) for text in texts if text.folder])
+    files = drop_unused_patches([assess(text, limits) for text in texts if text.folder])
     if not files:
         return discover(texts, limits)
     plane = [file for file in files if file.role is Role.PLANE]
@@ -106,46 +59,6 @@ def read_files(texts: Sequence[Text], limits: Limits, *, has_description: bool) 
     return facts
 
 
-def _assess(text: Text, limits: Limits) -> File:
-    """Read a file by itself. What is wrong with it is reported only if it is then chosen."""
-    limits.check()
-    facts = Facts()
-    if CODE.search(text.file) or text.content.startswith("#!/"):
-        return File(text, Role.OTHER, facts)
-    if '"gridPos"' in text.content and '"apiVersion"' not in text.content and text.file.endswith(".json"):  # Grafana's dashboard
-        return File(text, Role.OTHER, facts, is_ordinary=True)
-    if _is_ordinary(text):
-        return File(text, Role.MANIFESTS, facts, is_ordinary=True)
-    try:
-        read_alone(facts, text, limits)
-    except InvalidSetting:
-        return File(text, Role.PLANE, facts)
-    except InvalidInput:
-        if SIGN.search(text.content):
-            return File(text, Role.PLANE, facts)
-        return File(text, Role.MANIFESTS if API_VERSION.search(text.content) else Role.OTHER, facts)
-    if facts.recognised or facts.nodes:
-        return File(text, Role.PLANE, facts)
-    has_objects = facts.objects or (text.is_template and API_VERSION.search(text.content))
-    return File(text, Role.MANIFESTS if has_objects else Role.OTHER, facts)
-
-
-def _is_ordinary(text: Text) -> bool:
-    kinds = KIND.findall(f"\n{text.content}")
-    if not kinds or len(kinds) != f"\n{text.content}".count("\napiVersion:") or any(map(TELLING_KIND.fullmatch, kinds)):
-        return False
-    content = text.content.lower()
-    return not any(word in content for word in TELLING_WORDS)
-
-
-def _is_parsable(text: Text, limits: Limits) -> bool:
-    try:
-        parse_documents(text, limits)
-    except InvalidInput:
-        return False
-    return not text.file.endswith(TEMPLATES)
-
-
 def _list_setups(files: Sequence[File], limits: Limits) -> set[str]:
     """Return the given folders that set up a control plane, if only with a script. Any other has only workloads."""
     setups = {file.text.folder for file in files if file.role is Role.PLANE}
@@ -165,35 +78,9 @@ def _find_instructions(texts: Sequence[Text], limits: Limits) -> list[Source]:
     raise InvalidInput(texts[0].folder, None, f"expected the files of a control plane, got {count} without any: {advice}")
 
 
-def _drop_unused_patches(files: list[File]) -> list[File]:
-    """talhelper applies only the patches that its configuration lists, but others often lie beside them."""
-    owners = [file for file in files if file.facts.counts and _is_talos(file)]
-    listed = {os.path.realpath(patch.path) for file in owners for patch in file.facts.patches}
-
-    def is_unused(file: File) -> bool:
-        is_patch = _is_talos(file) and not (file.facts.counts or file.facts.configured)
-        return is_patch and os.path.realpath(file.text.file) not in listed
-
-    return [
-        file._replace(role=Role.OTHER, is_ordinary=not _could_matter(file.facts)) if owners and is_unused(file) else file
-        for file in files
-    ]
-
-
-def _could_matter(patch: Facts) -> bool:
-    """Whether a patch would change a failover, if it were applied by hand."""
-    has_flags = any(is_decisive(name, flag.text) for own in patch.flag_sets for name, flag in own.flags.items())
-    lacks_prism = isinstance(patch.keys.get("node-endpoint"), Value)
-    return bool(has_flags or lacks_prism or patch.elected or patch.api_addresses or patch.gaps)
-
-
-def _is_talos(file: File) -> bool:
-    return "distribution" in file.facts.keys and file.facts.keys["distribution"].content == "talos"
-
-
 def _require_one_cluster(plane: Sequence[File]) -> None:
     """Refuse to mix several clusters, since the machines of one would hide what another lacks. Raises InvalidInput."""
-    identities = {(file.folder, *aspect): file for file in plane for aspect in _identify(file).items()}
+    identities = {(file.folder, *aspect): file for file in plane for aspect in identify(file).items()}
     folders: dict[str, File] = {}
     for (folder, aspect, value), (other_folder, other_aspect, other_value) in combinations(identities, 2):
         first = identities[folder, aspect, value]
@@ -204,24 +91,6 @@ def _require_one_cluster(plane: Sequence[File]) -> None:
         names = _name_some(sorted(file.text.file for file in folders.values()))
         problem = f"expected the files of one control plane, but {names} belong to different ones: give the folder of one"
         raise InvalidInput(next(iter(folders.values())).text.folder, None, problem)
-
-
-def _identify(file: File) -> dict[str, object]:
-    """Return what all files of one cluster agree on, as far as this one tells."""
-    facts = file.facts
-    virtual = [address for provider in (*facts.elected, *facts.routers) for address in provider.addresses]
-    hosts = [address.text for address in facts.api_addresses if is_name(address.text)]
-    backends = [host for balancer in facts.balancers for server in balancer.backends for host in server.addresses]
-    aspects = {
-        "definition": file.text.file if "control-plane" in facts.counts else None,
-        "founder": facts.founder,
-        "is Talos": _is_talos(file) if facts.configured else None,
-        "virtual address": frozenset(filter(is_ip, virtual)) or None,
-        "address": frozenset(filter(is_ip, hosts)) or None,
-        "name": frozenset(host for host in hosts if not is_ip(host)) or None,
-        "servers": frozenset(host for host in backends if is_ip(host) and host != LOCALHOST) or None,
-    }
-    return {aspect: value for aspect, value in aspects.items() if value is not None}
 
 
 def _choose_workloads(
@@ -243,7 +112,7 @@ def _choose_workloads(
             return False
         if root in setups and root not in with_dump and file.folder not in beside:
             return False
-        return not (file.text.is_template or root in mixed) or _is_parsable(file.text, limits)
+        return not (file.text.is_template or root in mixed) or is_parsable(file.text, limits)
 
     return {file.text.file for file in files if file.role is Role.MANIFESTS and is_timed(file)}
 
@@ -263,14 +132,13 @@ def _read_scripts(facts: Facts, files: Sequence[File], read: Sequence[Text], lim
         is_values = bool(VALUES.search(text.file)) and not OBJECT.search(text.content)
         is_application = file.role is Role.MANIFESTS or is_values
         if suspicion := Script(text, read, is_application=is_application).read(facts):
-            facts.add_gap(
-                os.path.basename(text.file), f"the line at {suspicion.source}, which {suspicion.reason}", suspicion.source
-            )
-            facts.recognised.append(suspicion.source)
+            source, reason = suspicion
+            facts.add_gap(os.path.basename(text.file), f"the line at {source}, which {reason}", source)
+            facts.recognised.append(source)
         if not is_application:
             scripts.append(text)
     read_installations(facts, scripts)
-    used = {own.file for own in (*facts.recognised, *facts.scripts)}
+    used = {source.file for source in facts.recognised} | {text.file for text in facts.scripts}
     return [file.text.file for file in files if file.text.file not in used]
 
 

@@ -59,6 +59,7 @@ from kubeproof.conformance.manifests.properties import PROPERTIES
 from kubeproof.conformance.manifests.reading import Inputs, NoWorkload, OnlyLeftOut, read_inputs
 from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.names import is_misspelling
 from kubeproof.conformance.run.ndjson import is_missing
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, GivenRelease, ReleaseChoice, choose_release, parse_release
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -227,8 +228,11 @@ def _find_description(text: Text, limits: Limits) -> Field | None:
 
 def _may_be_ours(text: Text) -> bool:
     """Whether a file of a folder may be a description. Vagrant or a chart may have `machines` or `zones`, too."""
-    keys = {*TOP_KEY.findall(text.content)}
-    if not keys & KEYS or 2 * len(keys & KEYS) < len(keys):
+    written = {*TOP_KEY.findall(text.content)}
+    if written.isdisjoint(KEYS):
+        return False
+    keys = {next((known for known in sorted(KEYS) if key == known or is_misspelling(key, known)), key) for key in written}
+    if 2 * len(keys & KEYS) < len(keys):
         return False
     is_on_top = os.path.samefile(os.path.dirname(text.file), text.folder)
     return bool(OWN_KEY.search(text.content)) or (is_on_top and keys <= KEYS - {"zones", "machines"})

@@ -30,7 +30,7 @@ COMPONENT = r"(?:api-?server|controller(?:-?manager)?|scheduler|etcd)"
 OWN_FILE = (
     r"(?:haproxy\.cfg|keepalived\.conf|rancher/(?:k3s|rke2)/config|kube-?(?:vip|adm)[\w.-]{0,40}\.(?:ya?ml|conf)|talconfig)"
 )
-EDITOR = r"\b(?:g?sed|perl|yq)\b[^|;\n]{0,400}? (?:-[a-z]{0,3}i|--in-?place)\b"
+EDITOR = r"(?>\b(?:g?sed|perl|yq)\b[^|;\n]{0,400}? (?:-[a-z]{0,3}i|--in-?place)\b)"
 CHANGES_FILE = "may change a file of the control plane"
 SETTINGS = {
     "may set a flag of the control plane": (

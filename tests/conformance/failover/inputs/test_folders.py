@@ -199,6 +199,11 @@ def test_only_the_workloads_beside_the_control_plane_are_timed(name, count):
     assert (len(spec.profiles), any("were not checked" in text for text in spec.scope)) == (count, not count)
 
 
+def test_a_description_with_a_slip_is_not_ignored():
+    with pytest.raises(InvalidInput, match="did you mean require"):
+        read(BALANCER | {"plane.yaml": "etcd: stacked\nrequir: {leader: 1s}"})
+
+
 def test_a_webhook_counts_wherever_it_lies():
     rule = {"operations": ["*"], "apiGroups": ["*"], "apiVersions": ["*"], "resources": ["*"]}
     hook = {"name": "all.example.org", "rules": [rule], "clientConfig": {"service": {"name": "a", "namespace": "b"}}}
