@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from tests.conformance.manifests import builders as b
 
 EXAMPLES = Path(__file__).parents[1] / "docs/examples/invariants.toml"
-VERDICTS = {0: "holds", 1: "violated"}
+VERDICTS = {0: "holds", 1: "violated", 2: "unknown"}
 FLOOR = """[invariants.floor]
 resources = "deployments"
 always = 'readyPods.size() * 4 >= object.spec.replicas * 3'

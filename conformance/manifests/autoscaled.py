@@ -10,6 +10,7 @@ notices this, so it is repeated at the further sizes.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
@@ -47,10 +48,19 @@ LARGER_NODES = "check all but capacity on nodes that each fit all pods (raise or
 
 
 class FurtherSizes:
-    """The further explorations of a start with the written replicas. `known` has the outcomes so far."""
+    """The further explorations of a start with the written replicas. `known` has the outcomes so far.
+
+    All starts share the `open_sizes`, of which some search has not finished, or was omitted for that reason.
+    """
 
     def __init__(
-        self, start: Start, inventory: Inventory, known: Iterable[Outcome], limits: Limits, run: Callable[[Start], Exploration]
+        self,
+        start: Start,
+        inventory: Inventory,
+        known: Iterable[Outcome],
+        open_sizes: defaultdict[Ref, set[int]],
+        limits: Limits,
+        run: Callable[[Start], Exploration],
     ) -> None:
         self._start = start
         self._inventory = inventory
@@ -70,13 +80,14 @@ class FurtherSizes:
             ref: list_turning_sizes(inventory, each, ranges[ref], self._first[ref]) for ref, each in self._workloads.items()
         }
         self._found: list[Outcome] = []
-        self._open: dict[Ref, set[int]] = {ref: set() for ref in self._ranges}
-        """The further sizes of which some search has not finished, or was omitted for that reason."""
+        self._open = open_sizes
 
     def explore(self) -> Exploration:
-        """Return the further outcomes, several for each event, and what they cover."""
+        """Return the further outcomes, several for each event."""
         if not self._ranges:
-            return Exploration((), ranges=tuple(self._describe_scaling()))
+            return Exploration(())
+        for ref in {ref for outcome in self._known for _, refs in outcome.undecided for ref in refs} & self._first.keys():
+            self._open[ref] |= self._first[ref]
         problem = self._start.problem
         counting = [each for each in problem.invariants if not is_about_single_pods(each)]
         simple = [each for each in problem.invariants if each not in counting and not self._ignores_size(each)]
@@ -90,8 +101,12 @@ class FurtherSizes:
             for ref, whole in self._ranges.items():
                 self._open[ref] |= {*self._turning[ref], whole[-1]}
             stopped = [Outcome(event, gaps=(limit.make_gap(),)) for event in self._events]
-            return Exploration((*self._found, *stopped), ranges=tuple(map(self._describe, self._ranges)))
-        return Exploration(tuple(self._found), ranges=tuple(map(self._describe, self._ranges)))
+            return Exploration((*self._found, *stopped))
+        return Exploration(tuple(self._found))
+
+    def describe_ranges(self) -> Iterable[str]:
+        """Return a sentence about the checked sizes of each workload, once all starts have been explored."""
+        return map(self._describe, self._ranges) if self._ranges else self._describe_scaling()
 
     @cached_property
     def _competitors(self) -> dict[Ref, bool]:
@@ -271,10 +286,7 @@ class FurtherSizes:
         if self._inventory.is_dump:
             return f"{text}; only invariants that count pods were checked with more than it has, since {OF_DUMP}"
         checked = sorted({*self._first[ref], *self._turning[ref], sizes[-1]})
-        undecided = {*self._open[ref]}
-        if any(ref in refs for outcome in self._known for _, refs in outcome.undecided):
-            undecided |= self._first[ref]
-        if undecided:
+        if undecided := self._open[ref]:
             decided = join_with_and([str(size) for size in checked if size not in undecided])
             return f"{text}, but was fully checked only with {decided}" if decided else f"{text}, and no size was fully checked"
         text += f", and was checked with {join_with_and(map(str, checked))}"

@@ -142,7 +142,6 @@ def merge_explorations(parts: Sequence[Exploration], events: Sequence[str]) -> E
         groups=_unite(part.groups for part in parts),
         notes=_unite(part.notes for part in parts),
         guesses=_unite(part.guesses for part in parts),
-        ranges=_unite(part.ranges for part in parts),
     )
 
 

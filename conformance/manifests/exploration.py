@@ -7,6 +7,7 @@ is `unknown`.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -110,10 +111,12 @@ def explore(
     first = [_Campaign(start, limits, reductions, examined, memory) for start in find_starts(problem, events, only)]
     explorations = run(first, THOROUGH)
     known = [outcome for part in explorations for outcome in part.outcomes]
-    for each in first:
-        if problem.scales_up and not each.start.is_at_minimum:
-            explorations.append(FurtherSizes(each.start, each.inventory, known, limits, run_further).explore())
-    return merge_explorations(explorations, events)
+    open_sizes: defaultdict[Ref, set[int]] = defaultdict(set)
+    scaled = [each for each in first if problem.scales_up and not each.start.is_at_minimum]
+    further = [FurtherSizes(each.start, each.inventory, known, open_sizes, limits, run_further) for each in scaled]
+    explorations += [sizes.explore() for sizes in further]
+    ranges = dict.fromkeys([text for sizes in further for text in sizes.describe_ranges()])
+    return replace(merge_explorations(explorations, events), ranges=tuple(ranges))
 
 
 class _Campaign:

@@ -162,6 +162,8 @@ class _Examiner:
         self._sharing: Sharing | None = None
         self._argument: Census | Sharing | None = None
         self._witnesses: Sequence[Witness] = ()
+        self._futile_walks: list[object] = []
+        """What directed walks have been given that found nothing. They take no chances, so they would find nothing again."""
 
     def examine(self) -> Examination:
         limit = ""
@@ -343,12 +345,19 @@ class _Examiner:
 
     def _walk_directed(self, search: Search, wanted: Collection[Target] | None, *, takes_all: bool = False) -> None:
         scope = self._scope
+        units = max(self._units, DIRECTED_MIN)
+        has_victims = scope.stages[-1].name in EVICTING and bool(self._sharing or scope.group.has_shared_budget)
+        walks = units, has_victims, [*self._witnesses]
+        if walks in self._futile_walks:
+            return
         with suppress(Exhausted):
-            self._effort.allow(max(self._units, DIRECTED_MIN))
+            self._effort.allow(units)
             search.walk_directed(None if takes_all else wanted)
             search.walk_placed(self._witnesses, wanted)
-            if scope.stages[-1].name in EVICTING and (self._sharing or scope.group.has_shared_budget):
+            if has_victims:
                 search.walk_against_each(wanted)
+        if not (search.findings.paths or search.has_found(wanted) or scope.capacity.has_rivals):  # Rivals also raise doubts.
+            self._futile_walks.append(walks)
 
     def _list_checked(self, outages: Collection[Ref]) -> frozenset[str]:
         """Return the properties that could have failed.

@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from copy import copy
 from functools import cached_property
 from itertools import accumulate
-from math import inf
+from math import inf, prod
 
 from kubeproof.conformance.manifests.cluster.workloads import Workload
 from kubeproof.conformance.manifests.effort import Effort
@@ -25,6 +25,8 @@ from kubeproof.conformance.manifests.world.world import Scope, World
 
 PLACEMENTS_MAX = 5_000
 """After this many placements for each workload the search stops, and assumes that any placement is reachable."""
+HOPELESS_NODES_MAX = 500_000
+"""A search that would exceed that limit stops once its placements have so many nodes in all. Each costs the scheduler time."""
 Counts = tuple[int, ...]
 """A number of pods for each workload."""
 Placement = tuple[Counts, ...]
@@ -126,7 +128,7 @@ class Installation:
             self._effort.spend(5)
             placement, bindings = stack.pop()
             yield placement, bindings
-            if len(visited) > PLACEMENTS_MAX * len(self.workloads):
+            if len(visited) > self._placements_max:
                 raise _Undecided
             if is_settled(placement):
                 continue
@@ -153,6 +155,14 @@ class Installation:
                 after = (*placement[:node], increment(placement[node], number), *placement[node + 1 :])
                 successors.append(((number, node), after, topology.sort_values(after)))
         return successors
+
+    @cached_property
+    def _placements_max(self) -> int:
+        most = PLACEMENTS_MAX * len(self.workloads)
+        # The workloads take turns in any order, so each combination of their numbers of pods has a placement.
+        if prod(replicas + 1 for replicas in self._replicas) <= most:
+            return most
+        return min(most, HOPELESS_NODES_MAX // len(self.world.topology.nodes))
 
     @cached_property
     def _fills_first_nodes(self) -> bool:

@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.conformance.manifests.effort import Effort
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.manifests.search import repulsion
+from kubeproof.conformance.manifests.search import placements, repulsion
 from kubeproof.conformance.manifests.search.census import find_census
 from kubeproof.conformance.manifests.search.placements import Installation
 from kubeproof.conformance.manifests.world.world import Cluster, Scope
@@ -69,3 +69,13 @@ def test_the_loss_of_one_of_many_nodes_is_counted(replicas):
     for name in "ab":
         objects += [b.workload(name, replicas, pod=b.prefer("ab")), b.budget(name, maxUnavailable="25%")]
     assert find_census(make_scope(objects, "node_loss"), Effort(Limits())).find_suspects() == []
+
+
+def test_a_search_of_placements_that_cannot_finish_stops_early(monkeypatch):
+    monkeypatch.setattr(placements, "HOPELESS_NODES_MAX", 6 * 20)
+    for replicas, is_finished in ((4, True), (100, False)):
+        objects = [*b.nodes(6, 3), *[b.workload(name, replicas, pod=b.prefer("ab")) for name in "ab"]]
+        installation = Installation(make_scope(objects, "zone_loss"), Effort(Limits()))
+        seen = []
+        assert (installation.find(seen.append, lambda _: False) is None) == is_finished
+        assert (len(seen) > 20) == is_finished
