@@ -43,10 +43,10 @@ VERSION = re.compile(
 
 
 class Pool(NamedTuple):
-    """Some equal machines. The count is None if the file leaves it open."""
+    """Some equal machines. The size is None if the file leaves it open."""
 
     roles: frozenset[str]
-    count: int | None = 1
+    size: int | None = 1
     zone: str = ""
 
 
@@ -77,8 +77,8 @@ def find_release(texts: Iterable[Text]) -> Value | None:
 
 
 def _summarize(pools: Sequence[Pool], text: Text) -> Census | None:
-    servers = [pool for pool in pools if SERVER in pool.roles and pool.count]
-    if not servers or any(pool.count is None for pool in pools) or text.list_statements():
+    servers = [pool for pool in pools if SERVER in pool.roles and pool.size]
+    if not servers or any(pool.size is None for pool in pools) or text.list_statements():
         return None
     unnamed = PLACEHOLDER if NAMES_ZONES.search(text.content) else ONLY_ZONE
     stacked = [pool for pool in servers if ETCD in pool.roles]
