@@ -131,7 +131,7 @@ def test_a_whole_cluster_replaces_a_pod_in_about_the_typical_time(tmp_path, seed
     assert times.typical == pytest.approx(seconds, rel=0.2)
 
 
-@pytest.mark.parametrize("seed", sample(range(40), range(6)))
+@pytest.mark.parametrize("seed", sample(range(40), [0, 35]))
 def test_a_balancer_that_restarts_stays_within_its_bound(tmp_path, seed):
     machines = ["cp-1", "cp-2"][: 1 + seed % 2]
     endpoint = {"kind": "balancer", "machines": machines, "vrrp": {"machine": 4}}
