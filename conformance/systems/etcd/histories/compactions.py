@@ -136,9 +136,10 @@ def find_wrong_compaction(
     if found.stuck is None:
         return None
     explanation = explain(Compactions(), history, found, limits)
-    originals = dict(zip(history, checked, strict=True))
-    core = [originals[op] for op in explanation.core]
-    return WrongCompaction(originals[explanation.stuck], core, [originals[op] for op in explanation.prefix])
+    # An explanation has copies of operations whose responses came later, so only the number of the process identifies one.
+    originals: dict[object, Operation] = dict(enumerate(checked))
+    core = [originals[op.process] for op in explanation.core]
+    return WrongCompaction(originals[explanation.stuck.process], core, [originals[op.process] for op in explanation.prefix])
 
 
 def _make_use(operation: Operation) -> RevisionUse:

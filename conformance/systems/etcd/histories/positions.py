@@ -210,7 +210,7 @@ class _Reads:
             while called and called[-1].call > operation.end:
                 later = called.pop()
                 if id(later) in self._fixed:
-                    last = min(last, self._fixed[id(later)] - (rank(later) == WRITES))
+                    last = min(last, self._fixed[id(later)] - self._has_written(later))
                 else:
                     last = min(last, latest.get(id(later), last))
             if id(operation) not in self._fixed:
@@ -222,6 +222,14 @@ class _Reads:
                         latest[id(operation)] = revision
                         break
         return latest, highest
+
+    def _has_written(self, operation: Operation) -> bool:
+        """Return whether an operation has made its revision. A revocation has done so if keys of its lease have ended there."""
+        if (revoked := operation.request.lease_revoke) is None:
+            return rank(operation) == WRITES
+        revision = self._fixed[id(operation)]
+        ended = (key for key, pair in self._timeline.changes.get(revision, {}).items() if pair is None)
+        return any((pair := self._timeline.get_pair(key, revision - 1)) and pair.lease == revoked.lease_id for key in ended)
 
     def _prefer(self, header: int, first: int, last: int) -> Iterator[int]:
         """Yield the header if it is in a range of revisions, and then the first revision of each state in that range."""

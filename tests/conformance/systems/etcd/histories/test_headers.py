@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from itertools import chain
 from pathlib import Path
 from random import Random
@@ -57,11 +58,16 @@ def spoil_headers(operations: list[Operation], random: Random) -> None:
             operation.answer.revision = max(1, operation.answer.revision + random.choice(shifts))
 
 
-SEEDS = [range(400), pytest.param(range(400, 20_000), marks=pytest.mark.slow)]
+AHEAD_OF_A_REVOCATION = 8763
+BEFORE_A_PENDING_COMPACTION = 16925
+SEEDS = [
+    [*range(400), AHEAD_OF_A_REVOCATION, BEFORE_A_PENDING_COMPACTION],
+    pytest.param(range(400, 20_000), marks=pytest.mark.slow),
+]
 
 
 @pytest.mark.parametrize("seeds", SEEDS)
-def test_wrong_headers_alone_leave_a_history_linearizable(seeds: range) -> None:
+def test_wrong_headers_alone_leave_a_history_linearizable(seeds: Sequence[int]) -> None:
     violated = 0
     for seed in seeds:
         random = Random(seed)
@@ -86,7 +92,7 @@ def test_wrong_headers_alone_leave_a_history_linearizable(seeds: range) -> None:
 
 
 @pytest.mark.parametrize("seeds", SEEDS)
-def test_wrong_headers_hide_no_other_mistake(seeds: range) -> None:
+def test_wrong_headers_hide_no_other_mistake(seeds: Sequence[int]) -> None:
     found = 0
     for seed in seeds:
         random = Random(seed)
