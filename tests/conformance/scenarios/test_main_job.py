@@ -40,6 +40,9 @@ from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.impl.store import transactions
 from kubeproof.models.catalogue import NAMES
 from kubeproof.models.catalogue import load as load_specification
+from kubeproof.models.logic import hints
+from kubeproof.models.logic.restatements import restates_guard
+from kubeproof.models.logic.specification import Property
 from tests import commands
 from tests.blocks import read_block
 from tests.internal_errors import PLANTED
@@ -384,9 +387,11 @@ def list_passed_proofs():
     releases = ProofOptions().releases
     results = []
     for spec in map(load_specification, NAMES):
+        recorded = hints.load(spec.name)
         for target in select_targets(spec, None):
             hypotheses = [name_hypothesis(hypothesis, releases) for hypothesis in list_hypotheses(spec, target)]
-            results.append(prove(spec.name, name=target.name, hypotheses=hypotheses))
+            restates = isinstance(target, Property) and restates_guard(spec, target, recorded)
+            results.append(prove(spec.name, name=target.name, hypotheses=hypotheses, restates_guard=restates))
     return results
 
 
