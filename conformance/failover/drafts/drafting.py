@@ -12,7 +12,15 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple, get_args
 
 from kubeproof.conformance.failover.describing import format_entry
-from kubeproof.conformance.failover.drafts.inventories import ONLY_ZONE, SERVER, WORKER, Census, count_machines, find_release
+from kubeproof.conformance.failover.drafts.inventories import (
+    ONLY_ZONE,
+    SERVER,
+    WORKER,
+    Census,
+    count_machines,
+    find_distribution,
+    find_release,
+)
 from kubeproof.conformance.failover.inputs.description import Distribution
 from kubeproof.conformance.failover.inputs.merging.machines import ASSUMED
 from kubeproof.conformance.failover.inputs.readers.installers import INSTALLERS
@@ -91,6 +99,8 @@ def _identify_cluster(spec: ClusterSpec) -> Iterator[Entry]:
     installations = [own for own in list_installations(texts) if own.tool in get_args(Distribution)]
     if "k3d" in spec.ignorable:
         yield Entry("distribution", "k3s", "k3d runs it")
+    elif named := find_distribution(texts):
+        yield Entry("distribution", named.content, str(named.source))
     elif len(installations) == 1:
         yield Entry("distribution", installations[0].tool, str(installations[0].source))
     elif installations:
@@ -115,6 +125,9 @@ def _draft_etcd(spec: ClusterSpec, census: Census | None) -> Iterator[Entry]:
         return
     if census and census.etcd:
         yield Entry(ETCD, census.etcd, str(census.source))
+        return
+    if census and census.is_uneven:
+        yield Entry(ETCD, PLACEHOLDER, "only some control-plane nodes run it, so write `machines` in place of `zones` and `etcd`")
         return
     is_shown = facts.has_local_etcd or facts.members or any("etcd-servers" in own.flags for own in facts.flag_sets)
     if ETCD in spec.ignorable or (is_invented(spec) and not is_shown):
@@ -144,7 +157,7 @@ def _draft_flags(spec: ClusterSpec) -> Iterator[Entry]:
         for number, line in enumerate(text.lines, 1)
         if TIMER.search(line.partition("#")[0])
     ]
-    comment = "as in {etcd: {election-timeout: 5000}}, or {} for the defaults of Kubernetes"
+    comment = "as in {etcd: {election-timeout: 5000}}, or {} if your installer changes no timer"
     if places:
         further = f" and {len(places) - TIMERS_NAMED_MAX} more" if len(places) > TIMERS_NAMED_MAX else ""
         comment = f"as in {{etcd: {{election-timeout: 5000}}}}; see {', '.join(places[:TIMERS_NAMED_MAX])}{further}"

@@ -25,13 +25,17 @@ WORKER = "workers"
 STACKED = frozenset({SERVER, ETCD})
 ONLY_ZONE = "a"
 GROUPS = {
-    SERVER: re.compile(r"((kube|k8s|k3s|rke2)[-_])?(control[-_]?planes?|masters?|servers?)([-_]nodes)?"),
+    SERVER: re.compile(r"((kube|k8s|k3s|rke2)[-_])?(control[-_]?planes?|masters?)([-_]nodes)?"),
     ETCD: re.compile(r"etcd"),
     WORKER: re.compile(r"((kube|k8s|k3s|rke2)[-_])?(nodes?|workers?|agents?)([-_]nodes)?"),
 }
 """The names of the groups of an inventory that have each role."""
-ROLES = {"controlplane": SERVER, "control-plane": SERVER, "controller": SERVER, "single": SERVER, ETCD: ETCD, "worker": WORKER}
-SIGN = re.compile(r"\b(hosts|nodes|roleGroups|etcdMembers|servers|controlPlane|controlPlaneConfiguration|machinePools):")
+SERVERS = re.compile(r"((kube|k8s|k3s|rke2)[-_])?servers?([-_]nodes)?")
+"""k3s and RKE2 call their control-plane nodes so. Beside a group of masters, it means any machines."""
+MAY_SERVE = re.compile(r"master|control[-_]?plane|leader|primary|first")
+"""A group with such a name may have further control-plane nodes, such as the one that runs `kubeadm init`."""
+RKE_ROLES = {"controlplane": SERVER, ETCD: ETCD, "worker": WORKER}
+SIGN = re.compile(r"\b(hosts|nodes|roleGroups|etcdMembers|servers|controlPlane|controlPlaneConfiguration|machinePools):\s")
 """Each YAML file that lists machines has one of these keys, so the others need not be parsed."""
 NAMES_ZONES = re.compile(r"\b(zones|availabilityZones?|failureDomains?):")
 OTHER_STORE = re.compile(r"\b(type: *kine|externalCluster:|datastore-endpoint)")
@@ -40,6 +44,7 @@ VERSION = re.compile(
     r"|^[ \t]*version: *[\"']?v?(1\.\d\d)\.\d+\+k0s",
     re.MULTILINE,
 )
+DISTRIBUTION = re.compile(r"kubernetesVersion: *[\"']?v1\.\d\d\.\d+\+(k3s|rke2)")
 
 
 class Pool(NamedTuple):
@@ -56,6 +61,8 @@ class Census(NamedTuple):
     zones: dict[str, dict[str, int]]
     etcd: str | dict[str, dict[str, int]] | None
     source: Source
+    is_uneven: bool
+    """Whether only some control-plane nodes run etcd, which these keys cannot express."""
 
 
 def count_machines(texts: Iterable[Text], limits: Limits) -> Census | None:
@@ -69,11 +76,20 @@ def count_machines(texts: Iterable[Text], limits: Limits) -> Census | None:
 
 def find_release(texts: Iterable[Text]) -> Value | None:
     """Return the minor version of Kubernetes that some files ask for, if they agree on one."""
-    releases: dict[str, Source] = {}
+    return _find_agreed(VERSION, texts)
+
+
+def find_distribution(texts: Iterable[Text]) -> Value | None:
+    """Return the distribution that a version such as v1.33.1+rke2r1 names, if all such versions agree."""
+    return _find_agreed(DISTRIBUTION, texts)
+
+
+def _find_agreed(pattern: re.Pattern[str], texts: Iterable[Text]) -> Value | None:
+    values: dict[str, Source] = {}
     for text in texts:
-        for found in VERSION.finditer(text.content):
-            releases.setdefault(found[1] or found[2], text.locate(text.content.count("\n", 0, found.start()) + 1))
-    return Value(*releases.popitem()) if len(releases) == 1 else None
+        for found in pattern.finditer(text.content):
+            values.setdefault(next(filter(None, found.groups())), text.locate(text.content.count("\n", 0, found.start()) + 1))
+    return Value(*values.popitem()) if len(values) == 1 else None
 
 
 def _summarize(pools: Sequence[Pool], text: Text) -> Census | None:
@@ -82,11 +98,12 @@ def _summarize(pools: Sequence[Pool], text: Text) -> Census | None:
         return None
     unnamed = PLACEHOLDER if NAMES_ZONES.search(text.content) else ONLY_ZONE
     stacked = [pool for pool in servers if ETCD in pool.roles]
+    is_uneven = 0 < len(stacked) < len(servers)
     zones: dict[str, Counter[str]] = {}
     external: Counter[str] = Counter()
     for roles, count, zone in pools:
         role = next((role for role in (SERVER, ETCD, WORKER) if role in roles), None)
-        if not (role and count):
+        if not (role and count) or (role == ETCD and is_uneven):
             continue
         if role == ETCD and not stacked:
             external[zone or unnamed] += count
@@ -97,7 +114,7 @@ def _summarize(pools: Sequence[Pool], text: Text) -> Census | None:
         etcd = {"external": dict(external)}
     elif stacked == servers and not OTHER_STORE.search(text.content):
         etcd = "stacked"
-    return Census({zone: dict(sorted(counts.items())) for zone, counts in zones.items()}, etcd, Source(text.file))
+    return Census({zone: dict(sorted(counts.items())) for zone, counts in zones.items()}, etcd, Source(text.file), is_uneven)
 
 
 def _list_pools(text: Text, limits: Limits) -> list[Pool]:
@@ -147,11 +164,14 @@ def _read_yaml_groups(document: Field) -> dict[str, list[str]]:
 
 
 def _assign_roles(groups: Mapping[str, Sequence[str]]) -> list[Pool]:
-    """Return a pool for each host. A name with a variable may stand for any number of them."""
+    """Return a pool for each host, or none if a role is in doubt. A name with a variable may stand for any number of hosts."""
+    patterns = GROUPS if any(map(GROUPS[SERVER].fullmatch, groups)) else GROUPS | {SERVER: SERVERS}
     roles: dict[str, set[str]] = {}
-    for role, pattern in GROUPS.items():
+    for role, pattern in patterns.items():
         for host in _list_hosts(groups, [*filter(pattern.fullmatch, groups)]):
             roles.setdefault(host, set()).add(role)
+    if any(host not in roles for host in _list_hosts(groups, [*filter(MAY_SERVE.search, groups)])):
+        return []
     return [Pool(frozenset(own), 1 if is_name(host) else None) for host, own in roles.items()]
 
 
@@ -194,13 +214,13 @@ def _read_without_kind(document: Field) -> Iterable[Pool]:
 
 
 def _name_roles(listed: Field) -> frozenset[str]:
-    return frozenset(ROLES[word] for word in re.split("[,+]", listed.text) if word in ROLES)
+    return frozenset(RKE_ROLES[word] for word in listed.text.split(",") if word in RKE_ROLES)
 
 
 def _stack(nodes: Field) -> Iterator[Pool]:
-    """Yield the nodes of an installer that gives each server a member of etcd."""
+    """Yield the nodes of an installer that gives each server a member of etcd. kind takes a node without a role as a server."""
     for node in nodes.list_items():
-        yield Pool(STACKED if SERVER in _name_roles(node.get("role")) else frozenset({WORKER}))
+        yield Pool(frozenset({WORKER}) if node.get("role").text == "worker" else STACKED)
 
 
 def _read_kops(spec: Field, documents: Sequence[Field]) -> Iterator[Pool]:
@@ -218,8 +238,9 @@ def _read_kops(spec: Field, documents: Sequence[Field]) -> Iterator[Pool]:
     for group in groups.values():
         if group.get("role").text == "Node":
             own = list_zones(group)
-            size = _count(group.get("minSize"), 2) or 0
-            yield from (Pool(frozenset({WORKER}), len(range(turn, size, len(own))), zone) for turn, zone in enumerate(own))
+            size = _count(group.get("minSize"), 2)
+            for turn, zone in enumerate(own):
+                yield Pool(frozenset({WORKER}), size and len(range(turn, size, len(own))), zone)
 
 
 def _read_k3d(document: Field) -> Iterator[Pool]:
@@ -230,6 +251,8 @@ def _read_k3d(document: Field) -> Iterator[Pool]:
 def _read_kubeone(document: Field) -> Iterator[Pool]:
     yield Pool(STACKED, len(document.get("controlPlane", "hosts").list_items()))
     yield Pool(frozenset({WORKER}), len(document.get("staticWorkers", "hosts").list_items()))
+    for pool in document.get("dynamicWorkers").list_items():
+        yield Pool(frozenset({WORKER}), _count(pool.get("replicas"), 1))
 
 
 def _read_eks_anywhere(document: Field) -> Iterator[Pool]:

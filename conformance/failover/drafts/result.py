@@ -23,7 +23,7 @@ LACKS = {
     "distribution": "the distribution",
     ZONES: "the machines in each zone",
     ETCD: "where etcd runs",
-    ENDPOINT: "how clients reach the API",
+    ENDPOINT: "the endpoint of the API",
     "flags": "the timers",
 }
 """What is lacking if each key is open."""

@@ -4,6 +4,7 @@ import json
 from pathlib import Path
 
 import pytest
+import yaml
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
@@ -94,6 +95,80 @@ def test_a_description_has_what_is_known_and_must_be_completed(text, zones, etcd
     answers = {key: ANSWERS.get(key) or keys[key].replace("FILL_IN", "template, file0") for key in open_keys}
     spec = read_spec(save(keys | answers), Limits())
     assert (len(open_keys) <= 5, spec.ignorable) == (True, ())
+
+
+@pytest.mark.parametrize(
+    ("header", "body", "expected"),
+    [
+        (
+            "kind.x-k8s.io/v1alpha4 Cluster",
+            "nodes: [{role: control-plane}, {image: x}, {role: worker}]",
+            {"zones": "{a: {control-plane: 2, workers: 1}}", "etcd": "stacked"},
+        ),
+        (
+            "k3d.io/v1alpha5 Simple",
+            "servers: 3\nagents: 2",
+            {"zones": "{a: {control-plane: 3, workers: 2}}", "etcd": "stacked", "distribution": "k3s"},
+        ),
+        (
+            "kubeone.k8c.io/v1beta2 KubeOneCluster",
+            "controlPlane: {hosts: [{id: 1}, {id: 2}]}\nstaticWorkers: {hosts: [{id: 3}]}\ndynamicWorkers: [{replicas: 4}]",
+            {"zones": "{a: {control-plane: 2, workers: 5}}", "etcd": "stacked"},
+        ),
+        (
+            "kubekey.kubesphere.io/v1alpha2 Cluster",
+            "spec:\n roleGroups: {etcd: ['n[1:3]'], control-plane: [n1, n2], worker: ['n[1:5]']}",
+            {"zones": "{a: {control-plane: 2, etcd: 1, workers: 2}}", "etcd": "stacked"},
+        ),
+        (
+            "anywhere.eks.amazonaws.com/v1alpha1 Cluster",
+            "spec:\n controlPlaneConfiguration: {count: 2}\n externalEtcdConfiguration: {count: 3}\n"
+            " workerNodeGroupConfigurations: [{count: 2}, {name: b}]",
+            {"zones": "{a: {control-plane: 2, workers: 3}}", "etcd": "{external: {a: 3}}"},
+        ),
+        (
+            "provisioning.cattle.io/v1 Cluster",
+            "spec:\n kubernetesVersion: v1.33.1+rke2r1\n rkeConfig:\n"
+            "  machinePools: [{controlPlaneRole: true, etcdRole: true, quantity: 3}, {workerRole: true}]",
+            {"zones": "{a: {control-plane: 3, workers: 1}}", "etcd": "stacked", "distribution": "rke2", "release": '"1.33"'},
+        ),
+    ],
+    ids=["kind", "k3d", "KubeOne", "KubeKey", "EKS-Anywhere", "Rancher"],
+)
+def test_the_machines_of_an_installer_without_a_reader_are_counted(header, body, expected):
+    version, kind = header.split()
+    keys = draft(f"apiVersion: {version}\nkind: {kind}\nmetadata: {{name: one}}\n{body}\n")
+    assert {key: value for key, value in keys.items() if key not in ("from", "endpoint", "flags", "ignore")} == expected
+    assert read_spec(save(keys | {"endpoint": "balancer", "flags": "{}"}), Limits()).ignorable == ()
+
+
+@pytest.mark.parametrize(
+    ("inventory", "zones"),
+    [
+        ("[master]\nm\n[workers]\nw[1:2]\n[servers:children]\nmaster\nworkers\n", "{a: {control-plane: 1, workers: 2}}"),
+        ("[servers]\nm[1:3]\n[agents]\nw\n[servers:vars]\nuser=me\n", "{a: {control-plane: 3, workers: 1}}"),
+        ("[first_master]\nm1\n[masters]\nm[1:3]\n", "{a: {control-plane: 3}}"),
+        ("[first_master]\nm1\n[masters]\nm[2:3]\n", OPEN),
+    ],
+    ids=range(4),
+)
+def test_only_sure_control_plane_nodes_of_an_inventory_are_counted(inventory, zones):
+    assert draft(KUBEADM, inventory)["zones"] == zones
+
+
+def test_etcd_on_only_some_servers_is_not_described_as_further_members():
+    keys = draft(f"{KUBESPRAY}[etcd]\nm1\ne[1:2]")
+    assert (keys["zones"], keys["etcd"]) == ("{a: {control-plane: 3, workers: 4}}", "FILL_IN")
+
+
+def test_names_from_the_input_add_no_key_to_a_description():
+    folder = Path("a], b #\nrequire: {}")
+    folder.mkdir()
+    (folder / "x\naccept: [y]").write_text(KUBESPRAY.replace("m2", "m2]}"))
+    (folder / "z\nfailures: []").write_text("#!/bin/sh\netcd --election-timeout=$1\n")
+    [problem] = diagnose(check_failover([str(folder)], Limits(), seeds=0)).problems
+    described = yaml.safe_load("\n".join(problem.fixes[0].code))
+    assert ([*described], described["from"]) == (["from", "zones", "etcd", "endpoint", "flags", "ignore"], [str(folder)])
 
 
 def test_a_lone_haproxy_gives_its_servers_and_is_asked_whether_it_is_one_machine():
