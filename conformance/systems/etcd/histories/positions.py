@@ -66,7 +66,9 @@ def find_moves(
     # A revision that nothing shows needs a request without a response, the end of a lease, or another client.
     unanswered = sum(op.end == NEVER and not (op.request.range or op.request.compact) for op in operations)
     last = NEVER if begin.is_shared or begin.expiring else max([begin.revision, *fixed.values(), *evidence]) + unanswered
-    reads = _Reads(answered, fixed, _replay(writes, evidence), limits)
+    timeline = _replay(writes, evidence)
+    writers = [*(op for op in answered if rank(op) == WRITES), *_find_writing_revocations(operations, fixed, timeline)]
+    reads = _Reads(answered, fixed, writers, timeline, limits)
     compactions = (op for op in operations if not op.answer.client_error)
     compacted = ((op.end, op.request.compact.revision) for op in compactions if op.request.compact)
     return [*moves, *reads.place(begin.revision, last, chain(sightings, compacted))]
@@ -156,16 +158,47 @@ def _replay(writes: dict[int, Request], evidence: Evidence) -> Timeline:
     return Timeline(found)
 
 
+def _find_writing_revocations(operations: Sequence[Operation], fixed: dict[int, int], timeline: Timeline) -> Iterator[Operation]:
+    """Yield the revocations that have made their revision: a key of the lease has ended there, which nothing else explains.
+
+    A revocation of a lease without keys returns the revision that another request has made.
+    """
+    written = {fixed[id(op)] for op in operations if id(op) in fixed and rank(op) == WRITES}
+    revocations = [(op, op.request.lease_revoke.lease_id, fixed.get(id(op))) for op in operations if op.request.lease_revoke]
+    attempts = Counter((lease, revision) for _, lease, revision in revocations)
+    unanswered_steps = (step for op in operations if op.end == NEVER for step in _list_changing_steps(op))
+    doubtful = {(step.delete.key, step.delete.end) for step in unanswered_steps if step.delete and step.type == DELETE}
+    for operation, lease, revision in revocations:
+        if revision is None or revision in written or attempts[lease, revision] + attempts[lease, None] > 1:
+            continue
+        ended = {key for key, pair in timeline.changes.get(revision, {}).items() if pair is None}
+        if ended:
+            ended -= {pair.key for start, end in doubtful for pair in timeline.get_range(start, end, revision - 1)}
+        if any((pair := timeline.get_pair(key, revision - 1)) and pair.lease == lease for key in ended):
+            yield operation
+
+
 # ---- all other operations
 
 
 class _Reads:
-    """Places the operations that change nothing between those whose revisions are `fixed`, which are given by their ids."""
+    """Places the operations that change nothing between those whose revisions are `fixed`, which are given by their ids.
 
-    def __init__(self, answered: Sequence[Operation], fixed: dict[int, int], timeline: Timeline, limits: Limits) -> None:
+    The `writers` among those have made their revisions, so an earlier read cannot have seen them.
+    """
+
+    def __init__(
+        self,
+        answered: Sequence[Operation],
+        fixed: dict[int, int],
+        writers: Iterable[Operation],
+        timeline: Timeline,
+        limits: Limits,
+    ) -> None:
         self._by_call = sorted(answered, key=attrgetter("call"))
         self._by_end = sorted(answered, key=attrgetter("end"))
         self._fixed = fixed
+        self._writers = {id(operation) for operation in writers}
         self._timeline = timeline
         self._limits = limits
         self._comparisons = 0
@@ -210,7 +243,7 @@ class _Reads:
             while called and called[-1].call > operation.end:
                 later = called.pop()
                 if id(later) in self._fixed:
-                    last = min(last, self._fixed[id(later)] - self._has_written(later))
+                    last = min(last, self._fixed[id(later)] - (id(later) in self._writers))
                 else:
                     last = min(last, latest.get(id(later), last))
             if id(operation) not in self._fixed:
@@ -222,14 +255,6 @@ class _Reads:
                         latest[id(operation)] = revision
                         break
         return latest, highest
-
-    def _has_written(self, operation: Operation) -> bool:
-        """Return whether an operation has made its revision. A revocation has done so if keys of its lease have ended there."""
-        if (revoked := operation.request.lease_revoke) is None:
-            return rank(operation) == WRITES
-        revision = self._fixed[id(operation)]
-        ended = (key for key, pair in self._timeline.changes.get(revision, {}).items() if pair is None)
-        return any((pair := self._timeline.get_pair(key, revision - 1)) and pair.lease == revoked.lease_id for key in ended)
 
     def _prefer(self, header: int, first: int, last: int) -> Iterator[int]:
         """Yield the header if it is in a range of revisions, and then the first revision of each state in that range."""

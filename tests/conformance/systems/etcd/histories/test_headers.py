@@ -19,14 +19,28 @@ from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.etcd.histories import order
 from kubeproof.conformance.systems.etcd.histories.describe import classify_operation
 from kubeproof.conformance.systems.etcd.histories.judge import MOST_VIOLATIONS, judge
-from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
+from kubeproof.conformance.systems.etcd.histories.operations import (
+    DELETE,
+    NEVER,
+    PUT,
+    Answer,
+    Delete,
+    Lease,
+    Operation,
+    Put,
+    Range,
+    Request,
+    Step,
+    Txn,
+    Value,
+)
 from kubeproof.conformance.systems.etcd.histories.order import READS, rank
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch, WatchRequest
 from tests.commands import run
 from tests.conformance.histories.wing_gong import is_linearizable
 from tests.conformance.systems.etcd.histories.etcd_model import EtcdModel, called
-from tests.conformance.systems.etcd.histories.random_etcd import changed, watched_history
+from tests.conformance.systems.etcd.histories.random_etcd import Etcd, changed, watched_history
 from tests.conformance.systems.etcd.histories.test_run import ALL, call, judged, resp, watched
 
 Events = list[dict[str, Any]]
@@ -106,6 +120,30 @@ def test_wrong_headers_hide_no_other_mistake(seeds: Sequence[int]) -> None:
             continue
         found += 1
     assert found > len(seeds) / 20
+
+
+GRANT = Request("leaseGrant", lease_grant=Lease(1))
+REVOKE = Request("leaseRevoke", lease_revoke=Lease(1))
+PUT_LEASED = Request("txn", txn=Txn(operations_on_success=[Step(PUT, put=Put("a", Value("1"), 1))]))
+DELETE_LEASED = Request("txn", txn=Txn(operations_on_success=[Step(DELETE, delete=Delete("a"))]))
+GET_LEASED = Request("range", range=Range("a"))
+
+
+@pytest.mark.parametrize("shift", [-1, 1])
+@pytest.mark.parametrize("is_answered", [True, False])
+@pytest.mark.parametrize("removal", [DELETE_LEASED, REVOKE], ids=["deletion", "revocation"])
+def test_a_revocation_may_return_the_revision_at_which_another_request_has_ended_its_key(
+    removal: Request, is_answered: bool, shift: int
+) -> None:
+    etcd = Etcd()
+    requests = [GRANT, PUT_LEASED, removal, GET_LEASED, REVOKE]
+    operations = [Operation(request, 10 * at + 1, etcd.answer(request), 10 * at + 5, at) for at, request in enumerate(requests)]
+    if not is_answered:
+        operations[2] = replace(operations[2], answer=Answer(error="timeout"), end=NEVER)
+    operations[3].answer.revision += shift
+    watch = Watch(WatchRequest(revision=2, with_prefix=True), [Response(etcd.events, revision=etcd.revision)])
+    verdicts = decide_properties(operations, [watch])
+    assert (verdicts["linearizable"], verdicts["header_revision"]) == (Verdict.HOLDS, Verdict.VIOLATED)
 
 
 def test_a_search_that_ends_early_blames_no_header(monkeypatch: pytest.MonkeyPatch) -> None:
