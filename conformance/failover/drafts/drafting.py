@@ -25,12 +25,13 @@ from kubeproof.conformance.failover.inputs.description import Distribution
 from kubeproof.conformance.failover.inputs.merging.machines import ASSUMED
 from kubeproof.conformance.failover.inputs.readers.installers import INSTALLERS
 from kubeproof.conformance.failover.inputs.readers.provisioning import SIGNS, list_installations
-from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD
+from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, Source
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.failover.inputs.unsupported import PLACEHOLDER
 from kubeproof.conformance.run.limits import Limits
 
 ZONES = "zones"
+OPTION = Source("--release")
 OF_ENDPOINT = ("nginx", "kubectl")
 """The tools among INSTALLERS whose files describe only the endpoint."""
 TIMER = re.compile(
@@ -41,7 +42,7 @@ TIMER = re.compile(
 """The modelled flags, however an installer spells them."""
 TIMERS_NAMED_MAX = 4
 BALANCERS = "balancer (if it is redundant), {zone: a} (if it is one machine)"
-ADDRESSES = "vip (keepalived that checks /readyz), lease (kube-vip), etcd-session (Talos)"
+ADDRESSES = "lease (kube-vip), etcd-session (Talos), vip (keepalived without a check), {kind: vip, check: {path: /readyz}}"
 
 
 class Entry(NamedTuple):
@@ -74,6 +75,8 @@ def is_invented(spec: ClusterSpec) -> bool:
 def draft_description(spec: ClusterSpec, paths: Sequence[str], limits: Limits) -> list[Entry]:
     """Return the keys of a new description, or those to set in the user's own. Raises LimitReached."""
     entries = [] if spec.lines.written else [_list_sources(paths)]
+    if (release := spec.lines.tree.get("release")) and release.source == OPTION:
+        entries.append(Entry("release", release.content, str(OPTION)))
     census = None
     if is_invented(spec):
         census = count_machines(spec.lines.texts.values(), limits)

@@ -1,6 +1,7 @@
 """The description that takes the place of a table, for files that leave the machines open or that have no reader."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -178,6 +179,16 @@ def test_a_lone_haproxy_gives_its_servers_and_is_asked_whether_it_is_one_machine
         save(keys | {"zones": ANSWERS["zones"], "etcd": "stacked", "endpoint": "{zone: a}"}), Limits()
     ).plane.endpoint
     assert (endpoint.is_hosted, endpoint.idle_timeout_s) == (True, 20)
+
+
+def test_the_offered_address_with_a_check_survives_a_dead_api_server():
+    Path("kubeadm.yaml").write_text(KUBEADM)
+    [problem] = diagnose(check_failover(["kubeadm.yaml"], Limits(), seeds=0, release="1.35")).problems
+    assert 'release: "1.35"  # --release' in problem.fixes[0].code
+    [offered] = re.findall(r"\{kind: vip.*\}", "\n".join(problem.fixes[0].code))
+    keys = {"from": "[kubeadm.yaml]", "zones": ANSWERS["zones"], "endpoint": offered, "failures": "[]"}
+    keys["stories"] = "{dead: [{lose: kube-apiserver on cp-1}]}"
+    assert [result.verdict for result in check_failover(save(keys), Limits(), seeds=0)] == ["holds"]
 
 
 def test_inventories_that_disagree_give_no_number():
