@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections import Counter
 from collections.abc import Sequence
 from itertools import combinations
 from pathlib import PurePath
@@ -29,6 +30,8 @@ RENDERED = ("Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomizat
 WORKLOAD = re.compile(r'containers"?:|kind: (HelmRelease|Application)\b')
 VALUES = re.compile(r"values[^/]*\.ya?ml$")
 NAMED_MAX = 5
+COLLECTED_MAX = 100
+"""Without a description, a folder with more files is taken for a repository."""
 
 
 def read_files(texts: Sequence[Text], limits: Limits, *, has_description: bool) -> Facts:
@@ -39,8 +42,7 @@ def read_files(texts: Sequence[Text], limits: Limits, *, has_description: bool) 
     plane = [file for file in files if file.role is Role.PLANE]
     _require_one_cluster(plane)
     setups = _list_setups(files, limits)
-    # A folder with other files too was not collected for kubeproof.
-    mixed = setups & {file.text.folder for file in files if file.role is Role.OTHER and file.text.content}
+    mixed = setups & _list_repositories(files, has_description=has_description)
     timed = _choose_workloads(files, setups, mixed, limits, has_description=has_description)
     untimed = {file.text.file: file for file in files if file.role is Role.MANIFESTS and file.text.file not in timed}
     with_webhooks = {name for name, file in untimed.items() if any(map(_is_webhook, file.facts.objects))}
@@ -68,6 +70,18 @@ def _list_setups(files: Sequence[File], limits: Limits) -> set[str]:
     return setups
 
 
+def _list_repositories(files: Sequence[File], *, has_description: bool) -> set[str]:
+    """Return the given folders that were not collected for kubeproof, as they have other files too."""
+    sizes = Counter(file.text.folder for file in files)
+    return {
+        file.text.folder
+        for file in files
+        if (file.role is Role.OTHER and file.text.content)
+        or os.path.basename(file.text.file) in RENDERED
+        or (sizes[file.text.folder] > COLLECTED_MAX and not has_description)
+    }
+
+
 def _find_instructions(texts: Sequence[Text], limits: Limits) -> list[Source]:
     """Return the lines at which a README installs a control plane that no other file shows. Raises InvalidInput without any."""
     pages = [open_text(text.file, limits) for text in texts if text.file.endswith(".md") and os.path.isfile(text.file)]
@@ -82,10 +96,11 @@ def _require_one_cluster(plane: Sequence[File]) -> None:
     """Refuse to mix several clusters, since the machines of one would hide what another lacks. Raises InvalidInput."""
     identities = {(file.folder, *aspect): file for file in plane for aspect in identify(file).items()}
     folders: dict[str, File] = {}
-    for (folder, aspect, value), (other_folder, other_aspect, other_value) in combinations(identities, 2):
-        first = identities[folder, aspect, value]
-        second = identities[other_folder, other_aspect, other_value]
-        if aspect == other_aspect and value != other_value and folder != other_folder and first.text.folder == second.text.folder:
+    for (folder, aspect, values), (other_folder, other_aspect, other_values) in combinations(identities, 2):
+        first = identities[folder, aspect, values]
+        second = identities[other_folder, other_aspect, other_values]
+        is_different = aspect == other_aspect and values.isdisjoint(other_values)
+        if is_different and folder != other_folder and first.text.folder == second.text.folder:
             folders |= {folder: first, other_folder: second}
     if folders:
         names = _name_some(sorted(file.text.file for file in folders.values()))
@@ -110,7 +125,8 @@ def _choose_workloads(
             return True  # The user has given an application, and is told to render it.
         if not rendered.isdisjoint(PurePath(file.text.file).parents):
             return False
-        if root in setups and root not in with_dump and file.folder not in beside:
+        is_near = file.folder in beside or (knows_machines and root not in mixed)
+        if root in setups and root not in with_dump and not is_near:
             return False
         return not (file.text.is_template or root in mixed) or is_parsable(file.text, limits)
 

@@ -35,6 +35,7 @@ TELLING_WORDS = (
     *("kubeadm", "rancher/k3s", "rancher/rke2", "talconfig", "kops.", "kops/", "k3d.io", "kubeone", "kubekey"),
 )
 """A manifest that a reader takes, or that may change a setting, has one of these words or such a kind."""
+KUBECONFIG = re.compile(r"^kind: Config$", re.MULTILINE)
 TEMPLATES = (".j2", ".jinja", ".tpl", ".tmpl", ".tftpl", ".erb", ".template")
 
 
@@ -127,19 +128,21 @@ def _is_talos(file: File) -> bool:
     return "distribution" in file.facts.keys and file.facts.keys["distribution"].content == "talos"
 
 
-def identify(file: File) -> dict[str, object]:
-    """Return what all files of one cluster agree on, as far as this one tells."""
+def identify(file: File) -> dict[str, frozenset[str]]:
+    """Return what this file says about its cluster. Two files of one cluster share a value in each aspect that both have."""
     facts = file.facts
+    if KUBECONFIG.search(file.text.content):  # Each client may have another address of the same cluster.
+        return {}
     virtual = [address for provider in (*facts.elected, *facts.routers) for address in provider.addresses]
     hosts = [address.text for address in facts.api_addresses if is_name(address.text)]
     backends = [host for balancer in facts.balancers for server in balancer.backends for host in server.addresses]
     aspects = {
-        "definition": file.text.file if "control-plane" in facts.counts else None,
-        "founder": facts.founder,
-        "is Talos": _is_talos(file) if facts.configured else None,
-        "virtual address": frozenset(filter(is_ip, virtual)) or None,
-        "address": frozenset(filter(is_ip, hosts)) or None,
-        "name": frozenset(host for host in hosts if not is_ip(host)) or None,
-        "servers": frozenset(host for host in backends if is_ip(host) and host != LOCALHOST) or None,
+        "definition": [file.text.file] if "control-plane" in facts.counts else [],
+        "founder": [facts.founder] if facts.founder else [],
+        "installer": ["Talos" if _is_talos(file) else "another"] if facts.configured else [],
+        "virtual address": [*filter(is_ip, virtual)],
+        "address": [*filter(is_ip, hosts)],
+        "name": [host for host in hosts if not is_ip(host)],
+        "servers": [host for host in backends if is_ip(host) and host != LOCALHOST],
     }
-    return {aspect: value for aspect, value in aspects.items() if value is not None}
+    return {aspect: frozenset(values) for aspect, values in aspects.items() if values}

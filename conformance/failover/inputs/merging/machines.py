@@ -260,4 +260,5 @@ def _is_redundant(facts: Facts, backends: Sequence[Machine]) -> bool:
     hosts = {address for backend in backends for address in backend.addresses} - {LOCALHOST}
     has_standby = bool(facts.routers) or all(balancer.keys["kind"].content == "local" for balancer in facts.balancers)
     is_sure = not facts.sqlite and not any(balancer.is_guessed for balancer in facts.balancers)
-    return len(hosts) >= 3 and has_standby and is_sure
+    # Without controlPlaneEndpoint, kubeadm lets no second server join.
+    return len(hosts) >= 3 and has_standby and is_sure and all(address.text for address in facts.api_addresses)

@@ -12,6 +12,7 @@ import os
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import lru_cache
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
@@ -26,17 +27,26 @@ REMARK = re.compile(
 """A line that only talks: a comment, the name of a task, or a message."""
 COPY = re.compile(r"(?m)^[ \t]*(?:sudo )?(?:s?cp|dest:) [^\n\r;&|]*$")
 """To put a file that was read into its place changes nothing."""
+LOOK = re.compile(
+    r"(?m)^[ \t]*(?:(?:sudo )?(?:ls|cat|grep|mkdir|test -\w) [^\n\r;&|>`(]*|(?:creates|removes): \S+|(?:- )?[\w.]*\bstat:.*)$"
+    r"|(?<=stat:\n)[ \t]*path: \S+$"
+)
+"""A command or a task that only looks at a file, or makes its folder."""
 COMPONENT = r"(?:api-?server|controller(?:-?manager)?|scheduler|etcd)"
 OWN_FILE = (
-    r"(?:haproxy\.cfg|keepalived\.conf|rancher/(?:k3s|rke2)/config|kube-?(?:vip|adm)[\w.-]{0,40}\.(?:ya?ml|conf)|talconfig)"
+    r"(?:haproxy\.cfg|keepalived\.conf|rancher/(?:k3s|rke2)/config|kube-?(?:vip|adm)[\w.-]{0,40}\.(?:ya?ml|conf)|talconfig"
+    r"|kube-(?:apiserver|controller-manager|scheduler)\.yaml)"
 )
 EDITOR = r"(?>\b(?:g?sed|perl|yq)\b[^|;\n]{0,400}? (?:-[a-z]{0,3}i|--in-?place)\b)"
+REWRITE = re.compile(rf"(?:{EDITOR}|\bg?sed (?!-n))[^\n]*")
+"""A command that changes the files that it names, in their place or in a copy."""
 CHANGES_FILE = "may change a file of the control plane"
 SETTINGS = {
     "may set a flag of the control plane": (
         r"node-?monitor-?(?:grace|period)|unreachable-?toleration|node-eviction-rate|unhealthy-zone-threshold|large-cluster-size"
         r"|node-?lease-?duration|shutdown-(?:delay-duration|send-retry|watch-termination)|goaway-chance|coordinatedleaderelection"
         r"|http2-(?:read-idle|ping)-timeout|etcd-(?:election-timeout|heartbeat-interval)|--etcd-servers|datastore-endpoint"
+        r"|controllers=\S{0,200}-(?:node-?lifecycle|taint)|taintevictioncontroller"
         rf"|(?:kube-(?:api-?server|controller(?:-manager)?|scheduler)|etcd)-(?:extra-)?args?\b|disable-{COMPONENT}(?![\w-])"
     ),
     "may configure the endpoint": (
@@ -48,6 +58,10 @@ SETTINGS = {
         r"|^ *- (?:/usr/local/bin/)?kube-(?:apiserver|controller-manager|scheduler)\s+- --"
         r"|(?:provisioning|management)\.cattle\.io/v\d\s+kind: cluster\s"
     ),
+    "may change an object of the control plane": (
+        r"target:[\s{](?:[^\n]|\n(?! *- )){0,200}?(?:kubeadm(?:controlplane|config)|kube-vip(?!-cloud))"
+        r"|kubectl[^\n]{0,100} (?:scale|patch|edit|set) [^\n]{0,100}\b(?:kcp|kubeadmcontrolplane|kube-vip(?!-cloud))"
+    ),
     CHANGES_FILE: (r"(?<!mkdir -p /etc)(?<!podpath: /etc)(?<!path=/etc)/kubernetes/manifests|/agent/pod-manifests/"),
 }
 """What only a control plane has, by what the line may do."""
@@ -58,7 +72,8 @@ SHARED_SETTINGS = {
         rf"|{COMPONENT}[\"']? ?[:=][\s{{]{{1,40}}[\"']?extra-?args"
     ),
     "may decide where etcd runs": (
-        r"initial-cluster|^\[etcd[\w:-]{0,20}\]|^ *etcd:\s+hosts:|external-etcd|etcd-(?:external|deployment-type)"
+        r"initial-cluster|^\[[\w-]{0,20}etcd[\w:-]{0,20}\]|^ *[\w-]{0,20}etcd[\w-]{0,20}:\s+hosts:"
+        r"|execstart=\S*etcd\s|external-etcd|etcd-(?:external|deployment-type)"
         r"|etcdctl[^\n]{0,400} member (?:add|remove)"
         r"|resource \"(?:rancher2-cluster(?:-v2)?|aws-eks-cluster|google-container-cluster|\w+-kubernetes-cluster)\""
     ),
@@ -75,12 +90,14 @@ TALOS_PATCH = re.compile(r"(?:--config-patch[a-z-]*|talosctl[^\n]{0,200} (?:--pa
 EDIT = re.compile(
     rf"(?:{EDITOR}|>|\b(?:tee|patch|curl|wget)\b)[^\n]{{0,400}}{OWN_FILE}"
     rf"|(?:lineinfile|blockinfile|replace):(?:.|\n(?! *- )){{0,600}}?{OWN_FILE}"
+    rf"|{OWN_FILE}[\"'], ?[\"'][wa]b?[\"']"
     rf"|{EDITOR}[^\n]{{0,400}} \"?(?:\$[\w{{}}]+|\{{\}})\"?(?:\s|$)"
 )
 """A command or a task of Ansible that writes such a file, or one that a variable or `find` names."""
 KUBEADM_INIT = re.compile(r"kubeadm[\"', ]+init\b(?! phase)")
 KUBEADM_CHANGE = re.compile(r"--(?:experimental-)?patches\b|--skip-phases[ =]\S*(?:etcd|control-plane)|--feature-gates")
 STARTS_ETCD = re.compile(r"cluster-init(?![=:] ?false)|K3S_CLUSTER_INIT|k3sup[\s\S]{0,400}--cluster\s")
+DEFAULT_NUMBER = re.compile(r"\$\{(\w+):?[-=][\"']?(\d+[a-z]{0,2}|true|false)[\"']?\}")
 VALUE = r"[\"']?(\{\{.*?\}\}|[^\s\"']+)"
 
 
@@ -109,15 +126,20 @@ def read_installations(facts: Facts, texts: Sequence[Text]) -> None:
             facts.add_gap(ETCD, problem, source)
 
 
+@lru_cache(maxsize=1)
+def _list_defaults(texts: tuple[Text, ...]) -> list[tuple[str, str]]:
+    return sorted({found for text in texts for found in DEFAULT_NUMBER.findall(text.content)})
+
+
 class Script:
     """A file that no reader takes. `read` has those that one took. `is_application` says that it has manifests or Helm values."""
 
     def __init__(self, text: Text, read: Sequence[Text], *, is_application: bool) -> None:
-        self._read = read
+        self._read = tuple(read)
         self._text = text
         self._is_application = is_application
         # A continued line is joined with a carriage return, which no Text has, so that it still counts as a line.
-        self._code = REMARK.sub("", text.content).replace("\\\n", " \r")
+        self._code = LOOK.sub("", REMARK.sub("", text.content).replace("\\\n", " \r"))
         self._code = COPY.sub(lambda line: "" if any(map(self._was_read, line[0].split())) else line[0], self._code)
         self._words = self._code.lower().replace("_", "-")
 
@@ -128,6 +150,8 @@ class Script:
             suspicions += self._search(SHARED_SETTINGS)
             suspicions += self._read_kubeadm(facts)
             suspicions += self._read_talosctl(facts)
+            suspicions += self._find_rewrites()
+            suspicions += self._find_overrides()
         if re.search(OWN_FILE, self._words) and (edit := EDIT.search(self._words)):
             suspicions.append(Suspicion(self._locate(edit), CHANGES_FILE))
         return min(suspicions, key=lambda suspicion: suspicion.source, default=None)
@@ -144,6 +168,18 @@ class Script:
         for reason, pattern in patterns.items():
             if found := re.search(pattern, self._words, re.MULTILINE):
                 yield Suspicion(self._locate(found), reason)
+
+    def _find_rewrites(self) -> Iterator[Suspicion]:
+        for command in REWRITE.finditer(self._code) if re.search("sed |perl |yq ", self._code) else ():
+            if re.search(f"{OWN_FILE}|/etc/(?:haproxy|keepalived)/", command[0]) or any(map(self._was_read, command[0].split())):
+                yield Suspicion(self._locate(command), CHANGES_FILE)
+
+    def _find_overrides(self) -> Iterator[Suspicion]:
+        """A reader has taken the default of a variable. Only a number or a switch decides a time."""
+        for name, default in _list_defaults(self._read):
+            for found in re.finditer(rf"\b{name}[\"']? *[=:] *[\"']?([^\s\"',]+)", self._code):
+                if found[1] != default:
+                    yield Suspicion(self._locate(found), f"overrides the default of {name}")
 
     def _read_kubeadm(self, facts: Facts) -> Iterator[Suspicion]:
         command = KUBEADM_INIT.search(self._words)

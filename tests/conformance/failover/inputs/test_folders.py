@@ -48,6 +48,8 @@ def list_gaps(spec):
 UNRELATED = {
     "install.sh": "#!/bin/sh\napt-get install haproxy\nsed -i /swap/d /etc/fstab\ncp haproxy.cfg /etc/haproxy/haproxy.cfg",
     "remarks.sh": "# --node-monitor-grace-period=9m\necho now run kubeadm init\nmkdir -p /etc/kubernetes/manifests",
+    "look.sh": "ls /etc/kubernetes/manifests\nsed -n /server/p /etc/haproxy/haproxy.cfg",
+    "look.yml": "- stat:\n    path: /etc/kubernetes/manifests/etcd.yaml",
     "copy.sh": "sudo cp keepalived.conf /etc/kubernetes/manifests/",
     "calico.yaml": "apiVersion: operator.tigera.io/v1\nkind: APIServer\nmetadata: {name: default}",
     "backup.sh": "ETCD_BACKUP_DIR=/backup\netcdctl snapshot save $ETCD_BACKUP_DIR/db",
@@ -97,6 +99,15 @@ def test_an_archive_and_a_dangling_link_are_ignored():
         "{% if slow %}\nETCD_ELECTION_TIMEOUT={{ slow }}\n{% endif %}".replace("ETCD_", "etcd_"),
         "arguments:\n- name: node-monitor-grace-period\n  value: 9m",
         "[all]\n[etcd]\nm1",
+        "[all]\n[k8s_etcd]\ne1",
+        "[Service]\nExecStart=/usr/bin/etcd --name e1",
+        "set -e\nsed s/2s/9m/ /etc/haproxy/haproxy.cfg > new\nmv new /etc/haproxy/haproxy.cfg",
+        "set -e\nsed -e 's|2s|9m|' -i /etc/haproxy/*.cfg",
+        "cd /etc/kubernetes\nperl -pi -e s/a/b/ manifests/kube-scheduler.yaml",
+        "import sys\nopen('/etc/haproxy/haproxy.cfg', 'a').write(sys.argv[1])",
+        "set -e\nkubectl scale kcp main --replicas=1",
+        "patches:\n- target:\n    kind: KubeadmControlPlane\n  path: smaller.json",
+        "user: me\narguments: ['--controllers=*,-nodelifecycle']",
         "#!/bin/sh\nkubeadm init --upload-certs",
         "#!/bin/sh\nkubeadm init --config elsewhere.yaml",
         "#!/bin/sh\nkubeadm init --control-plane-endpoint 192.0.2.1:6443",
@@ -111,6 +122,18 @@ def test_a_script_that_may_change_a_setting_is_a_gap_at_its_line(text):
     [gap] = list_gaps(read(BALANCER | {"tools/tune": text}))
     assert "repo/tools/tune:2" in gap
     assert SECRET not in gap
+
+
+def test_a_script_that_edits_a_file_that_was_read_is_a_gap():
+    texts = {"api.cfg": HAPROXY, "first.conf": KEEPALIVED, "tune.sh": "sed -i s/a/b/ notes.txt"}
+    assert list_gaps(read(texts)) == []
+    assert "tune.sh" in read({"tune.sh": "sed -i s/a/b/ ./api.cfg"}).ignorable
+
+
+@pytest.mark.parametrize(("line", "is_gap"), [("export EVERY=9m", True), ("EVERY=2s", False), ("RARELY_EVERY=9m", False)])
+def test_a_file_that_overrides_the_default_of_a_variable_is_a_gap(line, is_gap):
+    texts = {"lb/haproxy.cfg": HAPROXY.replace("check", "check inter ${EVERY:-2s}"), ".env": line}
+    assert bool(list_gaps(read(BALANCER | texts))) == is_gap
 
 
 def test_a_script_tells_the_endpoint_and_the_distribution():
@@ -133,8 +156,9 @@ def test_a_damaged_file_of_the_control_plane_is_not_ignored(text):
         {"lb/haproxy.cfg": HAPROXY},
         BALANCER | {"lb/haproxy.cfg": HAPROXY.replace(SERVERS[0], "")},
         BALANCER | {"lb/haproxy.cfg": HAPROXY.replace("api", "masters").replace("6443", "6379")},
+        BALANCER | {"kubeadm.yaml": "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration"},
     ],
-    ids=["one balancer", "two servers", "a guessed backend"],
+    ids=["one balancer", "two servers", "a guessed backend", "kubeadm without an endpoint"],
 )
 def test_the_servers_of_a_balancer_are_a_gap_if_it_matters_what_they_run(texts):
     assert "zones" in read(texts).ignorable
@@ -180,8 +204,13 @@ def test_several_clusters_are_named_and_not_mixed(first, second):
         read({"live/own": first, "test/own": second})
 
 
+def test_the_clients_of_one_cluster_may_have_different_addresses():
+    kubeconfig = "apiVersion: v1\nkind: Config\nclusters: [{name: a, cluster: {server: 'https://NAME.example.org'}}]"
+    assert list_gaps(read(BALANCER | {f"{name}/config": kubeconfig.replace("NAME", name) for name in ("inner", "outer")})) == []
+
+
 def test_a_folder_without_a_control_plane_is_refused():
-    with pytest.raises(InvalidInput, match="got 20 files without any"):
+    with pytest.raises(InvalidInput, match="got 22 files without any"):
         read({name: text for name, text in UNRELATED.items() if name != "copy.sh"})
     assert "zones" in read({"README.md": "Run `kubeadm init`."}).ignorable
 
@@ -193,9 +222,17 @@ def test_a_mistake_in_a_workload_is_an_error_only_in_a_folder_that_was_collected
     assert any("were not checked" in sentence for sentence in read({"Makefile": "all:"}).scope)
 
 
-@pytest.mark.parametrize(("name", "count"), [("lb/web.yaml", 1), ("apps/web.yaml", 0)])
-def test_only_the_workloads_beside_the_control_plane_are_timed(name, count):
-    spec = read(BALANCER | {name: WEB, "plane.yaml": f"{ZONES}from: [.]"}, "repo/plane.yaml")
+@pytest.mark.parametrize(
+    ("texts", "count"),
+    [
+        ({"lb/web.yaml": WEB, "Makefile": "all:"}, 1),
+        ({"apps/web.yaml": WEB, "Makefile": "all:"}, 0),
+        ({"apps/web.yaml": WEB, "README.md": "Ours."}, 1),
+    ],
+    ids=["beside", "elsewhere in a repository", "in a collected folder"],
+)
+def test_the_stray_workloads_of_a_repository_are_not_timed(texts, count):
+    spec = read(BALANCER | texts | {"plane.yaml": f"{ZONES}from: [.]"}, "repo/plane.yaml")
     assert (len(spec.profiles), any("were not checked" in text for text in spec.scope)) == (count, not count)
 
 
