@@ -34,7 +34,7 @@ KEY = re.compile(r"[A-Za-z_-]+")
 AMOUNT = re.compile(r"-?\d{1,5}(\.\d{1,3})?|(\d{1,6}(ms|s|m|h))+")
 KEYWORD = re.compile(
     r"|true|false|stacked|control-plane|workers|replicas|value|maxSurge|leaseDuration|renewDeadline|retryPeriod|Node|Pod|v1"
-    r"|backend|listen|(default-)?server|check(-ssl)?|verify|none|inter|fall|rise|option|httpchk"
+    r"|backend|listen|(default-)?server|check(-ssl)?|verify|none|inter|fall|rise|option|httpchk|ssl-hello-chk"
     r"|GET|(tcp|http)-check|timeout|connect|on-marked-down|shutdown-sessions|vrrp_instance|advert_int|interval|weight|vip_[a-z]+"
     r"|etcd-servers|endpoints|datastore-endpoint"
 )

@@ -6,6 +6,7 @@ import pytest
 
 from kubeproof.conformance.cli.help import find_entries
 from kubeproof.conformance.cli.manual import read_entries
+from kubeproof.conformance.failover.advice.changes import describe_readiness_check
 from kubeproof.conformance.failover.inputs.lines import conceal_words
 from kubeproof.conformance.failover.inputs.reading import KEYS, read_spec
 from kubeproof.conformance.report.screen import format_table
@@ -280,3 +281,13 @@ def test_a_check_that_has_no_effect_is_repaired_and_not_asked_for_again(tmp_path
     fixes = [each.what.replace(f"{tmp_path}/", "") for problem in diagnose(results).problems for each in problem.fixes]
     assert any(what.startswith(fix) for what in fixes)
     assert (text is HAPROXY) == any("let the endpoint check" in what for what in fixes)
+
+
+@pytest.mark.parametrize("options", ["check", "check check-ssl verify none"])
+def test_a_repaired_check_uses_tls(tmp_path, options):
+    servers = "".join(f"  server cp-{number} 192.0.2.{number}:6443 {options}\n" for number in (1, 2, 3))
+    (tmp_path / "lb.conf").write_text(
+        f"listen api\n  bind :6443\n  option httpchk GET /readyz\n  option ssl-hello-chk\n{servers}"
+    )
+    spec = read(tmp_path, zones={"a": {"control-plane": 3}}, endpoint=None, **{"from": ["lb.conf"]})
+    assert ("add `check-ssl verify none`" in describe_readiness_check(spec)) == (options == "check")

@@ -314,14 +314,19 @@ def _read_path(facts: Facts, backend: _Section, options: Options) -> Value:
     if last is None or last != backend.get("option httpchk"):
         return Value("tcp", (last or options["check"]).source)
     request = next((send for send in backend.list_values("http-check send") if "uri " in send.text), last)
-    has_tls = any("ssl" in connect.text.split() for connect in backend.list_values("http-check connect"))
-    if not has_tls and not options.keys() & {"check-ssl", "ssl", "port"}:
+    if _checks_without_tls(backend, options):
         facts.add_gap("haproxy", f"the check at {last.source}, which lacks check-ssl, so that every API server fails it")
     path = re.search(r"(?:^| )(/readyz|/healthz|/livez)(?![\w/])", request.text)
     accepts_refusal = any(re.search("40[13]", expected.text) for expected in backend.list_values("http-check expect"))
     if path is None or accepts_refusal or "exclude=etcd" in request.text:
         return Value("tcp", request.source)
     return Value(path[1], request.source)
+
+
+def _checks_without_tls(backend: _Section, options: Options) -> bool:
+    """Whether `option httpchk` sends plain HTTP to the port of the API server, which refuses it."""
+    has_tls = any("ssl" in connect.text.split() for connect in backend.list_values("http-check connect"))
+    return not has_tls and not options.keys() & {"check-ssl", "ssl", "port"}
 
 
 def _find_check_repair(backend: _Section, servers: list[_Server]) -> str:
@@ -337,9 +342,11 @@ def _find_check_repair(backend: _Section, servers: list[_Server]) -> str:
     for expected in backend.list_values("http-check expect"):
         if re.search("40[13]", expected.text):
             repairs.append(f"expect only 200 at {expected.source}, since a server also refuses requests while it is not ready")
+    if repairs and any(_checks_without_tls(backend, server.options) for server in servers):
+        repairs.append("add `check-ssl verify none` to each server, since an API server refuses plain HTTP")
     if repairs and not any("/readyz" in line.text for line in backend.lines):
         repairs.append("let the check request /readyz")
-    return ", and ".join(repairs)
+    return "; also, ".join(repairs)
 
 
 def _read_idle_timeout(facts: Facts, backend: _Section, frontends: list[_Section]) -> Value | None:

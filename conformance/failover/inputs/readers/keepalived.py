@@ -254,7 +254,7 @@ def _explain_idle_weight(facts: Facts, script: _Block, instance: _Block, peers: 
         facts.add_gap(TRACK_SCRIPT, f"whether the weight at {weight.source} outweighs the other priorities ({advice})")
         return ""
     if numbers[-1] - numbers[-2] >= abs(weight.content):
-        return "the priorities differ by at least as much"
+        return "the priorities differ by at least that weight"
     return ""
 
 
