@@ -245,9 +245,11 @@ def check_condition(value: object, what: str) -> Formula:
             check_condition(part, what)
     elif not isinstance(value, Term | Same):
         raise LanguageError(f"{what}: a design has no `forall` or `exists`; use a parameter, or `Kind.exists(...)`")
-    match value:
-        case Or(parts=(Not(part=premise), *conclusions)) if conclusions:  # This is how `>>` and `iff` compare two conditions.
-            _require_different(premise, disjunction(*conclusions))
+    if isinstance(value, Or):
+        # `>>` and `iff` compare two conditions in this form. Further premises may stand before them.
+        for position, part in enumerate(value.parts[:-1]):
+            if isinstance(part, Not):
+                _require_different(part.part, disjunction(*value.parts[position + 1 :]))
     return value
 
 

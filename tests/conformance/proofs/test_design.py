@@ -176,6 +176,8 @@ MISTAKES = {
     "hidden parameter": (claim("Account.exists(where=lambda a: a.token == a.token)"), 17, "token is compared with itself"),
     "same object": (decide(GET, "do.require(a != a)", "do.delete(a)"), 18, "account.uid is compared with itself"),
     "same condition": (claim("Account.exists(where=lambda a: a.token.is_set >> a.token.is_set)"), 17, "compared with itself"),
+    "after a premise": (claim("a.deleting >> (a.token.is_set >> a.token.is_set)"), 15, "compared with itself"),
+    "iff": ("from kubeproof.spec import iff\n" + claim("iff(a.token.is_set, a.token.is_set)"), 16, "compared with itself"),
     "no such write": ("@design.on_delete\ndef rule(a: Account):\n    return a.deleting\n", 16, "nothing could violate it"),
 }
 
