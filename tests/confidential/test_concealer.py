@@ -31,6 +31,10 @@ def test_a_token_in_place_of_a_user_is_hidden():
     assert conceal("clone ssh://git@git.example/shop") == "clone ssh://git@git.example/shop"
 
 
+def test_the_token_of_k3s_is_hidden():
+    assert conceal(f"cannot join with K10{'0' * 64}::server:planted") == f"cannot join with K10{'0' * 64}::<hidden 1>"
+
+
 def test_a_sentence_has_no_value():
     markers = Markers(1)
     for old, new in zip(markers.draw_objects(), markers.draw_objects(), strict=True):

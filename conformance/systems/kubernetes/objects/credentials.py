@@ -23,6 +23,7 @@ UNMISTAKABLE = f"{_PRIVATE_KEY}|{_PASSWORD_OF_URL}"
 _FORMS = (
     UNMISTAKABLE,
     r"(?<![\w-])(eyJ[\w-]{8,}+\.[\w-]++\.[\w-]*)",  # a JSON Web Token
+    r"\bK10[0-9a-f]{64}::([^\s\"'\\]++)",  # the token with which a node joins k3s or RKE2
     r"\b(?:Bearer|Basic) ((?![a-z]+\b)[\w.~+/=-]{8,})",
     r"https?://([^\s/:@?#]++)(?=@)",  # Code hosts take a token in place of the user.
     r"[?&]command=([^\s&]++)",  # the URL of `kubectl exec`
