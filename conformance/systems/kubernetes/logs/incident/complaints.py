@@ -111,7 +111,8 @@ def find_complaint(
     if line.kind is Kind.HINT:
         line = max(worst.lines, key=lambda hint: hint.duration_s)
         what = describe_hint(line)
-    return make_mark(line, Weight.HINT, f"{names.get(line, line.log.name)} {what}", Severity.WARNING)
+    name = names.get(line, line.log.name)
+    return make_mark(line, Weight.HINT, f"{name} {what}", Severity.WARNING, subject=name)
 
 
 def _is_grave(series: _Series, end: float, *, is_alone: bool) -> bool:

@@ -31,7 +31,7 @@ def summarize_incident(incident: Incident, violation: str) -> list[str]:
     main = find_main_event(incident)
     if violation and (main is None or main.severity != Severity.VIOLATION):
         return [f"A property is violated: {violation}.", "The cited lines show what this affects.", "Its cause is not known."]
-    if not incident.lanes:
+    if main is None and not incident.lanes:
         return [
             f"The timeline is empty: it uses no line of {join_names(incident.files or ['the input'])}.",
             "That does not rule out a failure or a change of leader.",

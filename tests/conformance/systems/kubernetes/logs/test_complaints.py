@@ -41,6 +41,7 @@ HEALTHY = {
     "start": log((0, "E", "pods is forbidden: not yet"), (2, "I", SYNCED)),
     "one odd error of a start": log((0, "I", SYNCED), (1, "E", "odd"), (2, "I", "anything")),
     "error that is over": log((0, "E", EXPIRED), (900, "I", "anything")),
+    "a word in a name": log((0, "I", "Created pod shop/error-pages-1")),
     "conflict": log((0, "E", "cannot update: the object has been modified")),
     "shutdown": log((0, "I", "Requested to terminate, exiting"), (1, "E", "dial: connection refused")),
 }
@@ -53,6 +54,20 @@ def test_an_excerpt_opens_with_its_failure(tmp_path, text, failure):
     assert result.verdict is Verdict.UNKNOWN
     assert failure in first.sentence
     assert first.places[0].line
+
+
+@pytest.mark.parametrize("level", ["E", "I"])
+def test_the_summary_has_the_failure_of_the_first_line(tmp_path, level):
+    (tmp_path / "kubelet.log").write_text(log((0, level, "cannot mount")))
+    notes = diagnose(saved(tmp_path, {}, klog)).notes
+    assert notes[0].lines[0].endswith('This affects kubelet. The logs state the cause "cannot mount".')
+
+
+def test_the_rest_of_a_printed_object_is_not_quoted(tmp_path):
+    text = log((0, "E", '"Unhandled Error" err=<')) + "Name:DB,Value:hunter2,},} start failed: connection refused\n"
+    screen = read_screen(check_text(tmp_path, text))
+    assert 'ends with an error: "connection refused"' in screen
+    assert "hunter2" not in screen
 
 
 @pytest.mark.parametrize("text", HEALTHY.values(), ids=HEALTHY)
@@ -75,7 +90,12 @@ def test_a_pass_opens_with_a_cause_that_lasts(tmp_path, seconds, start):
         ("0123456789ab", "Error: the key is odd", Verdict.UNKNOWN),
         ("0123456789ab", "failed to load the key: odd", Verdict.UNKNOWN),
         ("0123456789ab", "listening on port 80", Verdict.HOLDS),
-        ("shop", "Error: out of stock", Verdict.HOLDS),
+        ("cp-2", "Error: the key is odd", Verdict.UNKNOWN),
+        ("apiserver", "failed to load the key: odd", Verdict.UNKNOWN),
+        ("x", "Error: open /etc/kubernetes/pki/odd.key: no such file or directory", Verdict.UNKNOWN),
+        ("x", "Error: odd: listen tcp 0.0.0.0:6443: bind: address already in use", Verdict.UNKNOWN),
+        ("shop", "Error: listen tcp 0.0.0.0:8080: bind: address already in use", Verdict.HOLDS),
+        ("facade", "Error: out of stock", Verdict.HOLDS),
     ],
 )
 def test_a_failed_start_does_not_pass_for_lack_of_a_name(tmp_path, name, text, verdict, has_time):

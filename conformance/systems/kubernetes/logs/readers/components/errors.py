@@ -152,7 +152,7 @@ def _cut_fields(text: str) -> str:
         error = error.removesuffix('"')
     if error.count(")") > error.count("("):
         error = error.removesuffix(")")
-    return "" if error in ("<nil>", "None", "null", '""') else error
+    return "" if error in ("<nil>", "None", "null", '""', "<") else error  # After "<", klog goes on in the next line.
 
 
 def _unescape(text: str) -> str:

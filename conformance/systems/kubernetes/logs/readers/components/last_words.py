@@ -14,7 +14,11 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Ending, Entry, Log
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import classify_error, shorten_error
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import (
+    classify_error,
+    quote_known_error,
+    shorten_error,
+)
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headers import Message, read_line
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import ETCD, OF_FAILURE
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import (
@@ -24,7 +28,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages i
     MessageMatch,
     Pattern,
 )
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.names import is_anonymous, name_log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.names import has_vague_name, is_anonymous, name_log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.replicas import compare_names, find_exit
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles import OF_KUBERNETES, find_roles
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import Time
@@ -45,6 +49,8 @@ _OF_GO = re.compile(r"[a-z]+ [^{}\n]{1,1000}: [^{}\n]{1,1000}")
 """Go's errors start in lower case, and end with their cause. Those of kubectl and of a shell start otherwise."""
 _OF_FLAGS = re.compile(r"\bflags?\b|(?<![\w-])--[a-z]")
 """A program parses its flags only while it starts."""
+_OF_CONTROL_PLANES = re.compile(r"/(?:etc|run)/kubernetes\b|/var/lib/etcd\b|\blisten tcp \S{0,64}:(?:6443|1025[79]|2379|2380)\b")
+"""The folders and the ports of the control plane."""
 _USAGE = re.compile(rf"Usage:\s(?s:.{{0,1200}}?)  ({'|'.join([ETCD, *sorted(OF_KUBERNETES)])}) \[flags\]".encode())
 
 
@@ -67,9 +73,10 @@ class LastWords(NamedTuple):
         """Whether it may be the failed start of a component that its file does not name. An application prints "Error:", too."""
         if self.line > FIRST_LINES or not self.is_unattributed:
             return False
+        is_suspect = is_anonymous(self.log) or has_vague_name(self.log) or bool(_OF_CONTROL_PLANES.search(self.text))
         if _PRINTED.match(self.text):
-            return is_anonymous(self.log) or bool(_OF_FLAGS.search(self.text))
-        return is_anonymous(self.log) and bool(OF_FAILURE.search(self.text) or classify_error(self.text))
+            return is_suspect or bool(_OF_FLAGS.search(self.text))
+        return is_suspect and bool(OF_FAILURE.search(self.text) or classify_error(self.text))
 
     @property
     def is_unattributed(self) -> bool:
@@ -133,9 +140,11 @@ def find_plain_output(text: bytes) -> tuple[int, Message] | None:
 def find_ending(text: bytes) -> Ending | None:
     """Return the error without a header with which a text ends, if any. It may also be the last line of a long message."""
     *earlier, last = text.decode(errors="replace").rstrip().removesuffix("```").rstrip().split("\n")
-    if _LOGGED.match(last) or _DATED.search(last) or not (_OF_GO.fullmatch(last) or classify_error(last)):
+    if _LOGGED.match(last) or _DATED.search(last):
         return None
-    return Ending(len(earlier) + 1, shorten_error(last.lstrip("}. ")))
+    # Any other line may be the rest of a printed object, whose confidential fields nothing marks any more.
+    error = shorten_error(last) if _OF_GO.fullmatch(last) else quote_known_error(last)
+    return Ending(len(earlier) + 1, error) if error else None
 
 
 def _make_message(stamp: str, error: str) -> Message:

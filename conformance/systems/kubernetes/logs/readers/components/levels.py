@@ -31,8 +31,10 @@ _HEADERS = (
     (KUBERNETES, r'(?:k3s|rke2)[\w-]{0,16}\[\d{1,10}\]: time="\S{20,40} level=(?P<level>\w{4,7}) msg=(?P<text>".{1,4000})'),
 )
 _COMPILED = [(program, re.compile(expression)) for program, expression in _HEADERS]
-OF_FAILURE = re.compile(r"\b(?i:failed|unable to|cannot|could not|rejected|refused|error|unhealthy|not (?:healthy|ready))\b")
-"""etcd logs many failures as warnings, and k3s and the kubelet even as information."""
+OF_FAILURE = re.compile(
+    r"(?<![\w/-])(?i:failed|unable to|cannot|could not|rejected|refused|error|unhealthy|not (?:healthy|ready))(?![\w/-])"
+)
+"""etcd logs many failures as warnings, and k3s and the kubelet even as information. A name such as error-pages is none."""
 _ERROR_LEVELS = ("E", "error", "ERRO", None)
 # The groups are a line's minute and its place in the code. Each expression starts with a literal, which makes the search fast.
 _MARKED = (

@@ -18,8 +18,12 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries im
 _SUFFIX = re.compile(r"(?:\.(?:log|txt|json|jsonl|ndjson|csv|gz|zst|xz|bz2|insecure|\d[\d-]{0,16})|-\d{8,10}){1,8}$")
 _ADDRESS = re.compile(r"\d{1,3}(?:\.\d{1,3}){3}")
 _SAYS_NOTHING = re.compile(r"\d{0,6}|current|previous|logs?|rotated|stdout|stderr")
-_ANONYMOUS = re.compile(r"[0-9a-f]{6,64}(?:-json)?|-|container|crash|errors?|out(?:put)?")
+_ANONYMOUS = re.compile(r"(?=.*\d)[0-9a-f]{6,64}(?:-json)?|-|container|crash|errors?|out(?:put)?")
 """Container runtimes name a log after the id of its container."""
+_VAGUE = re.compile(
+    rf"(?:k8s-|kube-)?(?:cp|master|control-?plane|node|pod|api-?server|scheduler|controller-manager|kcm)(?:[-_.]?\d+|-[a-z])?"
+    rf"|{_ADDRESS.pattern}"
+)
 _POD = re.compile(r"[a-z0-9-]{1,63}_([a-z0-9.-]{1,253})_[0-9a-f-]{1,36}")
 """A folder of /var/log/pods: the namespace, the name and the uid."""
 
@@ -46,6 +50,11 @@ def is_anonymous(log: Log) -> bool:
     """Whether nothing in the name of a log tells its program."""
     name = name_log(log)
     return bool(name and (_ANONYMOUS.fullmatch(name) or _SAYS_NOTHING.fullmatch(name)))
+
+
+def has_vague_name(log: Log) -> bool:
+    """Whether a log is named only after a machine, or by a short form that may mean a component."""
+    return _VAGUE.fullmatch(name_log(log)) is not None
 
 
 def are_successive(logs: Sequence[Log]) -> bool:
