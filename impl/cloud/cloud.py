@@ -73,9 +73,10 @@ def changed(state: State, resources: Resources, now: float) -> State:
 
 
 def _shown(state: State, call: Read, now: float) -> Resources:
-    """The resources as a read shows them. A load balancer is there as soon as it is being made."""
+    """The resources as a read shows them. A load balancer is there from the start of its creation to the end of its deletion."""
     if isinstance(call, GetLoadBalancer):
-        return _planned(state)
+        planned = _planned(state)
+        return planned if call.read(planned) else state.resources
     time = now - state.behaviour.stale_s
     return next((resources for end, resources in state.past if end > time), state.resources)
 

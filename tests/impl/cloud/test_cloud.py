@@ -50,6 +50,14 @@ def test_a_stale_read_has_the_past_except_for_load_balancers():
     assert [count_routes(cloud, now) for now in (119, 120)] == [0, 1]
 
 
+def test_a_load_balancer_is_shown_while_it_is_slowly_created_or_deleted():
+    cloud = Cloud(behaviour=Behaviour(slow_s=5))
+    cloud.answer(EnsureLoadBalancer("web", (), ()), 100)
+    assert cloud.answer(GetLoadBalancer("web"), 101)
+    cloud.answer(EnsureLoadBalancerDeleted("web"), 110)
+    assert [bool(cloud.answer(GetLoadBalancer("web"), now)) for now in (114, 115)] == [True, False]
+
+
 def test_a_load_balancer_keeps_the_lowest_address_that_was_free():
     cloud = Cloud()
 
