@@ -40,8 +40,11 @@ def narrow_search(inputs: Inputs, application: Application, settings: Settings) 
         or not may_omit_workloads(application, settings)
     ):
         return inputs
-    versions = [[manifest for ref, manifest in given if ref not in unread] for given in (inputs.formerly_given, inputs.given)]
-    unaffected = find_unaffected(versions[0], versions[1], application.namespace or settings.namespace)
+    # Unread objects count as unchanged, but may still link others, as a Rollout links its budget to its Service.
+    common = [manifest for ref, manifest in (*inputs.formerly_given, *inputs.given) if ref in unread]
+    before = [manifest for ref, manifest in inputs.formerly_given if ref not in unread]
+    after = [manifest for ref, manifest in inputs.given if ref not in unread]
+    unaffected = find_unaffected([*before, *common], [*after, *common], application.namespace or settings.namespace)
     if not (remark := describe_omission(unaffected)):
         return inputs
     return replace(

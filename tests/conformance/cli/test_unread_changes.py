@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import pytest
+import yaml
 
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401
 from tests.conformance.cli.test_repositories import write
+from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.test_reading import WEB
 from tests.conformance.systems.kubernetes.inputs.test_gitops import make
 
@@ -62,3 +64,18 @@ def test_a_setting_starts_a_search_only_if_pods_then_lack_something(data, code):
     commit({"web.yaml": reader, "settings.yaml": make("ConfigMap", "settings", data={"port": "80"})})
     write({"settings.yaml": make("ConfigMap", "settings", data=data)})
     assert check()[:2] == (code, ["Deployment web"] if code else [])
+
+
+def test_an_owner_with_an_unread_change_still_links_its_budget_and_its_service():
+    def make_version(history, unavailable, image):
+        rollout = b.workload("shop", 2, "Rollout", strategy={"canary": {}}) | {"apiVersion": "argoproj.io/v1alpha1"}
+        rollout["spec"]["analysis"] = {"successfulRunHistoryLimit": history}
+        budget = b.namespaced("PodDisruptionBudget", "floor", selector=b.selector("shop"), maxUnavailable=unavailable)
+        service = b.namespaced("Service", "front", selector={"app": "shop"}, ports=[{"port": 80}])
+        other = WEB.replace("web", "other").replace("image: ", f"image: {image}")
+        return {"shop.yaml": yaml.safe_dump_all([rollout, budget, service]), "other.yaml": other}
+
+    commit({"web.yaml": WEB, **make_version(1, 1, "old-"), **configure(events='"upgrade"')})
+    write(make_version(2, 2, "new-"))
+    code, results = invoke("verify --base HEAD")
+    assert (code, [each["object"] for each in results[0]["violations"]]) == (1, ["Service front"])
