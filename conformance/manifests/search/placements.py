@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from copy import copy
-from functools import cached_property
+from functools import cache, cached_property, partial
 from itertools import accumulate
-from math import inf, prod
+from math import inf
 
 from kubeproof.conformance.manifests.cluster.workloads import Workload
 from kubeproof.conformance.manifests.effort import Effort
@@ -26,7 +26,7 @@ from kubeproof.conformance.manifests.world.world import Scope, World
 PLACEMENTS_MAX = 5_000
 """After this many placements for each workload the search stops, and assumes that any placement is reachable."""
 HOPELESS_NODES_MAX = 500_000
-"""A search that would exceed that limit stops once its placements have so many nodes in all. Each costs the scheduler time."""
+"""A search that is sure to exceed that limit stops once its placements have so many nodes in all, as each takes time."""
 Counts = tuple[int, ...]
 """A number of pods for each workload."""
 Placement = tuple[Counts, ...]
@@ -59,7 +59,7 @@ class Installation:
 
     def may_stall(self) -> bool:
         """Return whether a pod may find no node."""
-        return self.find(lambda _: None, lambda _: False) is not None
+        return self.find(lambda _: None, lambda _: False, is_open=lambda _: True) is not None
 
     def find_crowd(self, domains: Sequence[Names], is_crowd: Callable[[Counts], bool]) -> Witness | None:
         """Return how one of the domains, which are all nodes or all zones, gets a crowd. Further pods must leave it one."""
@@ -72,13 +72,21 @@ class Installation:
             with_rest = (*placement, self.count_pending(placement))
             return not any(is_crowd(_add(with_rest, [*own, -1])) for own in numbers)
 
-        return self.find(find_domain, is_settled)
+        return self.find(find_domain, is_settled, is_open=is_crowd)  # The pending pods alone might form a crowd.
 
-    def find(self, find_domain: Callable[[Placement], Names | None], is_settled: Callable[[Placement], bool]) -> Witness | None:
-        """Return the way to a placement that has a certain domain, or None if there is none. `is_settled` prunes a branch."""
+    def find(
+        self,
+        find_domain: Callable[[Placement], Names | None],
+        is_settled: Callable[[Placement], bool],
+        is_open: Callable[[Counts], bool] = lambda _: False,
+    ) -> Witness | None:
+        """Return the way to a placement that has a certain domain, or None if there is none.
+
+        `is_settled` prunes a branch. `is_open` tells with which pending pods it never does, wherever the others are.
+        """
         names = self.world.topology.names
         try:
-            for placement, bindings in self._generate(is_settled):
+            for placement, bindings in self._generate(is_settled, is_open):
                 if (domain := find_domain(placement)) is not None:
                     return Witness(tuple([(self.workloads[number], names[node]) for number, node in bindings]), domain)
         except _Undecided:
@@ -91,7 +99,7 @@ class Installation:
         numbers = self._number(domains)
         fullest = [0] * (self._replicas[number] + 1)
         try:
-            for placement, _ in self._generate(lambda _: False):
+            for placement, _ in self._generate(lambda _: False, is_open=lambda _: True):
                 size = sum(counts[number] for counts in placement)
                 fullest[size] = max([fullest[size], *[_add(placement, own)[number] for own in numbers]])
         except _Undecided:
@@ -119,16 +127,20 @@ class Installation:
     def _number(self, domains: Sequence[Names]) -> list[list[int]]:
         return [[self.world.topology.number[name] for name in domain] for domain in domains]
 
-    def _generate(self, is_settled: Callable[[Placement], bool]) -> Iterator[tuple[Placement, Bindings]]:
+    def _generate(
+        self, is_settled: Callable[[Placement], bool], is_open: Callable[[Counts], bool]
+    ) -> Iterator[tuple[Placement, Bindings]]:
         """Yield the placements depth first, one of all that are symmetric. Raises _Undecided."""
         empty = ((0,) * len(self.workloads),) * len(self.world.topology.nodes)
         stack: list[tuple[Placement, Bindings]] = [(empty, ())]
         visited: set[Placement] = set()
+        most = PLACEMENTS_MAX * len(self.workloads)
+        is_hopeless = cache(partial(_has_more_open, self._replicas, is_open, most))
         while stack:
             self._effort.spend(5)
             placement, bindings = stack.pop()
             yield placement, bindings
-            if len(visited) > self._placements_max:
+            if len(visited) > most or (len(visited) * len(empty) > HOPELESS_NODES_MAX and is_hopeless()):
                 raise _Undecided
             if is_settled(placement):
                 continue
@@ -155,14 +167,6 @@ class Installation:
                 after = (*placement[:node], increment(placement[node], number), *placement[node + 1 :])
                 successors.append(((number, node), after, topology.sort_values(after)))
         return successors
-
-    @cached_property
-    def _placements_max(self) -> int:
-        most = PLACEMENTS_MAX * len(self.workloads)
-        # The workloads take turns in any order, so each combination of their numbers of pods has a placement.
-        if prod(replicas + 1 for replicas in self._replicas) <= most:
-            return most
-        return min(most, HOPELESS_NODES_MAX // len(self.world.topology.nodes))
 
     @cached_property
     def _fills_first_nodes(self) -> bool:
@@ -198,6 +202,19 @@ def find_installation(scope: Scope, effort: Effort) -> Installation:
 def increment(counts: Counts, index: int) -> Counts:
     """Return some numbers, of which one is greater by 1."""
     return *counts[:index], counts[index] + 1, *counts[index + 1 :]
+
+
+def _has_more_open(replicas: Counts, is_open: Callable[[Counts], bool], most: int) -> bool:
+    """Whether a search meets more than so many combinations of pending pods. Each has a placement, as any order is possible."""
+    seen = {replicas}
+    stack = [replicas]
+    while stack and len(seen) <= most:
+        pending = stack.pop()
+        if is_open(pending):
+            fewer = {(*pending[:index], count - 1, *pending[index + 1 :]) for index, count in enumerate(pending) if count}
+            stack += fewer - seen
+            seen |= fewer
+    return len(seen) > most
 
 
 def _add(placement: Placement, nodes: Collection[int]) -> Counts:

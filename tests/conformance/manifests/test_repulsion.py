@@ -77,5 +77,14 @@ def test_a_search_of_placements_that_cannot_finish_stops_early(monkeypatch):
         objects = [*b.nodes(6, 3), *[b.workload(name, replicas, pod=b.prefer("ab")) for name in "ab"]]
         installation = Installation(make_scope(objects, "zone_loss"), Effort(Limits()))
         seen = []
-        assert (installation.find(seen.append, lambda _: False) is None) == is_finished
+        assert (installation.find(seen.append, lambda _: False, is_open=lambda _: True) is None) == is_finished
         assert (len(seen) > 20) == is_finished
+
+
+def test_a_search_of_many_placements_goes_on_if_it_may_prune_most_of_them(monkeypatch):
+    monkeypatch.setattr(placements, "HOPELESS_NODES_MAX", 0)
+    monkeypatch.setattr(placements, "PLACEMENTS_MAX", 400)  # Their numbers of pods have more combinations.
+    objects = [*b.nodes(6, 3), *[b.workload(name, 30, pod=b.prefer("ab")) for name in "ab"]]
+    installation = Installation(make_scope(objects, "zone_loss"), Effort(Limits()))
+    nodes = [frozenset([f"n{number}"]) for number in range(6)]
+    assert installation.find_crowd(nodes, lambda counts: sum(counts) == 60) is None
