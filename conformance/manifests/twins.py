@@ -4,6 +4,9 @@ Two tasks are equal if their workloads are twins (`search/shapes.py`), and if al
 and the capacity that the other workloads take. The second task then gets the result of the first, with its own names. It takes
 the steps of each counterexample itself, so that every violation has really happened to it. An invariant may read any name, so
 its tasks are always searched.
+
+The second task also gets the number of states, which are then its own states under other names. So neither a report nor the
+budget of the suggestions depends on which searches have happened to run before.
 """
 
 from __future__ import annotations
