@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from datetime import UTC, datetime
 
+from msgspec import structs
+
 from kubeproof.conformance.report.diagnosis import Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
@@ -12,6 +14,7 @@ from kubeproof.conformance.run.details.check import Incident, IncidentOutage, St
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import Status, Subject
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import list_causes, list_losses, mark_start
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth, classify_error
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import ONE_STORE, RECOVERS
 
 OUTAGES_SHOWN = 3
@@ -51,6 +54,18 @@ def describe_state(incident: Incident, unsettled: Collection[str]) -> Iterator[P
             yield _describe_lasting(outage, why, Heading.OUTAGE if RECOVERS in unsettled else Heading.WARNING, RECOVERS)
         else:
             yield Problem(Heading.WARNING, outage.sentence, places=_cite(outage), why=tuple(why))
+
+
+def add_cause(problem: Problem, incident: Incident) -> Problem:
+    """Return an outage with its cause in its first line, if that is more than a symptom such as a refused connection."""
+    outages = (outage for outage in incident.outages if outage.subject != Subject.ALARM)  # An alarm is its own cause.
+    error = next((outage.error for outage in outages if outage.sentence == problem.sentence), "")
+    known = classify_error(error)
+    stated = f'the logs state the cause "{error}"'
+    if problem.heading is not Heading.OUTAGE or stated not in problem.why or (known and known.depth < Depth.ROOT):
+        return problem
+    why = tuple(text for text in problem.why if text != stated)
+    return structs.replace(problem, sentence=f"{problem.sentence}, and {stated}", why=why)
 
 
 def _explain_outage(outage: IncidentOutage, incident: Incident) -> list[str]:

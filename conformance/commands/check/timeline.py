@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from msgspec import structs
 
 from kubeproof.conformance.commands.check.findings import DIFF_LINES_MAX, EXPLAINED, NOTHING_CHECKED, add_diff
-from kubeproof.conformance.commands.check.state import describe_state
+from kubeproof.conformance.commands.check.state import add_cause, describe_state
 from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, Table, make_table
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.run.details.check import Incident, TimelineMark
@@ -29,6 +29,7 @@ def add_incident(diagnosis: Diagnosis, incident: Incident, result: Result) -> Di
     main = find_main_event(incident)
     state = [*describe_state(incident, {id_ for gap in result.gaps for id_ in gap.properties or ()})]
     stated = {problem.sentence for problem in state}
+    state = [add_cause(problem, incident) for problem in state]
     marks = {(mark.file, mark.line): mark for lane in incident.lanes for mark in lane.marks if mark.severity >= Severity.DOUBT}
     problems = []
     for problem in diagnosis.problems:

@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.logs.incident.faults import STALL_S, describe_hint
+from kubeproof.conformance.systems.kubernetes.logs.incident.faults import STALL_S, describe_hint, is_brief
 from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import describe_repeats, split_errors
 from kubeproof.conformance.systems.kubernetes.logs.incident.starts import START_S
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import LASTING_S, OVERDUE_S
@@ -36,6 +36,7 @@ _PHRASES = {
     Kind.PROBE_FAILS: "cannot reach a peer",
     Kind.UNREACHABLE: "cannot reach a peer",
     Kind.CAMPAIGNS: "has no leader, and starts an election",
+    Kind.LOSES: "loses its leader",
     Kind.NO_QUORUM: "steps down, since it has no quorum",
     Kind.COMPLAINS: "logs an error",
 }
@@ -116,7 +117,11 @@ def find_complaint(
 
 
 def _is_grave(series: _Series, end: float, *, is_alone: bool) -> bool:
-    """Whether it is a root cause that lasts or ends the logs, or a repeated error that ends the only log."""
+    """Whether it is a root cause that lasts or ends the logs, or if the only log ends with a repeated error or no leader."""
+    if is_alone and series.lines[0].kind in (Kind.LOSES, Kind.NO_QUORUM):
+        return True
+    if all(line.kind is Kind.HINT and 0 < line.duration_s < STALL_S for line in series.lines):
+        return False  # A healthy member sends some heartbeats late.
     is_last = series.end >= end
     if series.lines[0].kind is Kind.ERROR and series.depth is Depth.ROOT:
         return series.is_lasting or is_last
@@ -134,7 +139,7 @@ def _omit_shutdown(lines: list[Entry]) -> list[Entry]:
 def _list_series(lines: Sequence[Entry], of_starts: Collection[Entry]) -> Iterator[_Series]:
     alike: dict[tuple[str, str], list[Entry]] = defaultdict(list)
     for line in lines:
-        if line in of_starts or (line.kind is Kind.HINT and (0 < line.duration_s < STALL_S or line.hint == REPAIRS_LOG)):
+        if line in of_starts or is_brief(line) or line.hint == REPAIRS_LOG:
             continue
         if line.kind in _WITH_HINT:
             alike[line.hint, ""].append(line)

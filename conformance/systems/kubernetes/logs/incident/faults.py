@@ -79,9 +79,13 @@ def _draw_hints(name: str, run: Sequence[Entry], timeline: Timeline) -> None:
     for entry in run:
         mark = make_mark(entry, Weight.DRAWN, f"{name} {describe_hint(entry)}", depth=Depth.SYMPTOM)
         if entry is slowest:
-            is_brief = entry.hint in (APPLIES_SLOWLY, QUERIES_SLOWLY) and 0 < entry.duration_s < STALL_S
-            mark = mark._replace(weight=Weight.HINT, severity=Severity.NONE if is_brief else Severity.WARNING)
+            mark = mark._replace(weight=Weight.HINT, severity=Severity.NONE if is_brief(entry) else Severity.WARNING)
         timeline.add(name, mark)
+
+
+def is_brief(entry: Entry) -> bool:
+    """Whether a line tells of a slow request that healthy clusters have, too."""
+    return entry.hint in (APPLIES_SLOWLY, QUERIES_SLOWLY) and 0 < entry.duration_s < STALL_S
 
 
 def _is_echo(entry: Entry, previous: Entry | None) -> bool:

@@ -12,6 +12,8 @@ from tests.conformance.systems.kubernetes.logs.test_state import three
 
 EXPIRED = "cannot authenticate: x509: certificate has expired"
 SYNCED = "Caches are synced for pods"
+ETCD = "Jan 01 00:00:00 cp-1 etcd[4321]: "
+LATE = "failed to send out heartbeat on time (exceeded the 100ms timeout for 50ms)"
 K3S = 'Jan 01 00:00:00 cp-1 k3s[4321]: time="2026-01-01T00:00:00Z" level='
 
 
@@ -32,9 +34,10 @@ EXCERPTS = {
     "Lease": (log((0, "E", "error retrieving resource lock a/b: Unauthorized")), "Unauthorized"),
     "k3s with fields": (f'{K3S}error msg="No proxy" error="odd"\n', "No proxy: odd"),
     "k3s in a terminal": ("INFO[0000] Starting\nERRO[0002] no token fits\n", "no token fits"),
-    "etcd in a journal": ("Jan 01 00:00:00 cp-1 etcd[4321]: publish error: etcdserver: request timed out\n", "timed out"),
+    "etcd in a journal": (f"{ETCD}publish error: etcdserver: request timed out\n", "timed out"),
     "panic without a time": ("panic: odd\n\ngoroutine 1 [running]:\n", 'panics: "odd"'),
     "damage without a time": ("panic: freepages: failed to get all reachable pages\n", "corrupt database file"),
+    "late heartbeat": (f"{ETCD}{LATE}\n", "heartbeat late"),
     "printed error": ("Error: the key is odd\n", "the key is odd"),
 }
 HEALTHY = {
@@ -42,6 +45,7 @@ HEALTHY = {
     "one odd error of a start": log((0, "I", SYNCED), (1, "E", "odd"), (2, "I", "anything")),
     "error that is over": log((0, "E", EXPIRED), (900, "I", "anything")),
     "a word in a name": log((0, "I", "Created pod shop/error-pages-1")),
+    "brief delay": f"{ETCD}request took too long (120ms) to execute\n",
     "conflict": log((0, "E", "cannot update: the object has been modified")),
     "shutdown": log((0, "I", "Requested to terminate, exiting"), (1, "E", "dial: connection refused")),
 }
@@ -79,6 +83,26 @@ def test_a_healthy_excerpt_has_no_failure(tmp_path, text):
 def test_a_pass_opens_with_a_cause_that_lasts(tmp_path, seconds, start):
     lines = [*[(second, EXPIRED) for second in seconds], (321, "anything")]
     assert read_screen(saved(tmp_path, three() | {"kubelet": lines}, klog)).startswith(start)
+
+
+@pytest.mark.parametrize("has_successor", [False, True])
+def test_a_pass_opens_with_the_loss_of_a_leader_that_ends_the_only_log(tmp_path, has_successor):
+    texts = ["a became candidate at term 3", "raft.node: a lost leader b at term 3"]
+    if has_successor:
+        texts += ["a became follower at term 3", "raft.node: a elected leader c at term 3"]
+    result = check_text(tmp_path, "".join(f"{ETCD}{text}\n" for text in texts))
+    assert result.verdict is Verdict.HOLDS
+    assert read_screen(result).startswith("WARNING at 00:00:00 UTC, cp-1/etcd loses its leader") != has_successor
+
+
+def test_a_pass_does_not_open_with_late_heartbeats(tmp_path):
+    texts = ["a became candidate at term 3", "a became leader at term 3", LATE, LATE]
+    assert read_screen(check_text(tmp_path, "".join(f"{ETCD}{text}\n" for text in texts))).startswith("HOLDS")
+
+
+def test_an_outage_opens_with_the_error_of_its_crash(tmp_path):
+    [problem] = diagnose(check_text(tmp_path, "2026-01-01 00:00:00.000000 C | etcdmain: the key is odd\n")).problems
+    assert problem.sentence.endswith('since 00:00:00 UTC, and the logs state the cause "etcdmain: the key is odd"')
 
 
 @pytest.mark.parametrize("has_time", [True, False])
