@@ -29,6 +29,7 @@ RENDERED = ("Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomizat
 """The manifests in and below a folder with such a file are not what a cluster gets."""
 WORKLOAD = re.compile(r'containers"?:|kind: (HelmRelease|Application)\b')
 VALUES = re.compile(r"values[^/]*\.ya?ml$")
+FIXTURES = re.compile(r"/(testdata|fixtures)(?=/)")
 NAMED_MAX = 5
 COLLECTED_MAX = 100
 """Without a description, a folder with more files is taken for a repository."""
@@ -36,9 +37,11 @@ COLLECTED_MAX = 100
 
 def read_files(texts: Sequence[Text], limits: Limits, *, has_description: bool) -> Facts:
     """Read the files that were named, and what matters of those that were found in folders. Raises InvalidInput."""
-    files = drop_unused_patches([assess(text, limits) for text in texts if text.folder])
+    files = [assess(text, limits) for text in texts if text.folder]
     if not files:
         return discover(texts, limits)
+    fixtures = _list_fixtures(files)
+    files = drop_unused_patches([file for file in files if file.text.file not in fixtures])
     plane = [file for file in files if file.role is Role.PLANE]
     _require_one_cluster(plane)
     setups = _list_setups(files, limits)
@@ -50,15 +53,29 @@ def read_files(texts: Sequence[Text], limits: Limits, *, has_description: bool) 
     read = [text for text in texts if not text.folder or text.file in chosen]
     others = [file for file in files if file.text.file not in chosen]
     facts = discover(read, limits, [file.text for file in others])
-    facts.objects = [own for own in facts.objects if own.origin.file not in untimed or _is_webhook(own)]
+    webhooks = [own for own in facts.objects if own.origin.file in untimed and _is_webhook(own)]
+    facts.objects = [*[own for own in facts.objects if own.origin.file not in untimed], *_merge_webhooks(webhooks)]
+    facts.untimed_files = {*untimed}
     facts.has_stray_workloads = any(file.text.folder in mixed for file in files if file.text.file in timed) and not facts.nodes
     ignored = _read_scripts(facts, others, read, limits)
     if not (setups or has_description or len(files) < len(texts)) and (untimed or not timed):
         facts.recognised += _find_instructions(texts, limits)
     facts.scope += _describe_selection(plane, ignored, [*untimed.values()])
+    if fixtures:
+        facts.scope.append(f"kubeproof has skipped the test data in {_name_some(_list_outermost([*fixtures.values()]))}")
     if ignored:
         facts.assumptions.append(f"these files have no setting of a control plane: {_name_some(ignored)}")
     return facts
+
+
+def _list_fixtures(files: Sequence[File]) -> dict[str, str]:
+    """Return the data of a program's tests, each file with its folder, if a control plane lies both there and elsewhere."""
+    fixtures = {}
+    for file in files:
+        if found := FIXTURES.search(file.text.file, len(file.text.folder.rstrip("/"))):
+            fixtures[file.text.file] = file.text.file[: found.end()]
+    places = {file.text.file in fixtures for file in files if file.role is Role.PLANE}
+    return fixtures if len(places) == 2 else {}
 
 
 def _list_setups(files: Sequence[File], limits: Limits) -> set[str]:
@@ -95,17 +112,23 @@ def _find_instructions(texts: Sequence[Text], limits: Limits) -> list[Source]:
 def _require_one_cluster(plane: Sequence[File]) -> None:
     """Refuse to mix several clusters, since the machines of one would hide what another lacks. Raises InvalidInput."""
     identities = {(file.folder, *aspect): file for file in plane for aspect in identify(file).items()}
-    folders: dict[str, File] = {}
+    choices: dict[str, str] = {}
     for (folder, aspect, values), (other_folder, other_aspect, other_values) in combinations(identities, 2):
         first = identities[folder, aspect, values]
         second = identities[other_folder, other_aspect, other_values]
         is_different = aspect == other_aspect and values.isdisjoint(other_values)
         if is_different and folder != other_folder and first.text.folder == second.text.folder:
-            folders |= {folder: first, other_folder: second}
-    if folders:
-        names = _name_some(sorted(file.text.file for file in folders.values()))
-        problem = f"expected the files of one control plane, but {names} belong to different ones: give the folder of one"
-        raise InvalidInput(next(iter(folders.values())).text.folder, None, problem)
+            choices |= {_find_branch(first, second): first.text.folder, _find_branch(second, first): first.text.folder}
+    if choices:
+        innermost = [path for path in choices if not any(other.startswith(f"{path}/") for other in choices)]
+        problem = f"expected one control plane, but {_name_some(sorted(innermost))} have different ones: give one of these"
+        raise InvalidInput(next(iter(choices.values())), None, problem)
+
+
+def _find_branch(file: File, other: File) -> str:
+    """Return the outermost path that has a file, but not the other."""
+    path = PurePath(file.text.file)
+    return str(next(own for own in (*reversed(path.parents), path) if own not in PurePath(other.text.file).parents))
 
 
 def _choose_workloads(
@@ -135,6 +158,19 @@ def _choose_workloads(
 
 def _is_webhook(manifest: Manifest) -> bool:
     return str(manifest.value["kind"]).endswith("WebhookConfiguration")
+
+
+def _merge_webhooks(manifests: Sequence[Manifest]) -> list[Manifest]:
+    """A repository may have several versions of a configuration, and patches for it. The webhooks of all count."""
+    merged: dict[tuple[str, str], Manifest] = {}
+    for manifest in manifests:
+        key = manifest.value["kind"], manifest.name
+        known = merged[key].value["webhooks"] if key in merged else []
+        own = manifest.value.get("webhooks")
+        added = [webhook for webhook in own if webhook not in known] if isinstance(own, list) else []
+        if added:
+            merged[key] = manifest._replace(value={**manifest.value, "webhooks": [*known, *added]})
+    return [*merged.values()]
 
 
 def _read_scripts(facts: Facts, files: Sequence[File], read: Sequence[Text], limits: Limits) -> list[str]:

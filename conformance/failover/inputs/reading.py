@@ -420,7 +420,7 @@ def read_workloads(
         release = choose_release(release).model
     try:
         return read_inputs(
-            [*files, _print(facts.objects)],
+            [*files, _print([own for own in facts.objects if own.origin.file not in facts.untimed_files])],
             limits,
             nodes=Nodes() if facts.nodes else nodes,
             resources=[kind.plural for invariant in invariants for kind in invariant.kinds],

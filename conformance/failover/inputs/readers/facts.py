@@ -168,6 +168,8 @@ class Facts:
     """All that belongs into the cluster: not the configurations, and not the files of static pods."""
     has_stray_workloads: bool = False
     """Whether some of `objects` only happen to lie in a folder with the control plane, so that a mistake in them is no error."""
+    untimed_files: set[str] = field(default_factory=set)
+    """The manifests elsewhere in a repository. Only their webhooks are among `objects`, and nothing validates them."""
     running: dict[str, Machine] = field(default_factory=dict)
     """The machines of a dump."""
     configured: list[Machine] = field(default_factory=list)

@@ -38,7 +38,12 @@ INSTALLERS = (
         "`zones` for nodes, `node-endpoint: local`, `flags` for services",
         line=r" +(kube-api:|kube-controller:|- controlplane *$|role: *\[.*controlplane)",
     ),
-    Installer("Rancher", "`zones` for machinePools, `distribution`, `flags`", r"(provisioning|management)\.cattle\.io/Cluster$"),
+    Installer(
+        "Rancher",
+        "`zones` for machinePools, `distribution`, `flags`",
+        r"(provisioning|management)\.cattle\.io/Cluster$",
+        r"apiVersion: provisioning\.cattle\.io/\w+\nkind: Cluster$",
+    ),
     Installer(
         "OpenShift",
         ALL_KEYS,
@@ -52,7 +57,7 @@ INSTALLERS = (
     Installer("EKS Anywhere", ALL_KEYS, r"anywhere\.eks\.amazonaws\.com/Cluster"),
     Installer("eksctl", MANAGED, r"eksctl\.io/"),
     Installer("Gardener", MANAGED, r"core\.gardener\.cloud/Shoot"),
-    Installer("Cluster API", ALL_KEYS, r"controlplane\.cluster\.x-k8s\.io/"),
+    Installer("Cluster API", ALL_KEYS, r"controlplane\.cluster\.x-k8s\.io/", r"apiVersion: controlplane\.cluster\.x-k8s\.io/"),
     Installer("kubeadm", ALL_KEYS, r"kubeadm\.k8s\.io/(?!Reset|ClusterStatus)"),
     Installer("kubectl", "`endpoint` for its server", r"v1/Config$"),
     Installer(

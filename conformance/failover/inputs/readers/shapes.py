@@ -89,6 +89,8 @@ def _list_problems(field: Field, shape: Shape, outer: Mapping[str, Shape], name:
         place = f"{name} at {field.source}"
         if isinstance(field.value, str) and has_variable(field.value):
             yield "template", f"{place}, which is a variable (give the rendered file)"
+        elif field.text.startswith("ENC["):
+            yield MALFORMED, f"{place}, which SOPS has encrypted (give the decrypted file)"
         else:
             expected = " or ".join(map(_describe, alternatives))
             cause = f", with {NO_BREAK_SPACE}" if isinstance(field.value, str) and "\xa0" in field.value else ""

@@ -200,8 +200,31 @@ def test_a_patch_that_may_not_apply_to_all_nodes_is_a_gap(text, gap):
     ids=["talos", "keepalived", "k3s"],
 )
 def test_several_clusters_are_named_and_not_mixed(first, second):
-    with pytest.raises(InvalidInput, match="repo/live/own and repo/test/own belong to different ones"):
-        read({"live/own": first, "test/own": second})
+    with pytest.raises(InvalidInput, match="repo/live and repo/test have different ones"):
+        read({"live/files/own": first, "test/own": second})
+
+
+def test_the_data_of_tests_counts_only_without_another_control_plane():
+    assert read({"cmd/testdata/old/talconfig.yaml": TALCONFIG}).plane.version.distribution == "talos"
+    spec = read({"live/talconfig.yaml": TALCONFIG})
+    assert (list_gaps(spec), spec.scope) == ([], ("kubeproof has skipped the test data in repo/cmd/testdata",))
+
+
+@pytest.mark.parametrize(
+    ("start", "name"),
+    [
+        ("provisioning.cattle.io/v1\nkind: Cluster", "Rancher"),
+        ("controlplane.cluster.x-k8s.io/v1beta1\nkind: KubeadmControlPlane", "Cluster API"),
+    ],
+)
+def test_a_chart_that_makes_a_cluster_is_no_application(start, name):
+    template = f"apiVersion: {start}\n{{{{- if .Values.a }}}}\nspec: [\n{{{{- end }}}}"
+    assert name in read({"Chart.yaml": "apiVersion: v2\nname: a", "templates/cluster.yaml": template}).ignorable
+
+
+def test_an_encrypted_value_is_named_as_such():
+    [gap] = list_gaps(read({"talconfig.yaml": f"{TALCONFIG}allowSchedulingOnControlPlanes: ENC[AES256_GCM,data:AA==]"}))
+    assert "which SOPS has encrypted" in gap
 
 
 def test_the_clients_of_one_cluster_may_have_different_addresses():
@@ -247,6 +270,8 @@ def test_a_webhook_counts_wherever_it_lies():
     header = {"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration"}
     spec = read(BALANCER | {"apps/hook.json": json.dumps(header | {"metadata": {"name": "a"}, "webhooks": [hook]})})
     assert "webhooks" in spec.ignorable
+    # A patch neither hides it, nor is a second definition.
+    assert "webhooks" in read({"apps/patch.json": json.dumps(header | {"metadata": {"name": "a"}})}).ignorable
 
 
 @pytest.mark.parametrize(
