@@ -42,7 +42,7 @@ def format_description(spec: ClusterSpec) -> list[str]:
 
 def format_entry(key: str, content: Any, comment: str = "") -> str:
     """Return a key of a description on one line."""
-    line = f"{key}: {_format_content(content)}"
+    line = f"{key}: {format_content(content)}"
     return f"{line}  {_format_comment(comment)}" if comment else line
 
 
@@ -50,25 +50,26 @@ def _format_tree(tree: Tree, indent: str) -> Iterator[str]:
     for key, inner in tree.items():
         if key == "unread" and not indent:
             yield UNREAD
-        head = f"{indent}{_format_content(key)}:"
+        head = f"{indent}{format_content(key)}:"
         if isinstance(inner, Value):
             content = inner.content
             if key in TIMES and isinstance(content, int | float):
                 content = f"{content:.0f}s" if content == int(content) else f"{1000 * content:.0f}ms"
-            yield f"{head} {_format_content(content)}  {_format_comment(str(inner.source))}"
+            yield f"{head} {format_content(content)}  {_format_comment(str(inner.source))}"
         elif isinstance(inner, list):
             yield head
-            yield from (f"{indent}- {_format_content(item)}" for item in inner)
+            yield from (f"{indent}- {format_content(item)}" for item in inner)
         else:
             yield head if inner else f"{head} {{}}"
             yield from _format_tree(inner, f"{indent}  ")
 
 
-def _format_content(content: Any) -> str:
+def format_content(content: Any) -> str:
+    """Return a value as YAML on one line, with quotes where a text needs them."""
     if isinstance(content, list):
-        return f"[{', '.join(map(_format_content, content))}]"
+        return f"[{', '.join(map(format_content, content))}]"
     if isinstance(content, dict):
-        pairs = [f"{_format_content(key)}: {_format_content(inner)}" for key, inner in content.items()]
+        pairs = [f"{format_content(key)}: {format_content(inner)}" for key, inner in content.items()]
         return f"{{{', '.join(pairs)}}}"
     if isinstance(content, str) and PLAIN.fullmatch(content):
         return content

@@ -98,7 +98,7 @@ def _join_problems(of_outage: Problem, of_effect: Problem) -> Problem:
         both = Fix(
             f"{first.what}; also, {second.what}",
             is_tested=first.is_tested and second.is_tested,
-            drawback=", and ".join(filter(None, (first.drawback, second.drawback))),
+            drawback=_join_drawbacks((first.drawback, second.drawback)),
         )
         fixes = (both, *main.fixes[1:])
     return structs.replace(
@@ -233,8 +233,14 @@ def _combine_changes(cases: Sequence[_Case], owners: dict[str, _Case]) -> Fix:
     return Fix(
         "; ".join(parts),
         is_tested=len(parts) == 1 and all(case.excess.is_tested for case in cases),
-        drawback=", and ".join(filter(None, dict.fromkeys(drawbacks))),
+        drawback=_join_drawbacks(drawbacks),
     )
+
+
+def _join_drawbacks(drawbacks: Iterable[str]) -> str:
+    """Name each drawback once. That of one change may already be a list, with further ones for only some failures."""
+    clauses = [clause for drawback in drawbacks if drawback for clause in drawback.split(", and ")]
+    return ", and ".join(dict.fromkeys(clauses))
 
 
 def _list_last_resorts(cases: Sequence[_Case]) -> Iterator[Fix]:

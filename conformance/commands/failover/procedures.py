@@ -80,7 +80,7 @@ def _fails_by_risk(pair: FailoverDetails, single: ProcedureLayout) -> bool:
 def state_origin(procedure: ProcedureLayout) -> str:
     """Return why the steps of an installer are checked."""
     if procedure.origin == ASSUMED:
-        return f"your files name no installer, so this assumes the steps of {procedure.name}; the key `replacement` changes that"
+        return f"your files name no procedure, so this assumes the steps of {procedure.name}; the key `replacement` changes that"
     return f"the steps are those of {name_procedure(procedure)}"
 
 

@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple, get_args
 
-from kubeproof.conformance.failover.describing import format_entry
+from kubeproof.conformance.failover.describing import format_content, format_entry
 from kubeproof.conformance.failover.drafts.inventories import (
     ONLY_ZONE,
     SERVER,
@@ -28,6 +28,7 @@ from kubeproof.conformance.failover.inputs.readers.provisioning import SIGNS, li
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, Source
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.failover.inputs.unsupported import PLACEHOLDER
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.limits import Limits
 
 ZONES = "zones"
@@ -112,11 +113,12 @@ def _identify_cluster(spec: ClusterSpec) -> Iterator[Entry]:
 
 def _draft_zones(spec: ClusterSpec, census: Census | None) -> Entry:
     backends = max((balancer.backends for balancer in spec.facts.balancers), key=len, default=[])
+    comment = "the numbers of nodes, for each zone"
     if census is None and backends:
-        counts = {SERVER: len(backends), WORKER: PLACEHOLDER}
-        return Entry(ZONES, {ONLY_ZONE: counts}, f"one control-plane node for each server from {backends[0].source} on")
+        # A repository may have the file of a balancer that is not in use, so its servers are only a hint.
+        comment += f"; the balancer has {format_count(len(backends), 'server')} at {backends[0].source}"
     if census is None:
-        return Entry(ZONES, {ONLY_ZONE: {SERVER: PLACEHOLDER, WORKER: PLACEHOLDER}}, "the numbers of nodes, for each zone")
+        return Entry(ZONES, {ONLY_ZONE: {SERVER: PLACEHOLDER, WORKER: PLACEHOLDER}}, comment)
     if PLACEHOLDER in census.zones:
         return Entry(ZONES, census.zones, f"{census.source}; divide these among your zones")
     return Entry(ZONES, census.zones, str(census.source))
@@ -153,17 +155,18 @@ def _draft_flags(spec: ClusterSpec) -> Iterator[Entry]:
     """An installer has timers of its own even if its files set none, so these are always open."""
     if spec.lines.written.get("flags"):
         return
+    read = {flag.source for process in spec.plane.processes for flag in process.flags.values()}
     places = [
         str(text.locate(number))
         for text in spec.lines.texts.values()
         if text is not spec.lines.written.within and TIMER.search(text.content)
         for number, line in enumerate(text.lines, 1)
-        if TIMER.search(line.partition("#")[0])
+        if TIMER.search(line.partition("#")[0]) and text.locate(number) not in read
     ]
-    comment = "as in {etcd: {election-timeout: 5000}}, or {} if your installer changes no timer"
+    comment = "as in {etcd: {election-timeout: 5000}}, or {} if your installer changes no further timer"
     if places:
         further = f" and {len(places) - TIMERS_NAMED_MAX} more" if len(places) > TIMERS_NAMED_MAX else ""
-        comment = f"as in {{etcd: {{election-timeout: 5000}}}}; see {', '.join(places[:TIMERS_NAMED_MAX])}{further}"
+        comment += f"; see {', '.join(places[:TIMERS_NAMED_MAX])}{further}"
     yield Entry("flags", PLACEHOLDER, comment)
 
 
@@ -173,6 +176,7 @@ def _draft_ignore(spec: ClusterSpec, keys: Sequence[str]) -> Iterator[Entry]:
     others = [name for name in spec.ignorable if name not in (*replaced, *keys)]
     names = [*[item.text for item in spec.lines.written.get("ignore").list_items()], *replaced]
     if others:
-        yield Entry("ignore", [*names, PLACEHOLDER], f"if this file covers them, or they change no failover: {', '.join(others)}")
+        listed = ", ".join(map(format_content, others))
+        yield Entry("ignore", [*names, PLACEHOLDER], f"if this file covers them, or they change no failover: {listed}")
     elif replaced:
         yield Entry("ignore", names, "the keys above take the place of these files")

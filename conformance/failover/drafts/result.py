@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import get_args
 
 from msgspec import structs
 
 from kubeproof.conformance.failover.advice.caveats import name_some
 from kubeproof.conformance.failover.describing import format_entry
 from kubeproof.conformance.failover.drafts.drafting import ZONES, Entry, draft_description, list_unread_installers
+from kubeproof.conformance.failover.inputs.description import Distribution
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.failover.inputs.unsupported import PLACEHOLDER
@@ -27,6 +29,8 @@ LACKS = {
     "flags": "the timers",
 }
 """What is lacking if each key is open."""
+WITH_READER = (*get_args(Distribution), "Cluster API")
+"""The installers of which only some files are unread."""
 GAPS_NAMED_MAX = 4
 
 
@@ -34,7 +38,7 @@ def report_draft(subject: str, kind: str, spec: ClusterSpec, paths: Sequence[str
     """Return the only result of a cluster whose machines are not known. Raises LimitReached."""
     entries = draft_description(spec, paths, limits)
     sentence = "no failure was tried, as your files describe only a part of the control plane"
-    if installers := list_unread_installers(spec):
+    if installers := [name for name in list_unread_installers(spec) if name not in WITH_READER]:
         sentence = f"no failure was tried, as kubeproof does not read the settings of {join_with_and(installers)}"
     unread = [*spec.unmodelled, *spec.unresolved, *spec.aggravations]
     reasons = [*_list_reasons(spec, entries, unread)]

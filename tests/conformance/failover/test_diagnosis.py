@@ -291,3 +291,9 @@ def test_a_repaired_check_uses_tls(tmp_path, options):
     )
     spec = read(tmp_path, zones={"a": {"control-plane": 3}}, endpoint=None, **{"from": ["lb.conf"]})
     assert ("add `check-ssl verify none`" in describe_readiness_check(spec)) == (options == "check")
+
+
+def test_a_fix_names_each_drawback_once(tmp_path):
+    results = check(tmp_path, release="1.19", zones={"a": {"control-plane": 1}}, endpoint="single")
+    [fix] = diagnose(results).problems[0].fixes
+    assert fix.drawback.count("pay for more machines") == 1

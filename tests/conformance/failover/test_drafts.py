@@ -172,9 +172,9 @@ def test_names_from_the_input_add_no_key_to_a_description():
     assert ([*described], described["from"]) == (["from", "zones", "etcd", "endpoint", "flags", "ignore"], [str(folder)])
 
 
-def test_a_lone_haproxy_gives_its_servers_and_is_asked_whether_it_is_one_machine():
+def test_a_lone_haproxy_decides_neither_the_nodes_nor_whether_it_is_one_machine():
     keys = draft(files.HAPROXY)
-    assert (keys["zones"], keys["endpoint"]) == ("{a: {control-plane: 3, workers: FILL_IN}}", "FILL_IN")
+    assert (keys["zones"], keys["endpoint"]) == (OPEN, "FILL_IN")
     endpoint = read_spec(
         save(keys | {"zones": ANSWERS["zones"], "etcd": "stacked", "endpoint": "{zone: a}"}), Limits()
     ).plane.endpoint
@@ -189,6 +189,15 @@ def test_the_offered_address_with_a_check_survives_a_dead_api_server():
     keys = {"from": "[kubeadm.yaml]", "zones": ANSWERS["zones"], "endpoint": offered, "failures": "[]"}
     keys["stories"] = "{dead: [{lose: kube-apiserver on cp-1}]}"
     assert [result.verdict for result in check_failover(save(keys), Limits(), seeds=0)] == ["holds"]
+
+
+def test_only_unread_timers_are_named_and_names_to_ignore_have_their_quotes():
+    Path("kubeadm.yaml").write_text(f"{KUBEADM}scheduler:\n  extraArgs: {{leader-elect-lease-duration: 30s}}\n")
+    Path("inventory").write_text(KUBESPRAY)
+    Path("a #b").write_text("#!/bin/sh\netcd --election-timeout=$1\n")
+    [problem] = diagnose(check_failover(["."], Limits(), seeds=0)).problems
+    *_, flags, ignore = problem.fixes[0].code
+    assert (flags.partition("; see ")[2], ignore.rpartition(": ")[2]) == ("./a #b:2", '"a #b"')
 
 
 def test_inventories_that_disagree_give_no_number():
@@ -224,3 +233,13 @@ def test_each_front_end_has_the_description():
     row = json.loads(result.stdout.splitlines()[0])
     assert (row["verdict"], row["failure"], row["times"], bool(row["not_modelled"])) == ("unknown", "", {}, True)
     assert "endpoint: FILL_IN" in Path("page").read_text()
+
+
+@pytest.mark.parametrize(("provider", "kind"), [("AWSCluster", "balancer"), ("AWSMachineTemplate", "single")])
+def test_one_server_is_not_taken_for_the_endpoint_if_a_provider_creates_that(provider, kind):
+    Path("capi.yaml").write_text(
+        "apiVersion: controlplane.cluster.x-k8s.io/v1beta1\nkind: KubeadmControlPlane\nspec: {replicas: 1}\n---\n"
+        f"apiVersion: infrastructure.cluster.x-k8s.io/v1beta2\nkind: {provider}\nmetadata: {{name: one}}\n"
+    )
+    spec = read_spec(["capi.yaml"], Limits())
+    assert (spec.plane.endpoint.kind, "endpoint" in spec.ignorable) == (kind, kind == "balancer")

@@ -35,7 +35,8 @@ def choose_endpoint(inventory: Inventory, facts: Facts, stated: Tree | None) -> 
     if found:
         _compare_addresses(inventory, facts, is_single=single is not None)
         return found
-    if len(inventory.list_running(API_SERVER)) == 1:
+    # A provider of Cluster API creates its balancer also for one server.
+    if len(inventory.list_running(API_SERVER)) == 1 and all(host != PROVIDED for host, _ in facts.api_addresses):
         return {"kind": Value("single", ASSUMED)}
     for host, source in facts.api_addresses[:1]:
         label = f"the endpoint {host}" if is_name(host) else "the endpoint"
