@@ -180,7 +180,8 @@ def _add_workloads(
         cluster.gaps = [*cluster.gaps, ("workloads", error.args[2])]
         return
     except NoWorkload as error:
-        if plane is None or paths or any(manifest.value["kind"] not in ("Node", "Pod") for manifest in facts.objects):
+        kinds = {own.value["kind"] for own in facts.objects if own.origin.file not in facts.untimed_files}
+        if plane is None or paths or kinds - {"Node", "Pod"}:
             raise InvalidInput(_name_source(facts, paths), None, error.args[2]) from None
         return
     cluster.objects = replace_nodes(inputs.objects, given, plane) if plane and uses_machines else inputs.objects

@@ -9,6 +9,7 @@ import pytest
 from kubeproof.conformance.failover.inputs.flags import GATES_FLAG, is_decisive
 from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.inputs.records import ETCD
+from kubeproof.conformance.failover.search.reading import read_cluster
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.failover.clusters import make_workload
@@ -272,6 +273,7 @@ def test_a_webhook_counts_wherever_it_lies():
     assert "webhooks" in spec.ignorable
     # A patch neither hides it, nor is a second definition.
     assert "webhooks" in read({"apps/patch.json": json.dumps(header | {"metadata": {"name": "a"}})}).ignorable
+    assert read_cluster(["repo"], (), (), None, Limits()).plane
 
 
 @pytest.mark.parametrize(
