@@ -1,4 +1,4 @@
-"""The fields of a result of `kubeproof failover-time`, which computes what the timing of a leader election allows."""
+"""The fields of a result of `kubeproof failover --lease`, which computes what the timing of a leader election allows."""
 
 from __future__ import annotations
 
