@@ -35,6 +35,12 @@ def test_the_token_of_k3s_is_hidden():
     assert conceal(f"cannot join with K10{'0' * 64}::server:planted") == f"cannot join with K10{'0' * 64}::<hidden 1>"
 
 
+def test_the_rejected_value_of_a_flag_is_hidden_if_it_is_a_credential():
+    error = 'invalid argument "{}" for "--{}" flag'
+    assert conceal(error.format("planted", "agent-token")) == error.format("<hidden 1>", "agent-token")
+    assert conceal(error.format("missing", "token-auth-file")) == error.format("missing", "token-auth-file")
+
+
 def test_a_sentence_has_no_value():
     markers = Markers(1)
     for old, new in zip(markers.draw_objects(), markers.draw_objects(), strict=True):

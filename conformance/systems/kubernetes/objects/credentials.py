@@ -29,6 +29,7 @@ _FORMS = (
     r"[?&]command=([^\s&]++)",  # the URL of `kubectl exec`
     rf"""{_NAME}(?:=|\\*+["']: ?)\\*+["']((?>(?:[^"'\\]|\\++[^"'])+))""",
     rf"""{_NAME}=([^\s"'\\&]++)""",
+    rf"""invalid argument \\*+"([^"\\]++)(?=\\*+" for \\*+"--[\w.-]{{0,60}}{_NAME}\\*+")""",  # pflag's error
     rf"(?m:^) *+[\w.-]{{0,60}}{_NAME} ?[:=] ++(\S++)(?m:$)",  # a line of a configuration file
 )
 CREDENTIAL = "|".join(_FORMS)
