@@ -115,8 +115,18 @@ def is_same(told: Object, stored: Object | None) -> bool:
         return False
     if told.get("apiVersion", stored["apiVersion"]) != stored["apiVersion"]:
         return get_version(told) == get_version(stored)
+    if stored["kind"] == "DaemonSet":
+        stored = _annotate_template_generation(stored)
     # The items of a list have no kind and apiVersion.
     return told is stored or told == stored or {"kind": stored["kind"], "apiVersion": stored["apiVersion"], **told} == stored
+
+
+def _annotate_template_generation(daemon_set: Object) -> Object:
+    """Return a stored DaemonSet as apps/v1 shows it, which has an annotation in place of one internal field."""
+    spec = dict(daemon_set["spec"])
+    generation = {"deprecated.daemonset.template.generation": str(spec.pop("templateGeneration"))}
+    annotations = (at(daemon_set, "metadata", "annotations") or {}) | generation
+    return daemon_set | {"metadata": daemon_set["metadata"] | {"annotations": annotations}, "spec": spec}
 
 
 def describe_difference(told: Sequence[Object], stored: dict[Key, Object]) -> str:
