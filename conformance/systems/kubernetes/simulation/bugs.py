@@ -71,7 +71,7 @@ FOUND = (
     BugReproduction("pods_forgotten_with_node", "node_replacement", 1, "spread_over_nodes"),
     BugReproduction("pods_marked_once", "unfinished_work", 2, "convergence", workload="losses"),
     BugReproduction("progress_only_by_own_changes", "", 1, "convergence"),
-    BugReproduction("quota_usage_overwritten", "late_server", 13, "quota_never_exceeded", workload="quotas"),
+    BugReproduction("quota_usage_overwritten", "late_server", 8, "convergence", workload="quotas"),
     BugReproduction("ranges_of_unseen_nodes_free", "restart", 4, "unique_pod_cidr", workload="pool"),
     BugReproduction("released_pods_deleted", "late_events", 6, "released_pods_stay", workload="ownership"),
     BugReproduction("remaining_pods_denied", "", 1, "remaining_objects_shown"),
