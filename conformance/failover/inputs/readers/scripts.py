@@ -69,7 +69,7 @@ SHARED_SETTINGS = {
     "may set a flag of the control plane": (
         rf"leader-?elect(?:ion)?-?(?:lease|renew|retry|resource)|leader-elect[\"']? ?[=:] ?[\"']?false|election-timeout"
         rf"|--heartbeat-interval|kube-api-qps|{COMPONENT}-?(?:extra-?args|feature-?gates)|kubeprism"
-        rf"|{COMPONENT}[\"']? ?[:=][\s{{]{{1,40}}[\"']?extra-?args"
+        rf"|{COMPONENT}[\"']? ?[:=][\s{{]{{1,40}}[\"']?(?:extra-?args|disabled[\"']? ?[:=] ?true)"
     ),
     "may decide where etcd runs": (
         r"initial-cluster|^\[[\w-]{0,20}etcd[\w:-]{0,20}\]|^ *[\w-]{0,20}etcd[\w-]{0,20}:\s+hosts:"

@@ -108,6 +108,7 @@ def test_an_archive_and_a_dangling_link_are_ignored():
         "import sys\nopen('/etc/haproxy/haproxy.cfg', 'a').write(sys.argv[1])",
         "set -e\nkubectl scale kcp main --replicas=1",
         "patches:\n- target:\n    kind: KubeadmControlPlane\n  path: smaller.json",
+        "locals {\n  patch = yamlencode({ cluster = { scheduler = { disabled = true } } })\n}",
         "user: me\narguments: ['--controllers=*,-nodelifecycle']",
         "#!/bin/sh\nkubeadm init --upload-certs",
         "#!/bin/sh\nkubeadm init --config elsewhere.yaml",
