@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.control_plane.messages import Call, Events, StoreAnswer, StoreCall, StoreEvents
-from kubeproof.impl.etcd.requests import Response as StoreResponse
-from kubeproof.impl.raft.types import Entry
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:  # A search of a failover imports this module, and must not load Raft for it.
+    from kubeproof.impl.apiserver.messages import Request, Response
+    from kubeproof.impl.control_plane.messages import Call, Events, StoreAnswer, StoreCall, StoreEvents
+    from kubeproof.impl.etcd.requests import Response as StoreResponse
+    from kubeproof.impl.raft.types import Entry
 
 
 class Steps:
