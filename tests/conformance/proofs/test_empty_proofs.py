@@ -65,7 +65,7 @@ PLAIN = {role: f"my_{role}" for role in re.findall(r"{(\w+)}", NAMED) if role !=
 KEYS = [obligations.INITIALLY, obligations.FOLLOWS, obligations.AXIOM, obligations.LEMMA, obligations.FINITENESS, custom.NEVER]
 SUFFIXES = {word for path in Path(obligations.__file__).parent.glob("*.py") for word in re.findall(r'}!(\w+)"', path.read_text())}
 OF_THE_PROVER = sorted(
-    {*(key.strip("() ") for key in KEYS), *CONTROLS, *rankings._ADVICE, *(f"node_{word}" for word in SUFFIXES), "store", "ite"}
+    {*(key.strip("() ") for key in KEYS), *CONTROLS, *rankings._DEMANDS, *(f"node_{word}" for word in SUFFIXES), "store", "ite"}
     - {"exists"}  # The file calls that function.
 )
 ONCE_FALSE = [
