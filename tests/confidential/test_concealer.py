@@ -35,10 +35,16 @@ def test_the_token_of_k3s_is_hidden():
     assert conceal(f"cannot join with K10{'0' * 64}::server:planted") == f"cannot join with K10{'0' * 64}::<hidden 1>"
 
 
-def test_the_rejected_value_of_a_flag_is_hidden_if_it_is_a_credential():
-    error = 'invalid argument "{}" for "--{}" flag'
-    assert conceal(error.format("planted", "agent-token")) == error.format("<hidden 1>", "agent-token")
-    assert conceal(error.format("missing", "token-auth-file")) == error.format("missing", "token-auth-file")
+@pytest.mark.parametrize("value", ["planted", r"planted\n", r"plan\"ted"])
+@pytest.mark.parametrize("flag", ["--agent-token", "-t, --token"])
+def test_the_rejected_value_of_a_flag_is_hidden_if_it_is_a_credential(value, flag):
+    error = f'invalid argument "{value}" for "{flag}" flag: parsing "{value}": invalid syntax'
+    assert conceal(f"{error}\nnext") == "invalid argument <hidden 1>\nnext"
+
+
+def test_the_rejected_value_of_another_flag_stays():
+    error = 'invalid argument "missing" for "--token-auth-file" flag'
+    assert conceal(error) == error
 
 
 def test_a_sentence_has_no_value():

@@ -29,7 +29,8 @@ _FORMS = (
     r"[?&]command=([^\s&]++)",  # the URL of `kubectl exec`
     rf"""{_NAME}(?:=|\\*+["']: ?)\\*+["']((?>(?:[^"'\\]|\\++[^"'])+))""",
     rf"""{_NAME}=([^\s"'\\&]++)""",
-    rf"""invalid argument \\*+"([^"\\]++)(?=\\*+" for \\*+"--[\w.-]{{0,60}}{_NAME}\\*+")""",  # pflag's error
+    # pflag's error for a credential. The cause at its end may repeat the value, so the rest of the line is hidden.
+    rf"""invalid argument (?=[^\n]{{0,4000}}?" for \\*+"(?:-\w, )?--[\w.-]{{0,60}}{_NAME}\\*+")([^\n]++)""",
     rf"(?m:^) *+[\w.-]{{0,60}}{_NAME} ?[:=] ++(\S++)(?m:$)",  # a line of a configuration file
 )
 CREDENTIAL = "|".join(_FORMS)

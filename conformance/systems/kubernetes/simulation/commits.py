@@ -124,7 +124,7 @@ def is_same(told: Object, stored: Object | None) -> bool:
 def _annotate_template_generation(daemon_set: Object) -> Object:
     """Return a stored DaemonSet as apps/v1 shows it, which has an annotation in place of one internal field."""
     spec = dict(daemon_set["spec"])
-    generation = {"deprecated.daemonset.template.generation": str(spec.pop("templateGeneration"))}
+    generation = {"deprecated.daemonset.template.generation": str(spec.pop("templateGeneration", 0))}
     annotations = (at(daemon_set, "metadata", "annotations") or {}) | generation
     return daemon_set | {"metadata": daemon_set["metadata"] | {"annotations": annotations}, "spec": spec}
 
